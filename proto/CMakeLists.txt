@@ -11,12 +11,14 @@ cairn_proto_library(cairn_proto_session MESSAGES cairn/session.proto STUBS cairn
 cairn_proto_library(cairn_proto_member_changes MESSAGES cairn/member_changes.proto STUBS cairn/member_changes.proto
   DEPS cairn_proto_members)
 cairn_proto_library(cairn_proto_diagnosis MESSAGES cairn/diagnosis.proto STUBS cairn/diagnosis.proto DEPS cairn_proto_members)
+cairn_proto_library(cairn_proto_follow MESSAGES cairn/follow.proto STUBS cairn/follow.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_command MESSAGES cairn/command.proto)
 cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
 cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
   STUBS cairn/raft_wire.proto cairn/snapshot.proto)
-cairn_proto_library(cairn_proto_repair MESSAGES cairn/repair.proto)
+cairn_proto_library(cairn_proto_repair MESSAGES cairn/conversion.proto cairn/repair.proto)
+cairn_proto_library(cairn_proto_repair_stubs STUBS cairn/repair.proto DEPS cairn_proto_repair)
 cairn_proto_library(cairn_proto_trace MESSAGES cairn/traced_entries.proto otlp/trace.proto)
 cairn_proto_library(cairn_proto_pprof MESSAGES pprof/profile.proto)

@@ -22,6 +22,7 @@ constexpr std::array kVerbs = {
     Verb{"run", "inject faults into a cluster under load, and check the history", Run},
     Verb{"failover", "measure write unavailability after a leader failure", Failover},
     Verb{"kills", "kill the nodes in turn, as fast as they come back", Kills},
+    Verb{"migrate", "replace etcd with cairn under load, with faults at chosen steps", Migrate},
     Verb{"proxy", "forward connections on loopback with a delay", Proxy},
     Verb{"regions", "measure latency at each member, with and without the leader's region", Regions},
     Verb{"check", "check a recorded history", Check},

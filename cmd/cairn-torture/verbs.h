@@ -14,6 +14,7 @@ int Check(int argc, char** argv);
 int Convert(int argc, char** argv);
 int Failover(int argc, char** argv);
 int Kills(int argc, char** argv);
+int Migrate(int argc, char** argv);
 int Proxy(int argc, char** argv);
 int Regions(int argc, char** argv);
 int Report(int argc, char** argv);

@@ -1,5 +1,6 @@
 // cairnctl: finds the command among the arguments, parses its flags, runs it.
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/etcd_names.h"
 #include "cmd/cairnctl/cli/grpc_log.h"
 #include "cmd/cairnctl/cli/help.h"
 #include "cmd/cairnctl/output/go_text.h"
@@ -27,6 +29,10 @@ struct Invocation {
   std::optional<std::string> unknown;  // The first word that is not part of a command's name.
   bool help = false;
   bool version = false;
+
+  [[nodiscard]] std::string PathWith(const std::string& word) const {
+    return path.empty() ? word : path + " " + word;
+  }
 };
 
 bool TakesValue(const FlagSet& set, std::string_view argument) {
@@ -36,6 +42,21 @@ bool TakesValue(const FlagSet& set, std::string_view argument) {
     if (flag.short_name != 0 && argument == std::string("-") + flag.short_name) return true;
   }
   return false;
+}
+
+// Whether every command that has this flag gives it a value. In `--name m snapshot restore`, m is no command.
+bool TakesValue(const Commands& commands, std::string_view argument) {
+  bool found = false;
+  for (const auto& command : commands) {
+    FlagSet set;
+    command->AddFlags(set);
+    for (const FlagSet::Flag& flag : set.flags()) {
+      if (argument != "--" + flag.name) continue;
+      if (std::holds_alternative<bool*>(flag.target)) return false;
+      found = true;
+    }
+  }
+  return found;
 }
 
 bool IsCommand(const Commands& commands, std::string_view path) {
@@ -53,7 +74,7 @@ bool IsGroup(const Commands& commands, std::string_view path) {
 }
 
 // Flags may appear before, between and after the words of a command's name.
-Invocation SplitInvocation(const Commands& commands, const FlagSet& global,
+Invocation SplitInvocation(const Commands& commands, const FlagSet& global, bool abbreviations,
                            const std::vector<std::string>& arguments) {
   Invocation invocation;
   bool complete = false;
@@ -67,12 +88,14 @@ Invocation SplitInvocation(const Commands& commands, const FlagSet& global,
       invocation.version = true;
     } else if (!flags_over && argument.size() > 1 && argument[0] == '-') {
       invocation.rest.push_back(argument);
-      // Only global flags can precede the command. Later ones are left to the command's FlagSet.
-      if (!complete && TakesValue(global, argument) && i + 1 < arguments.size()) {
+      // Flags after the command are left to its FlagSet.
+      if (!complete && (TakesValue(global, argument) || (abbreviations && TakesValue(commands, argument))) &&
+          i + 1 < arguments.size()) {
         invocation.rest.push_back(arguments[++i]);
       }
     } else if (!complete && !flags_over) {
-      const std::string longer = invocation.path.empty() ? argument : invocation.path + " " + argument;
+      std::string longer = invocation.PathWith(argument);
+      if (abbreviations && !invocation.unknown) longer = ExpandAbbreviation(commands, longer);
       if (invocation.path.empty() && argument == "help") {
         invocation.help = true;
       } else if (IsCommand(commands, longer) || IsGroup(commands, longer)) {
@@ -97,13 +120,13 @@ int Fail(std::string_view message, std::string_view advice) {
 
 int Print(std::string_view text) { return CommandContext(GlobalOptions()).Out(text); }
 
-int Help(const Commands& commands, const Invocation& invocation) {
+int Help(const std::string& name, const Commands& commands, const Invocation& invocation) {
   std::string text = ProgramHelp(commands);
   if (!invocation.path.empty()) text = GroupHelp(invocation.path, commands);
   for (const auto& command : commands) {
     if (command->usage().path == invocation.path) text = CommandHelp(*command);
   }
-  return Print(text);
+  return Print(absl::StrReplaceAll(text, {{"\tcairnctl ", "\t" + name + " "}}));
 }
 
 std::optional<std::string> Getenv(const std::string& name) {
@@ -111,42 +134,55 @@ std::optional<std::string> Getenv(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
-int Run(const std::vector<std::string>& arguments) {
-  const Commands commands = AllCommands();
-  GlobalOptions options;
-  FlagSet flags;
-  options.AddTo(flags);
-  const Invocation invocation = SplitInvocation(commands, flags, arguments);
-  if (invocation.help) return Help(commands, invocation);
-  if (invocation.version) return Print(VersionText());
-  if (invocation.path.empty() || !IsCommand(commands, invocation.path)) {
-    if (invocation.unknown.has_value()) {
-      return Fail(fmt::format("unknown command \"{}\" for \"cairnctl{}{}\"", *invocation.unknown,
-                              invocation.path.empty() ? "" : " ", invocation.path),
-                  "Run 'cairnctl --help' for usage.");
-    }
-    return Help(commands, invocation);
-  }
-
-  Command* chosen = nullptr;
-  for (const auto& command : commands) {
-    if (command->usage().path == invocation.path) chosen = command.get();
-  }
-  const absl::Status environment = SetFromEnvironment(flags, Getenv);
+int RunCommand(Command& command, const std::vector<std::string>& arguments, GlobalOptions& options,
+               FlagSet& flags) {
+  const std::string_view path = command.usage().path;
+  const absl::Status environment = SetFromEnvironment(
+      flags, options.has_etcd_name() ? EtcdEnvironment(options.program, path, Getenv) : Getenv);
   if (!environment.ok()) return Fail(MessageOf(environment), "It comes from an environment variable.");
-  chosen->AddFlags(flags);
-  const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(invocation.rest);
+  command.AddFlags(flags);
+  const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(arguments);
   if (!parsed.ok()) {
     return Fail(MessageOf(parsed.status()),
-                fmt::format("Run 'cairnctl {} --help' for usage.", invocation.path));
+                fmt::format("Run '{} {} --help' for usage.", node::ClientName(options.program), path));
   }
+  if (options.has_etcd_name()) flags.JoinRepeated("endpoints");
   CommandContext context(options);
   if (const absl::Status status = CheckTlsPaths(flags); !status.ok()) return context.Fail(status);
   DeduplicateGrpcLog();
-  return chosen->Run(context, *parsed);
+  return command.Run(context, *parsed);
+}
+
+int Run(node::ProgramName program, const std::vector<std::string>& arguments) {
+  if (program == node::ProgramName::kEtcdctl && Getenv("ETCDCTL_API") == "2")
+    return Fail("cairn does not support etcd's v2 API", "Unset ETCDCTL_API, or set it to 3.");
+  const std::string name(node::ClientName(program));
+  const Commands commands = AllCommands(program);
+  GlobalOptions options;
+  options.program = program;
+  BoltFlags bolt;
+  FlagSet flags;
+  options.AddTo(flags);
+  if (program == node::ProgramName::kEtcdutl) bolt.AddTo(flags);
+  const Invocation invocation = SplitInvocation(commands, flags, options.has_etcd_name(), arguments);
+  if (invocation.help) return Help(name, commands, invocation);
+  if (invocation.version) return Print(VersionText());
+  const std::string asked = invocation.PathWith(invocation.unknown.value_or(""));
+  if (options.has_etcd_name() && !WhyUnsupported(asked).empty())
+    return Fail(fmt::format("cairn does not support '{} {}'", name, asked), WhyUnsupported(asked));
+  for (const auto& command : commands) {
+    if (command->usage().path == invocation.path)
+      return RunCommand(*command, invocation.rest, options, flags);
+  }
+  if (!invocation.unknown.has_value()) return Help(name, commands, invocation);
+  return Fail(fmt::format("unknown command \"{}\" for \"{}{}{}\"", *invocation.unknown, name,
+                          invocation.path.empty() ? "" : " ", invocation.path),
+              fmt::format("Run '{} --help' for usage.", name));
 }
 
 }  // namespace
 }  // namespace cairn::ctl
 
-int main(int argc, char** argv) { return cairn::ctl::Run({argv + 1, argv + argc}); }
+int main(int argc, char** argv) {
+  return cairn::ctl::Run(cairn::node::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
+}

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <google/protobuf/stubs/common.h>
 #include <sys/resource.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,8 +16,10 @@
 #include "cairn_version.h"
 #include "cmd/cairnd/run_member.h"
 #include "cmd/cairnd/stop_signal.h"
+#include "kv/config/etcd_defaults.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
+#include "kv/config/program_name.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/limited_warning.h"
@@ -109,20 +112,10 @@ int Run(const Settings& settings, const FlagValues& flags) {
   return RunMember(settings, **stop);
 }
 
-int Main(const std::vector<std::string>& arguments) {
-  const absl::StatusOr<FlagValues> flags = ParseFlags(arguments, ReadEnvironment());
-  if (!flags.ok()) return Usage(flags.status());
-  if (flags->Switch("help")) {
-    fmt::print("{}", HelpText());
-    return kExitOk;
-  }
-  if (flags->Switch("version")) {
-    fmt::print("cairnd {} (commit {})\n", CAIRN_VERSION, CAIRN_COMMIT);
-    return kExitOk;
-  }
-  const absl::StatusOr<Settings> settings = MakeSettings(*flags, &DataDirectory::HoldsMember);
+int Start(const FlagValues& flags) {
+  const absl::StatusOr<Settings> settings = MakeSettings(flags, &DataDirectory::HoldsMember);
   if (!settings.ok()) {
-    for (const std::string& warning : flags->warnings()) PrintError(warning);
+    for (const std::string& warning : flags.warnings()) PrintError(warning);
     return Usage(settings.status());
   }
   DisableDeadlockDetection();
@@ -130,10 +123,43 @@ int Main(const std::vector<std::string>& arguments) {
   UseSystemResolver();
   // Errors only: gRPC's traces would show tokens.
   unsetenv("GRPC_VERBOSITY");  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
-  return Run(*settings, *flags);
+  return Run(*settings, flags);
+}
+
+// Tools parse etcd's four lines by position and by label.
+std::string EtcdVersionText() {
+  utsname system{};
+  uname(&system);
+  std::string_view architecture = system.machine;
+  if (architecture == "x86_64") architecture = "amd64";
+  if (architecture == "aarch64") architecture = "arm64";
+  return fmt::format("etcd Version: {}.0\nGit SHA: {}\nGo Version: none (cairn {})\nGo OS/Arch: linux/{}\n",
+                     kEtcdApiVersion, CAIRN_COMMIT, CAIRN_VERSION, architecture);
+}
+
+// Once its flags are parsed, etcd exits with 1 on any error, and with 0 after its removal from the cluster.
+int EtcdExitCode(int code) { return code == kExitOk || code == kExitRemoved ? kExitOk : kExitFailed; }
+
+int Main(bool as_etcd, const std::vector<std::string>& arguments) {
+  absl::StatusOr<FlagValues> flags = ParseFlags(arguments, ReadEnvironment());
+  if (!flags.ok()) return Usage(flags.status());
+  if (flags->Switch("help")) {
+    fmt::print("{}", HelpText());
+    return kExitOk;
+  }
+  if (flags->Switch("version")) {
+    fmt::print("{}", as_etcd ? EtcdVersionText() : "cairnd " CAIRN_VERSION " (commit " CAIRN_COMMIT ")\n");
+    return kExitOk;
+  }
+  if (!as_etcd) return Start(*flags);
+  UseEtcdDefaults(*flags);
+  return EtcdExitCode(Start(*flags));
 }
 
 }  // namespace
 }  // namespace cairn::node
 
-int main(int argc, char** argv) { return cairn::node::Main({argv + 1, argv + argc}); }
+int main(int argc, char** argv) {
+  namespace node = cairn::node;
+  return node::Main(node::ProgramNameOf(argv[0]) == node::ProgramName::kEtcd, {argv + 1, argv + argc});
+}

@@ -1,17 +1,20 @@
 #include "cmd/cairnd/run_member.h"
 
 #include <absl/synchronization/mutex.h>
+#include <absl/synchronization/notification.h>
 #include <fmt/format.h>
 #include <systemd/sd-daemon.h>
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 #include <utility>
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/node.h"
+#include "kv/node/node_conversion.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -42,9 +45,33 @@ int FailToStart(const absl::Status& status) {
   return IsRemovalError(status) ? kExitRemoved : kExitFailed;
 }
 
+// Keeps systemd's start timeout from expiring for as long as it exists.
+class StartTimeoutExtension {
+ public:
+  ~StartTimeoutExtension() {
+    done_.Notify();
+    thread_.join();
+    NotifySystemd("STATUS=");
+  }
+
+ private:
+  void Run() {
+    for (absl::Duration wait; !done_.WaitForNotificationWithTimeout(wait); wait = absl::Seconds(5))
+      NotifySystemd("EXTEND_TIMEOUT_USEC=90000000\nSTATUS=Converting etcd's data directory");
+  }
+
+  absl::Notification done_;
+  std::thread thread_{[this] { Run(); }};
+};
+
 class MemberRunner {
  public:
   MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
+
+  absl::Status PrepareDirectory() {
+    std::optional<StartTimeoutExtension> extension;
+    return ConvertEtcdDirectory(settings_, resources_, [&extension] { extension.emplace(); });
+  }
 
   // Starts the member and runs it until it stops. Returns the exit code, or nullopt to restart it.
   std::optional<int> RunOnce();
@@ -154,6 +181,7 @@ std::optional<int> MemberRunner::Repair(const Damage& damage, IfRepairFails if_f
 
 int RunMember(const Settings& settings, StopSignal& stop) {
   MemberRunner runner(settings, stop);
+  if (const absl::Status prepared = runner.PrepareDirectory(); !prepared.ok()) return FailToStart(prepared);
   while (true) {
     if (const std::optional<int> exit_code = runner.RunOnce()) return *exit_code;
   }

@@ -1,27 +1,47 @@
-"""The Debian package."""
+"""The Debian packages: cairn, and cairn-etcd, which puts it in the place of Debian's etcd."""
 
 import email.utils
 import os
 import pathlib
 import shutil
 
-from release import DOCUMENTS, Release
-from system import ROOT, run, write
+from release import ETCD_NAMES, Release
+from system import ROOT, link, run, write
 
 DEBIAN = ROOT / "deploy/package/debian"
 
 
-def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
-    root = work / "deb-root"
-    shutil.copytree(prefix, root / "usr")
-    for name, target in (("cairnd.default", "etc/default/cairnd"), ("copyright", f"usr/{DOCUMENTS}/copyright"),
-                         ("lintian-overrides", "usr/share/lintian/overrides/cairn")):
-        write(root / target, (DEBIAN / name).read_text(encoding="utf-8"))
+def pack(name: str, release: Release, root: pathlib.Path, *options: str) -> pathlib.Path:
+    documents = root / "usr/share/doc" / name
+    write(documents / "copyright", (DEBIAN / "copyright").read_text(encoding="utf-8"))
+    write(root / "usr/share/lintian/overrides" / name, (DEBIAN / name / "lintian-overrides").read_text(encoding="utf-8"))
     maintainer = f"{os.environ.get('DEBFULLNAME') or 'local build'} <{os.environ.get('DEBEMAIL') or 'nobody@cairn.invalid'}>"
-    write(root / "usr" / DOCUMENTS / "changelog.gz",
-          f"cairn ({release.version}) unstable; urgency=medium\n\n  * See the Git history for the changes.\n\n"
+    write(documents / "changelog.gz",
+          f"{name} ({release.version}) unstable; urgency=medium\n\n  * See the Git history for the changes.\n\n"
           f" -- {maintainer}  {email.utils.format_datetime(release.date)}\n")
     run("env", f"SOURCE_DATE_EPOCH={release.date.timestamp():.0f}",
-        "cpack", "--config", DEBIAN / "CPackConfig.cmake", "-B", work, "-R", release.version,
-        "-D", f"CPACK_INSTALLED_DIRECTORIES={root};/", "-D", f"CPACK_PACKAGE_CONTACT={maintainer}")
-    return next(work.glob("*.deb"))
+        "cpack", "--config", DEBIAN / name / "CPackConfig.cmake", "-B", root.parent, "-R", release.version,
+        "-D", f"CPACK_INSTALLED_DIRECTORIES={root};/", "-D", f"CPACK_PACKAGE_CONTACT={maintainer}", *options)
+    return next(root.parent.glob(f"{name}_*.deb"))
+
+
+def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
+    root = work / "deb-root"
+    shutil.copytree(prefix, root / "usr", symlinks=True)
+    write(root / "etc/default/cairnd", (DEBIAN / "cairn/cairnd.default").read_text(encoding="utf-8"))
+    return pack("cairn", release, root)
+
+
+def unit_directory() -> str:
+    """As this release's packages spell it. Under the other spelling, `dpkg -i` would delete our unit along with etcd-server's."""
+    legacy = "/lib/systemd/system" in run("dpkg-query", "--listfiles", "apt").splitlines()
+    return "lib/systemd/system" if legacy else "usr/lib/systemd/system"
+
+
+def build_etcd(release: Release, work: pathlib.Path) -> pathlib.Path:
+    root = work / "deb-etcd-root"
+    for name, program in ETCD_NAMES.items():
+        link(root / "usr/bin" / name, program)
+        link(root / f"usr/share/man/man1/{name}.1.gz", f"{program}.1.gz")
+    write(root / unit_directory() / "etcd.service", (ROOT / "deploy/etcd.service").read_text(encoding="utf-8"))
+    return pack("cairn-etcd", release, root, "-D", f"CPACK_DEBIAN_PACKAGE_DEPENDS=adduser, cairn (>= {release.version})")

@@ -1,4 +1,4 @@
-"""Builds the .deb, the tarball, the SBOM, the third-party notices and their checksums."""
+"""Builds the Debian packages, the tarball, the SBOM, the third-party notices and their checksums."""
 
 import argparse
 import os
@@ -39,6 +39,7 @@ def pack(pgo: bool, work: pathlib.Path) -> pathlib.Path:
     release.stage(described, prefix)
     results.mkdir()
     shutil.move(deb.build(described, prefix, work), results)
+    shutil.move(deb.build_etcd(described, work), results)
     shutil.move(tarball.build(described, prefix, work), results)
     for name in ("sbom.cdx.json", "THIRD-PARTY-NOTICES"):
         shutil.copy(prefix / release.DOCUMENTS / name, results)
@@ -51,7 +52,7 @@ def publish(results: pathlib.Path, out: pathlib.Path) -> list[pathlib.Path]:
     out.mkdir(parents=True, exist_ok=True)
     sums = out / signing.SUMS
     previous = sums.read_text(encoding="utf-8", errors="replace").split() if sums.exists() else []
-    for package in [*out.glob("cairn_*.deb"), *out.glob("cairn-*.tar.gz")]:
+    for package in [*out.glob("cairn*.deb"), *out.glob("cairn-*.tar.gz")]:
         if package.name in previous:
             package.unlink()
     sums.with_suffix(".sig").unlink(missing_ok=True)

@@ -8,9 +8,10 @@ import shutil
 import linked
 import manuals
 import sbom
-from system import ROOT, run, write
+from system import ROOT, link, run, write
 
 DOCUMENTS = "share/doc/cairn"
+ETCD_NAMES = {"etcd": "cairnd", "etcdctl": "cairnctl", "etcdutl": "cairnctl"}
 
 
 @dataclasses.dataclass
@@ -47,6 +48,9 @@ def stage(release: Release, prefix: pathlib.Path) -> None:
         write(prefix / f"share/man/man1/{program.name}.1.gz",
               manuals.man_page(program.name, pages, release.version.split("+")[0], f"{release.date:%Y-%m-%d}"))
         write(prefix / "share/bash-completion/completions" / program.name, manuals.completion(program, pages))
+    # Not in bin/, where they would hide or overwrite an installed etcd.
+    for name, target in ETCD_NAMES.items():
+        link(prefix / "libexec/cairn" / name, f"../../bin/{target}")
     write(prefix / DOCUMENTS / "THIRD-PARTY-NOTICES", sbom.notices(release.components))
     write(prefix / DOCUMENTS / "sbom.cdx.json", sbom.cyclonedx(release.version, release.date, release.pgo, release.components))
     for name, directory in (("cairnd.service", "lib/systemd/system"), ("prometheus-alerts.yml", "share/cairn"),

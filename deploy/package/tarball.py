@@ -7,10 +7,10 @@ import shutil
 
 import linked
 from release import DOCUMENTS, Release
-from system import run, write
+from system import ROOT, run, write
 
 # Part of a base system, with stable sonames. The host's copies get its security updates.
-HOST_LIBRARIES = {"libc", "libm", "libstdc++", "libgcc_s", "libssl", "libcrypto", "libcrypt", "libsystemd",
+HOST_LIBRARIES = {"libc", "libm", "libresolv", "libstdc++", "libgcc_s", "libssl", "libcrypto", "libcrypt", "libsystemd",
                   "libz", "libzstd", "liblz4", "liblzma"}
 
 
@@ -43,7 +43,7 @@ def requirements(sonames: set[str], elves: list[pathlib.Path]) -> str:
 
 def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
     root = work / f"cairn-{release.version}-linux-{platform.machine()}"
-    shutil.copytree(prefix, root)
+    shutil.copytree(prefix, root, symlinks=True)
     programs = sorted((root / "bin").iterdir())
     from_host = bundle_libraries(programs, root / "lib/cairn")
     for program in programs:
@@ -51,9 +51,12 @@ def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib
         run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/cairn", program)
     unit = root / "lib/systemd/system/cairnd.service"
     write(unit, unit.read_text(encoding="utf-8").replace("/usr/bin/cairnd", "/usr/local/bin/cairnd"))
+    # Not in lib/systemd, where it would override the unit of an installed etcd.
+    write(root / "share/cairn/etcd.service",
+          (ROOT / "deploy/etcd.service").read_text(encoding="utf-8").replace("/usr/bin/etcd", "/usr/local/libexec/cairn/etcd"))
     write(root / DOCUMENTS / "README",
           f"cairn {release.version}\n\n`bin/cairnctl cluster up` starts a local cluster. Keep bin/ and lib/ together.\n"
-          "The systemd unit expects them in /usr/local.\n\n"
+          "The systemd units expect them in /usr/local. libexec/cairn has the programs under etcd's names.\n\n"
           "The host must provide these shared libraries, with at least these symbol versions:\n\n"
           + requirements(from_host, [*programs, *(root / "lib/cairn").iterdir()]))
     archive = work / f"{root.name}.tar.gz"

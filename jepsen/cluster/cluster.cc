@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -43,7 +44,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(3 * options.nodes));
   std::string members;
   for (std::size_t i = 0; i < options.nodes; ++i) {
-    const std::string name = fmt::format("n{}", i + 1);
+    const std::string name = fmt::format("{}{}", options.name_prefix, i + 1);
     NodeConfig config{.name = name,
                       .client_port = ports[3 * i],
                       .peer_port = ports[3 * i + 1],
@@ -106,6 +107,17 @@ absl::Status Cluster::Start(std::size_t node) {
   return status;
 }
 
+void Cluster::Kill(const std::vector<std::size_t>& nodes) {
+  for (const std::size_t node : nodes) nodes_[node]->Signal(SIGKILL);
+  for (const std::size_t node : nodes) nodes_[node]->Kill();
+}
+
+void Cluster::KillAll() {
+  std::vector<std::size_t> all(servers());
+  std::iota(all.begin(), all.end(), 0);
+  Kill(all);
+}
+
 absl::Status Cluster::WaitServing(std::size_t node, milliseconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
   absl::Status last;
@@ -163,6 +175,19 @@ absl::Status Cluster::CheckAlive() {
                                            end->description(), node->config().log));
   }
   return absl::OkStatus();
+}
+
+absl::Status Cluster::Await(const std::string& what, milliseconds timeout,
+                            absl::FunctionRef<bool()> condition) {
+  absl::Status alive;
+  const bool ended = PollUntil(timeout, [&] {
+    alive = CheckAlive();
+    return !alive.ok() || condition();
+  });
+  if (ended) return alive;
+  if (interrupted) return absl::CancelledError("interrupted");
+  return absl::DeadlineExceededError(
+      fmt::format("timed out after {} ms waiting for {}", timeout.count(), what));
 }
 
 // ---- Members ----

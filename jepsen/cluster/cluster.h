@@ -34,6 +34,7 @@ struct ClusterOptions {
   // Null selects proxies on loopback. Must outlive the cluster.
   Namespaces* namespaces = nullptr;
   bool secure = false;  // Mutual TLS on client and peer ports; certificates are written to `directory`/certs.
+  std::string name_prefix = "n";  // Followed by the number, in the name of a member.
 };
 
 // A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
@@ -56,6 +57,9 @@ class Cluster {
 
   absl::Status StartAll();
   absl::Status Start(std::size_t node);
+  // Sends SIGKILL to the members at the same time, and waits for their exits.
+  void Kill(const std::vector<std::size_t>& nodes);
+  void KillAll();
 
   // Waits until `node` serves a linearizable read. Fails if any server exits unexpectedly.
   absl::Status WaitServing(std::size_t node, std::chrono::milliseconds timeout);
@@ -67,6 +71,9 @@ class Cluster {
 
   // Fails if a server has exited and no fault allowed it.
   absl::Status CheckAlive();
+  // Polls `condition`, which an error calls `what`. Fails if any server exits unexpectedly.
+  absl::Status Await(const std::string& what, std::chrono::milliseconds timeout,
+                     absl::FunctionRef<bool()> condition);
 
   // Returns NotFound if `node` is not a member.
   absl::StatusOr<std::uint64_t> MemberId(std::size_t node);

@@ -15,19 +15,18 @@ std::string NodeConfig::peer_url() const { return url(proxy_port); }
 
 Node::Node(std::string server, NodeConfig config, std::vector<std::string> flags,
            std::vector<std::string> environment)
-    : server_(std::move(server)),
+    : program_{.server = std::move(server), .flags = std::move(flags)},
       config_(std::move(config)),
-      flags_(std::move(flags)),
       environment_(std::move(environment)),
       clock_(config_.directory + ".clock") {}
 
 absl::Status Node::Start() {
   const std::string client_url = config_.url(config_.client_port);
   ProcessOptions options{
-      .command = {server_, "--name", config_.name, "--data-dir", data(), "--listen-client-urls", client_url,
-                  "--advertise-client-urls", client_url, "--listen-peer-urls", config_.url(config_.peer_port),
-                  "--initial-advertise-peer-urls", config_.peer_url(), "--initial-cluster",
-                  membership_.initial_cluster, "--initial-cluster-state",
+      .command = {program_.server, "--name", config_.name, "--data-dir", data(), "--listen-client-urls",
+                  client_url, "--advertise-client-urls", client_url, "--listen-peer-urls",
+                  config_.url(config_.peer_port), "--initial-advertise-peer-urls", config_.peer_url(),
+                  "--initial-cluster", membership_.initial_cluster, "--initial-cluster-state",
                   membership_.joins ? "existing" : "new"},
       .log = config_.log,
       .environment = environment_,
@@ -35,7 +34,7 @@ absl::Status Node::Start() {
       .network = config_.network};
   // The test clock is slower to read, so measurements run without it.
   if (config_.gated) options.environment.push_back(clock_.variable());
-  options.command.insert(options.command.end(), flags_.begin(), flags_.end());
+  options.command.insert(options.command.end(), program_.flags.begin(), program_.flags.end());
   process_ = std::make_unique<Process>(std::move(options));
   return process_->Start();
 }

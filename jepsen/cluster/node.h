@@ -43,6 +43,12 @@ class Node {
   const NodeConfig& config() const { return config_; }
   std::string data() const { return config_.directory + "/data"; }
 
+  struct Program {
+    std::string server;
+    std::vector<std::string> flags;
+  };
+  Program& program() { return program_; }  // A change takes effect at the next Start().
+
   // The values of --initial-cluster and --initial-cluster-state (`joins` means "existing").
   struct Membership {
     std::string initial_cluster;
@@ -76,9 +82,8 @@ class Node {
   void set_disk(std::unique_ptr<SmallDisk> disk) { disk_ = std::move(disk); }
 
  private:
-  const std::string server_;
+  Program program_;
   const NodeConfig config_;
-  const std::vector<std::string> flags_;
   const std::vector<std::string> environment_;
   ClockFile clock_;
   Membership membership_;

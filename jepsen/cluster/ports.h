@@ -12,7 +12,7 @@ namespace cairn::jepsen {
 absl::Status CheckPort(std::uint16_t port);
 
 // Finds unused ports below the ephemeral range, so that no outgoing connection takes one while its server is
-// down. The scan starts at a random port, to avoid collisions between concurrent runs.
+// down. No other call, in any process, returns them again until this process exits.
 absl::StatusOr<std::vector<std::uint16_t>> FreePorts(std::size_t count);
 
 }  // namespace cairn::jepsen

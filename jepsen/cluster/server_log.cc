@@ -15,6 +15,18 @@ std::vector<std::string> ServerLog::NewLines() {
   return lines;
 }
 
+std::string WordAfter(std::string_view line, std::string_view label) {
+  const std::size_t at = line.find(label);
+  if (at == std::string_view::npos) return "";
+  line.remove_prefix(at + label.size());
+  return std::string(line.substr(0, line.find(' ')));
+}
+
+std::string LeaderIn(std::string_view line) {
+  const std::string winner = WordAfter(line, " leading leader=");
+  return winner.empty() ? WordAfter(line, " following leader=") : winner;
+}
+
 bool ReportsDamage(std::string_view line) {
   for (const char* words :
        {" is corrupt", " is damaged", "to repair itself", "lacks entries that it had acknowledged"}) {

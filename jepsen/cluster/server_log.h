@@ -21,6 +21,11 @@ class ServerLog {
   std::streamoff offset_ = 0;
 };
 
+// The word after `label`; empty if there is none.
+std::string WordAfter(std::string_view line, std::string_view label);
+// The leader that a line of cairnd's log announces; empty if there is none.
+std::string LeaderIn(std::string_view line);
+
 // Classifiers for a line of cairnd's log.
 bool ReportsDamage(std::string_view line);
 bool AsksForReplacement(std::string_view line);

@@ -1,6 +1,4 @@
 // Crashes members with SIGKILL.
-#include <csignal>
-
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
@@ -12,9 +10,7 @@ class Kill final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     killed_ = PickVictims(cluster, rng);
-    // Signal all before waiting for any, so that they die at the same time.
-    for (const std::size_t node : killed_) cluster.node(node).Signal(SIGKILL);
-    for (const std::size_t node : killed_) cluster.node(node).Kill();
+    cluster.Kill(killed_);
     return FaultAt(killed_, "killed");
   }
 

@@ -56,6 +56,22 @@ absl::Status CheckEqualHashes(Cluster& cluster) {
   return absl::DataLossError(fmt::format("members differ at revision {}:{}", revision, detail));
 }
 
+absl::Status CheckEqualDigests(Cluster& cluster) {
+  kv::client::Maintenance& maintenance = cluster.client().maintenance();
+  absl::Status equal;
+  CAIRN_RETURN_IF_ERROR(cluster.Retry([&]() -> absl::Status {
+    CAIRN_ASSIGN_OR_RETURN(const v1::DigestResponse first, maintenance.Digest(0, 0));
+    for (std::size_t node = 1; node < cluster.size(); ++node) {
+      CAIRN_ASSIGN_OR_RETURN(const v1::DigestResponse other, maintenance.Digest(node, first.index()));
+      if (!other.known()) return absl::UnavailableError(fmt::format("n{} lacks the digest", node + 1));
+      if (other.digest() != first.digest())
+        equal = absl::DataLossError(fmt::format("n1 and n{} differ after entry {}", node + 1, first.index()));
+    }
+    return absl::OkStatus();
+  }));
+  return equal;
+}
+
 absl::Status StopAll(Cluster& cluster) {
   absl::Status first;
   for (std::size_t node = 0; node < cluster.servers(); ++node) {

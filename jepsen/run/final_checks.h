@@ -13,6 +13,9 @@ namespace cairn::jepsen {
 // Checks that HashKV at the current revision is equal on all members. Waits for lagging ones.
 absl::Status CheckEqualHashes(Cluster& cluster);
 
+// Checks that cairn's members have the same state digest, which also covers leases and users.
+absl::Status CheckEqualDigests(Cluster& cluster);
+
 // Stops all servers, and checks that they exit gracefully.
 absl::Status StopAll(Cluster& cluster);
 

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <csignal>
-
 #include "jepsen/cluster/prober.h"
 #include "raft/base/status.h"
 
@@ -14,20 +12,6 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kRecoveryTimeout{30'000};
 constexpr std::int64_t kOperationsBetweenKills = 200;  // Successful ones.
-
-absl::Status WaitForLoad(const FaultSchedule::Parts& parts) {
-  const std::int64_t goal = parts.recorder.counts().ok + kOperationsBetweenKills;
-  const auto end = std::chrono::steady_clock::now() + kRecoveryTimeout;
-  while (parts.recorder.counts().ok < goal) {
-    if (!Pause(milliseconds(5))) return absl::CancelledError("interrupted");
-    CAIRN_RETURN_IF_ERROR(parts.cluster.CheckAlive());
-    if (std::chrono::steady_clock::now() > end) {
-      return absl::DeadlineExceededError(fmt::format("no {} operations succeeded within {} ms",
-                                                     kOperationsBetweenKills, kRecoveryTimeout.count()));
-    }
-  }
-  return absl::OkStatus();
-}
 
 absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds downtime) {
   // With fewer than three members, no majority remains.
@@ -42,14 +26,18 @@ absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds downtime
 }
 
 absl::Status KillAll(Cluster& cluster) {
-  // Signal all before waiting for any, so that they die at the same time.
-  for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Signal(SIGKILL);
-  for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Kill();
+  cluster.KillAll();
   CAIRN_RETURN_IF_ERROR(cluster.StartAll());
   return cluster.WaitAllServing(kRecoveryTimeout);
 }
 
 }  // namespace
+
+absl::Status WaitForLoad(const FaultSchedule::Parts& parts) {
+  const std::int64_t goal = parts.recorder.counts().ok + kOperationsBetweenKills;
+  return parts.cluster.Await(fmt::format("{} successful operations", kOperationsBetweenKills),
+                             kRecoveryTimeout, [&] { return parts.recorder.counts().ok >= goal; });
+}
 
 absl::Status KillRepeatedly(const FaultSchedule::Parts& parts, const KillOptions& options, Rng& rng) {
   for (int kill = 0; kill < options.times; ++kill) {

@@ -11,4 +11,7 @@ namespace cairn::jepsen {
 // once, or in turn; then the others must acknowledge a write before each restart. Main thread only.
 absl::Status KillRepeatedly(const FaultSchedule::Parts& parts, const KillOptions& options, Rng& rng);
 
+// Waits until enough further operations have succeeded for the next kill to put some at risk.
+absl::Status WaitForLoad(const FaultSchedule::Parts& parts);
+
 }  // namespace cairn::jepsen

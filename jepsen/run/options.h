@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "jepsen/cluster/leader_fault.h"
@@ -26,6 +27,13 @@ struct KillOptions {
   bool all_at_once = false;
 };
 
+// Options of `cairn-torture migrate`, which replaces etcd with cairn.
+struct MigrationOptions {
+  std::string way = "live";  // Or "swap".
+  std::string etcd = "/usr/bin/etcd";
+  std::vector<std::pair<std::string, std::string>> faults;  // Step and fault, as given to --at.
+};
+
 // The configuration of a run.
 struct RunOptions {
   std::string target = "cairn";  // Or "etcd". Selects the available faults and the known bugs.
@@ -41,8 +49,9 @@ struct RunOptions {
   std::string password;
 
   std::chrono::seconds time{60};
-  std::optional<FailoverOptions> failover;  // Replaces `time` and `nemeses`.
-  std::optional<KillOptions> kills;         // Likewise.
+  std::optional<FailoverOptions> failover;    // Replaces `time` and `nemeses`.
+  std::optional<KillOptions> kills;           // Likewise.
+  std::optional<MigrationOptions> migration;  // Likewise.
   std::uint64_t seed = 1;
   std::vector<std::string> nemeses;    // As given to --nemesis.
   std::vector<std::string> workloads;  // As given to --workload; they run concurrently.

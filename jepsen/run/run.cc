@@ -22,6 +22,7 @@
 #include "jepsen/run/fault_schedule.h"
 #include "jepsen/run/final_checks.h"
 #include "jepsen/run/kills.h"
+#include "jepsen/run/migration.h"
 #include "jepsen/run/progress.h"
 #include "jepsen/run/selection.h"
 #include "jepsen/run/server_sizes.h"
@@ -65,7 +66,9 @@ class Torture {
  private:
   absl::StatusOr<std::unique_ptr<Cluster>> MakeCluster();
   void MakeNamespaces();
+  absl::Status StartCluster();
   absl::Status EnableAuth();
+  absl::Status ReadVersion();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
   void StartWorkloads();
   absl::Status InjectFaults(Progress& progress);
@@ -81,6 +84,7 @@ class Torture {
   std::vector<const WorkloadKind*> kinds_;
   std::unique_ptr<Namespaces> namespaces_;  // Null with proxies.
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<Migration> migration_;  // Null unless the run begins on etcd.
   std::unique_ptr<HistoryWriter> writer_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<FaultLog> faults_;
@@ -175,25 +179,38 @@ absl::Status Torture::Prepare() {
     return absl::FailedPreconditionError(options_.folder + " has a run in it already; name another folder");
   }
   CAIRN_ASSIGN_OR_RETURN(cluster_, MakeCluster());
+  if (const std::optional<MigrationOptions>& migration = options_.migration) {
+    CAIRN_ASSIGN_OR_RETURN(migration_, migration->way == "swap"
+                                           ? PrepareSwap(*migration, *cluster_)
+                                           : PrepareTakeover(*migration, *cluster_, options_.folder));
+  }
   CAIRN_ASSIGN_OR_RETURN(faults_, FaultLog::Create(PathOf("faults.jsonl")));
   const Header header{.workload = kinds_.size() == 1 ? std::string(kinds_.front()->name) : "mixed",
                       .nodes = static_cast<std::uint32_t>(cluster_->size()),
                       .seed = options_.seed,
-                      .known_bugs = KnownBugsOf(options_.target)};
+                      .known_bugs = migration_ ? migration_->known_bugs() : KnownBugsOf(options_.target)};
   CAIRN_ASSIGN_OR_RETURN(writer_, HistoryWriter::Create(PathOf("history.jsonl"), header));
   for (std::size_t node = 0; options_.target == "cairn" && node < cluster_->servers(); ++node) {
     monitor_.Follow(cluster_->node(node).config().log);
   }
+  return migration_ ? absl::OkStatus() : StartCluster();
+}
+
+absl::Status Torture::StartCluster() {
   CAIRN_RETURN_IF_ERROR(cluster_->StartAll());
   if (!options_.user.empty()) {
     CAIRN_RETURN_IF_ERROR(Annotate(cluster_->client().cluster().MemberList().status(), "cannot log in"));
   }
   CAIRN_RETURN_IF_ERROR(Annotate(cluster_->WaitAllServing(kStartUp), "the cluster does not start"));
   if (options_.secure) CAIRN_RETURN_IF_ERROR(Annotate(EnableAuth(), "cannot enable auth"));
+  for (const std::string& note : nemeses_.notes) fmt::print(stderr, "{}\n", note);
+  return ReadVersion();
+}
+
+absl::Status Torture::ReadVersion() {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::pb::StatusResponse status,
                          cluster_->client().maintenance().Status(0));
   version_ = status.version();
-  for (const std::string& note : nemeses_.notes) fmt::print(stderr, "{}\n", note);
   return absl::OkStatus();
 }
 
@@ -218,6 +235,7 @@ void Torture::StartWorkloads() {
             return ClocksGained{.lower = gain.LowerBound().count(),
                                 .upper = gain.UpperBound(std::chrono::steady_clock::now()).count()};
           }};
+  if (migration_) migration_->AddClients(stage);
   for (const WorkloadKind* kind : kinds_) {
     if (kinds_.size() > 1) {
       parts_.push_back(std::make_unique<Recorder>(*recorder_, std::string(kind->name)));
@@ -253,6 +271,10 @@ absl::Status Torture::InjectFaults(Progress& progress) {
                                    .progress = progress,
                                    .monitor = monitor_,
                                    .overlap_member_changes = options_.target == "cairn"};
+  if (migration_) {
+    CAIRN_RETURN_IF_ERROR(migration_->Run(parts));
+    return ReadVersion();
+  }
   if (options_.kills) {
     Rng rng(options_.seed);
     return KillRepeatedly(parts, *options_.kills, rng);
@@ -290,6 +312,7 @@ void Torture::Execute() {
     read = workloads_[i]->FinalRead();
   checks_.Add("final reads", read);
   if (healed.ok()) checks_.Add("members are equal", CheckEqualHashes(*cluster_));
+  if (healed.ok() && migration_) checks_.Add("digests are equal", CheckEqualDigests(*cluster_));
   workloads_.clear();
 }
 
@@ -324,6 +347,7 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
   if (summary.ok() && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\n{}\n", *summary);
   const RunVerdict run_verdict = checks_.run_verdict();
   const Recorder::Counts counts = recorder_->counts();
+  migration_.reset();
   cluster_.reset();
   if (run_verdict == RunVerdict::kPass && !options_.keep) {
     std::error_code ignored;
@@ -332,6 +356,8 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
   std::string verdict_line =
       fmt::format("{} operations, {} faults, seed {}", counts.ok + counts.failed + counts.unknown,
                   faults_->count(), options_.seed);
+  if (options_.migration && faults_->count() > 0)
+    verdict_line = fmt::format("{}; {}", faults_->Outcomes(), verdict_line);
   if (!failover_.empty()) verdict_line = fmt::format("fail-over: {}; {}", failover_, verdict_line);
   if (run_verdict != RunVerdict::kPass)
     verdict_line = fmt::format("{} ({})", checks_.reasons(), verdict_line);

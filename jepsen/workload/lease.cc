@@ -186,9 +186,11 @@ absl::Status Lease::ReadLease(LoadClient& client, TrackedLease& held) {
                                client.client().lease().TimeToLive(
                                    held.lease, kv::client::AttachedKeys::kLeaveOut, client.call_options()));
         operation.revision = response.header().revision();
-        operation.fields["alive"] = response.ttl() >= 0;
+        // In etcd, an overdue lease has a negative TTL until it is revoked, which an alarm delays.
+        const bool alive = response.ttl() >= 0 || response.grantedttl() > 0;
+        operation.fields["alive"] = alive;
         operation.fields["left"] = response.ttl();
-        held.gone = held.gone || response.ttl() < 0;
+        held.gone = held.gone || !alive;
         return absl::OkStatus();
       });
 }

@@ -18,10 +18,17 @@ namespace pb = kv::client::pb;
 constexpr std::uint64_t kKeysAtATime = 5;
 constexpr std::uint64_t kOperationsPerKey = 400;
 
+WorkloadContext WithSourceEndpoints(WorkloadContext context) {
+  context.endpoints.insert(context.endpoints.end(), context.source_endpoints.begin(),
+                           context.source_endpoints.end());
+  return context;
+}
+
 class Register final : public Workload {
  public:
   explicit Register(const WorkloadContext& context)
-      : context_(context), threads_(context, [this](LoadClient& client) { return Step(client); }) {}
+      : context_(context),
+        threads_(WithSourceEndpoints(context), [this](LoadClient& client) { return Step(client); }) {}
 
   void Stop() override { threads_.Stop(); }
   absl::Status FinalRead() override;
@@ -58,6 +65,8 @@ absl::Status Register::Get(LoadClient& client, const std::string& key) {
     request.set_key(key);
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
                            client.client().kv().Get(request, client.call_options()));
+    if (client.node() > context_.endpoints.size() && !context_.source_is_current())
+      return absl::FailedPreconditionError("ignored: a read from etcd after a cut-over has started");
     operation.revision = response.header().revision();
     const bool found = response.kvs_size() > 0;
     operation.fields["value"] = found ? nlohmann::json(response.kvs(0).value()) : nlohmann::json(nullptr);

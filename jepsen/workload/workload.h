@@ -35,6 +35,10 @@ struct WorkloadContext {
   std::function<std::optional<Nanoseconds>()> healthy_since = [] { return std::nullopt; };
   // Thread-safe.
   std::function<ClocksGained()> clocks = [] { return ClocksGained(); };
+  // The members of an etcd cluster that this one follows. The register workload has clients there too.
+  std::vector<kv::client::Endpoint> source_endpoints = {};
+  // False once reads from that cluster may be stale. Thread-safe.
+  std::function<bool()> source_is_current = [] { return true; };
 };
 
 // Generates and records client operations while faults are injected. The checkers (jepsen/checker/registry.h)

@@ -36,6 +36,7 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
   switch (kind) {
     case CommandKind::kPut:
     case CommandKind::kLeaseGrant:
+    case CommandKind::kSourceChanges:
       if (alarms.Has(AlarmType::kCorrupt)) return errors::Corrupt();
       return IsOutOfSpace(writer) ? errors::NoSpace() : absl::OkStatus();
     case CommandKind::kDeleteRange:
@@ -56,6 +57,10 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
     case CommandKind::kAuthChange:
     case CommandKind::kLogin:
     case CommandKind::kRaiseClusterVersion:
+    case CommandKind::kFollowState:
+    case CommandKind::kSourcePart:
+    case CommandKind::kSourceLeases:
+    case CommandKind::kSourceAuth:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
     case CommandKind::kReportCorruptionState:

@@ -1,3 +1,5 @@
+#include "kv/apply/authorize.h"
+
 #include "etcd/rpc.pb.h"
 #include "kv/apply/request.h"
 #include "kv/auth/errors.h"
@@ -17,6 +19,11 @@ bool NeedsNoUser(CommandKind kind) {
     case CommandKind::kPublishMember:
     case CommandKind::kLeaseRenew:
     case CommandKind::kLeaseExpire:
+    case CommandKind::kFollowState:
+    case CommandKind::kSourceChanges:
+    case CommandKind::kSourcePart:
+    case CommandKind::kSourceLeases:
+    case CommandKind::kSourceAuth:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
     case CommandKind::kReportCorruptionState:
@@ -26,7 +33,8 @@ bool NeedsNoUser(CommandKind kind) {
   }
 }
 
-// For a user without the root role. Appends the leases whose keys must be writable as well.
+}  // namespace
+
 bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vector<LeaseId>& leases) {
   switch (command.kind) {
     case CommandKind::kPut: {
@@ -57,8 +65,6 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
       return false;
   }
 }
-
-}  // namespace
 
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
   if (NeedsNoUser(command.kind) || Sabotaged("auth-not-checked-at-apply")) return Rejection{};

@@ -24,6 +24,7 @@ raft::Priority PriorityOfCommand(std::string_view command) {
     case CommandKind::kSessionRenew:
     case CommandKind::kLogin:  // A keepalive stream starts with a login.
     case CommandKind::kReportDisk:
+    case CommandKind::kFollowState:
       return raft::Priority::kUrgent;
     case CommandKind::kAlarm:  // The body comes from the client, which could pad it.
       return decoded->body.size() <= kAlarmBytes ? raft::Priority::kUrgent : raft::Priority::kOrdinary;

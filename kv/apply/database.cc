@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kv/apply/state_machine.h"
+#include "kv/model/errors.h"
 #include "kv/store/attached_keys.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/store.h"
@@ -43,6 +44,10 @@ class StoreDatabase final : public KvDatabase {
   [[nodiscard]] ClusterVersion cluster_version() const override {
     return store_->generation()->cluster_version();
   }
+  [[nodiscard]] FollowState follow() const override { return store_->generation()->follow(); }
+  [[nodiscard]] const std::atomic<FollowPhase>& follow_phase() const override {
+    return machine_.follow_phase();
+  }
   absl::StatusOr<std::optional<std::string>> FirstLeasedKey(LeaseId id, std::string_view from) override {
     return FirstAttachedKey(store_->generation()->kv(), id, from);
   }
@@ -52,10 +57,11 @@ class StoreDatabase final : public KvDatabase {
   }
   LeaseState leases() override {
     const std::shared_ptr<Generation> generation = store_->generation();
-    return {.leases = std::shared_ptr<const LeaseTable>(generation, &generation->leases()),
-            .sessions = std::shared_ptr<const SessionTable>(generation, &generation->sessions()),
-            .time = generation->state().time,
-            .expiry_suspended = generation->alarms()->Has(AlarmType::kCorrupt)};
+    return {
+        .leases = std::shared_ptr<const LeaseTable>(generation, &generation->leases()),
+        .sessions = std::shared_ptr<const SessionTable>(generation, &generation->sessions()),
+        .time = generation->state().time,
+        .expiry_suspended = generation->alarms()->Has(AlarmType::kCorrupt) || SuspendsExpiry(follow_phase())};
   }
   [[nodiscard]] const LeaseCounts& lease_counts() const override { return machine_.lease_counts(); }
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) override {
@@ -69,7 +75,10 @@ class StoreDatabase final : public KvDatabase {
   absl::Status CheckTable(const std::string& path) override {
     return store_->generation()->kv().CheckTable(path);
   }
-  absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() override { return store_->MakeImage(); }
+  absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() override {
+    if (follow_phase() == FollowPhase::kLoading) return errors::LoadingFromEtcd();
+    return store_->MakeImage();
+  }
   absl::Status Close() override { return store_->Close(); }
 
  private:

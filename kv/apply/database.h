@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,6 +18,7 @@
 #include "kv/lease/lease_counts.h"
 #include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"
+#include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/store/digest.h"
@@ -95,6 +97,9 @@ class KvDatabase {
   [[nodiscard]] virtual std::shared_ptr<const Alarms> alarms() const = 0;
   [[nodiscard]] virtual std::shared_ptr<const auth::State> auth() const = 0;
   [[nodiscard]] virtual ClusterVersion cluster_version() const = 0;
+  [[nodiscard]] virtual FollowState follow() const = 0;
+  [[nodiscard]] virtual const std::atomic<FollowPhase>& follow_phase()
+      const = 0;  // Cheap enough for every call.
   // The smallest key at or above `from` that is attached to a lease. Thread-safe.
   virtual absl::StatusOr<std::optional<std::string>> FirstLeasedKey(LeaseId id, std::string_view from) = 0;
 

@@ -57,6 +57,16 @@ CommandHandler FindHandler(CommandKind kind) {
       return ApplyLogin;
     case CommandKind::kRaiseClusterVersion:
       return ApplyRaiseClusterVersion;
+    case CommandKind::kFollowState:
+      return ApplyFollowState;
+    case CommandKind::kSourceChanges:
+      return ApplySourceChanges;
+    case CommandKind::kSourcePart:
+      return ApplySourcePart;
+    case CommandKind::kSourceLeases:
+      return ApplySourceLeases;
+    case CommandKind::kSourceAuth:
+      return ApplySourceAuth;
   }
   return nullptr;
 }
@@ -74,6 +84,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context,
                     context.index, static_cast<int>(command.kind), command.version));
   }
   if (absl::Status rejected = CheckClusterVersion(context.writer, command.kind); !rejected.ok()) {
+    return RejectedResult(context, std::move(rejected));
+  }
+  if (absl::Status rejected = CheckAuthority(context.writer, command.kind); !rejected.ok()) {
     return RejectedResult(context, std::move(rejected));
   }
   if (context.writer.auth().enabled) {

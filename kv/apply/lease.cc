@@ -102,8 +102,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   const auto request = ParseBody<v1::ExpireLeases>(body);
   if (!request) return UndecodableLeaseRequest(context);
   Writer& writer = context.writer;
-  // Expiry is suspended until the CORRUPT alarm is disarmed.
-  if (writer.alarms().Has(AlarmType::kCorrupt))
+  if (writer.alarms().Has(AlarmType::kCorrupt) || SuspendsExpiry(writer.follow().phase))
     return FinishResult(context, MessageWriter(context.pin_bytes));
   // Skips leases that were renewed after this entry was proposed.
   std::vector<LeaseId> ended;

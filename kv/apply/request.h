@@ -95,6 +95,11 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAuthChange(ApplyContext& context,
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext& context,
                                                                    std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyFollowState(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceChanges(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplySourcePart(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceLeases(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceAuth(ApplyContext& context, std::string_view body);
 
 // Checks the cluster version, permissions and alarms, then calls the command's handler. Returns
 // FailedPrecondition for an unknown kind or version.
@@ -105,6 +110,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context,
 absl::Status CheckAlarms(const Writer& writer, CommandKind kind);
 // Whether the cluster version allows a command of this kind.
 absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind);
+// While etcd is the authority, only its data is applied; otherwise it never is.
+absl::Status CheckAuthority(const Writer& writer, CommandKind kind);
 // Checks the principal's permission for the command against the auth state at this log index.
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command);
 // Whether NOSPACE is raised or no majority of voters has free disk space.

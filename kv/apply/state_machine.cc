@@ -55,7 +55,9 @@ absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
       return result.status();
     }
     if (item.done != nullptr) DeferResponse(item, *std::move(result));
-    if (writer_->full() || pending_bytes_ >= kMaxPendingBytes) CAIRN_RETURN_IF_ERROR(Commit());
+    // A load closes the API before any of its records is visible.
+    const bool new_phase = writer_->follow().phase != follow_phase_.load(std::memory_order_relaxed);
+    if (writer_->full() || pending_bytes_ >= kMaxPendingBytes || new_phase) CAIRN_RETURN_IF_ERROR(Commit());
   }
   return Commit();
 }
@@ -123,8 +125,16 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raf
 absl::Status KvStateMachine::Commit() {
   CAIRN_RETURN_IF_ERROR(writer_->Commit());
   const Writer::Visible visible = writer_->TakeVisible();
+  if (follow_phase_ != writer_->follow().phase) {
+    follow_phase_ = writer_->follow().phase;
+    if (follow_phase_ == FollowPhase::kComplete) store_.StartFlush();  // A restart then needs no etcd.
+  }
   if (feed_ != nullptr) {
-    if (!visible.revisions.empty()) feed_->OnRevisions(visible.revisions);
+    if (visible.skipped) {
+      feed_->OnStateReplaced(writer_->revision(), writer_->compacted());
+    } else if (!visible.revisions.empty()) {
+      feed_->OnRevisions(visible.revisions);
+    }
     if (visible.compacted) feed_->OnCompacted(*visible.compacted);
   }
   for (AppliedLogin& login : std::exchange(auth_effects_.logins, {})) {
@@ -173,6 +183,7 @@ absl::Status KvStateMachine::Install(std::unique_ptr<raft::SnapshotSink> sink) {
   CAIRN_RETURN_IF_ERROR(store_.Install(std::move(sink)));
   const std::shared_ptr<Generation> generation = store_.generation();
   writer_ = NewWriter();
+  follow_phase_ = writer_->follow().phase;
   if (feed_ != nullptr) feed_->OnStateReplaced(generation->current(), generation->compacted());
   return absl::OkStatus();
 }

@@ -37,6 +37,7 @@ class KvStateMachine final : public raft::StateMachine {
   // `feed` may be null. REQUIRES: Apply() is not running.
   void SetFeed(RevisionFeed* feed) { feed_ = feed; }
 
+  [[nodiscard]] const std::atomic<FollowPhase>& follow_phase() const { return follow_phase_; }
   [[nodiscard]] const LeaseCounts& lease_counts() const { return lease_counts_; }
 
   [[nodiscard]] raft::SnapshotMeta recovered() const override;
@@ -71,8 +72,9 @@ class KvStateMachine final : public raft::StateMachine {
   const Options options_;
   RevisionFeed* feed_ = nullptr;
   LeaseCounts lease_counts_;
-  AuthEffects auth_effects_;                        // For the open batch.
-  std::unique_ptr<Writer> writer_;                  // Writes to the current generation.
+  AuthEffects auth_effects_;        // For the open batch.
+  std::unique_ptr<Writer> writer_;  // Writes to the current generation.
+  std::atomic<FollowPhase> follow_phase_{writer_->follow().phase};
   std::vector<PendingResponse> pending_responses_;  // For the open batch.
   std::vector<DigestReport> digest_reports_;        // For the open batch.
   std::size_t pending_bytes_ = 0;                   // Total body size of `pending_responses_`.

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "kv/backup/backup_format.h"
+#include "kv/backup/backup_stream.h"
 #include "kv/backup/sha256.h"
 #include "kv/store/directory/store_directory.h"
 
@@ -19,21 +20,16 @@ struct BackupOrigin {
   std::uint64_t member_id = 0;
 };
 
-// Streams a store image in the backup format. Not thread-safe. The destructor deletes the image, which may
-// block briefly.
-class BackupSource {
+// Streams a store image in the backup format.
+class BackupSource final : public BackupStream {
  public:
   static absl::StatusOr<std::unique_ptr<BackupSource>> Open(std::unique_ptr<StoreImage> image,
                                                             const BackupOrigin& origin);
 
-  // Total size of all pieces that Next() returns.
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
-
-  // Returns the next piece, or an empty string at the end. Only the first, the header, may exceed 1 MiB.
-  absl::StatusOr<std::string> Next();
-
-  // Returns the SHA-256 of all pieces, which ends the backup. Call once. REQUIRES: Next() reached the end.
-  [[nodiscard]] std::string Digest() { return digest_.Finish(); }
+  [[nodiscard]] std::uint64_t bytes() const override { return bytes_; }
+  // Only the first piece, the header, may exceed 1 MiB.
+  absl::StatusOr<std::string> Next() override;
+  [[nodiscard]] std::string Digest() override { return digest_.Finish(); }
 
  private:
   BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info);

@@ -81,6 +81,15 @@ class Caller {
     });
   }
 
+  // Like Converse(), for a service whose stub the caller makes.
+  absl::Status CallOnChannel(
+      CallKind kind, const CallOptions& options,
+      absl::FunctionRef<grpc::Status(const std::shared_ptr<grpc::Channel>&, grpc::ClientContext&)> talk) {
+    return Run(kind, options, std::nullopt, [&](std::size_t endpoint, grpc::ClientContext& context) {
+      return talk(endpoints_.channel(endpoint), context);
+    });
+  }
+
   // Opens a session for a caller that numbers its own requests. Unimplemented if the server has no sessions.
   absl::StatusOr<std::int64_t> OpenSession(const CallOptions& options, std::optional<std::size_t> only = {});
 

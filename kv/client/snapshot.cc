@@ -16,6 +16,8 @@ absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, cons
 absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& context,
                              const std::string& endpoint, std::chrono::milliseconds silence,
                              TakeSnapshotPart take) {
+  // The first value counts, so the caller may have chosen "etcd".
+  context.AddMetadata("cairn-snapshot-format", "cairn");
   const std::unique_ptr<pb::Maintenance::Stub> stub = pb::Maintenance::NewStub(channel);
   Download<pb::SnapshotResponse> download(context, silence);
   const auto prepare = [&](grpc::CompletionQueue* queue) {

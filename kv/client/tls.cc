@@ -30,13 +30,13 @@ absl::StatusOr<tls::ServerCheck> LoadServerCheck(const TlsOptions& options) {
     if (!authorities.ok()) return Annotate(authorities.status(), options.ca_file);
     store = std::make_shared<const tls::TrustStore>(*std::move(authorities));
   }
-  return tls::ServerCheck([store, skip = options.insecure_skip_verify](
+  return tls::ServerCheck([store, skip = options.insecure_skip_verify, name = options.server_name](
                               const std::string& host, const std::string& chain_pem) -> absl::Status {
     if (skip) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(const tls::Certificates chain, tls::ParseCertificates(chain_pem));
     const tls::TrustStore& trust = store != nullptr ? *store : tls::TrustStore::System();
     const tls::Verdict verdict =
-        trust.VerifyServer(tls::AsPresented(chain), host, tls::VerifyMode::kHandshake);
+        trust.VerifyServer(tls::AsPresented(chain), name.empty() ? host : name, tls::VerifyMode::kHandshake);
     if (!verdict.rejection) return absl::OkStatus();
     return absl::PermissionDeniedError(
         fmt::format("the server's {}", MessageOf(verdict.rejection->ToStatus(*chain.front()))));

@@ -19,6 +19,7 @@ struct TlsOptions {
   std::string cert_file = {};  // The client certificate, then its intermediates; empty: none is presented.
   std::string key_file = {};   // Its unencrypted private key.
   bool insecure_skip_verify = false;  // Accept any server certificate.
+  std::string server_name = {};  // Server certificates must be valid for it; empty: for the endpoint's host.
 
   bool operator==(const TlsOptions&) const = default;
 };

@@ -6,7 +6,7 @@
 namespace cairn::node {
 namespace {
 
-constexpr std::string_view kNoDiscovery = "members are named by --initial-cluster only";
+constexpr std::string_view kNoDiscovery = "members are named by --initial-cluster or --discovery-srv only";
 
 using enum FlagKind;
 
@@ -80,9 +80,22 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"initial-cluster-state", kText, "new|existing", "new",
      "'existing': the cluster runs already, and this member was added to it"},
     {"initial-cluster-token", kText, "TOKEN", "etcd-cluster", "tells clusters with equal addresses apart"},
+    {"discovery-srv", kText, "DOMAIN", "none",
+     "find the initial members in this domain's SRV records, instead of --initial-cluster"},
+    {"discovery-srv-name", kText, "SUFFIX", "none",
+     "appended to the SRV service names, for several clusters in one domain"},
     {"force-new-cluster", kSwitch, "", "",
      "after quorum is lost for good: keep the data and remove all other members"},
     {"self-repair", kSwitch, "true|false", "true", "Repair a damaged store or log from the other members."},
+
+    // Taking over from a running etcd.
+    {"follow-etcd", kText, "URLS", "none",
+     "client URLs of the etcd cluster that this new cluster follows until the cut-over"},
+    {"follow-etcd-cacert", kText, "FILE", "the system's CAs", "CAs that sign etcd's server certificates"},
+    {"follow-etcd-cert", kText, "FILE", "none", "client certificate presented to etcd"},
+    {"follow-etcd-key", kText, "FILE", "none", "private key of --follow-etcd-cert"},
+    {"follow-etcd-user", kText, "NAME", "none", "etcd user to log in as; needs the root role"},
+    {"follow-etcd-password-file", kText, "FILE", "none", "holds the password of --follow-etcd-user"},
 
     // Raft.
     {"heartbeat-interval", kNumber, "MS", "50", "leader heartbeat interval"},
@@ -152,12 +165,13 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"experimental-warning-apply-duration", kAlias, "", "", "warning-apply-duration"},
     {"enable-pprof", kSwitch, "", "", "serve CPU and heap profiles below /debug/pprof/ on the client URLs"},
 
+    {"feature-gates", kText, "NAME=BOOL,...", "none",
+     "etcd's feature gates; none has an effect, and the log explains each"},
     {"help", kSwitch, "", "", "print this and exit"},
     {"version", kSwitch, "", "", "print version and commit, and exit"},
 
     // Rejected at a first start: if they were ignored, each member would bootstrap its own cluster.
     {"discovery", kRejected, "", "", kNoDiscovery},
-    {"discovery-srv", kRejected, "", "", kNoDiscovery},
     {"discovery-token", kRejected, "", "", kNoDiscovery},
     {"discovery-endpoints", kRejected, "", "", kNoDiscovery},
 
@@ -185,7 +199,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"discovery-user", kIgnored, "", "", ""},
     {"discovery-password", kIgnored, "", "", ""},
     {"discovery-request-timeout", kIgnored, "", "", ""},
-    {"discovery-srv-name", kIgnored, "", "", ""},
     {"discovery-proxy", kIgnored, "", "", ""},
     {"downgrade-check-time", kIgnored, "", "", ""},
     {"enable-v2", kIgnoredSwitch, "", "", ""},
@@ -207,7 +220,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"experimental-stop-grpc-service-on-defrag", kIgnoredSwitch, "", "", ""},
     {"experimental-txn-mode-write-with-shared-buffer", kIgnoredSwitch, "", "", ""},
     {"experimental-wait-cluster-ready-timeout", kIgnored, "", "", ""},
-    {"feature-gates", kIgnored, "", "", ""},
     {"grpc-keepalive-interval", kIgnored, "", "", ""},
     {"grpc-keepalive-min-time", kIgnored, "", "", ""},
     {"grpc-keepalive-timeout", kIgnored, "", "", ""},

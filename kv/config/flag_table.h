@@ -31,7 +31,7 @@ struct FlagSpec {
   [[nodiscard]] bool value_optional() const { return is_switch() || kind == FlagKind::kRetired; }
 };
 
-// All flags: the supported ones, then the flags of etcd 3.4 to 3.6 that have no effect here.
+// All flags: the supported ones, then the flags of etcd 3.4 to 3.7 that have no effect here.
 std::span<const FlagSpec> FlagTable();
 
 // Returns null for an unknown name.

@@ -9,6 +9,7 @@
 #include <limits>
 
 #include "kv/config/config_file.h"
+#include "kv/config/feature_gates.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -223,6 +224,7 @@ class FlagParser {
     std::erase_if(result_.values_, [](const auto& flag) {
       return flag.second.empty() && flag.first != "initial-cluster-token";
     });
+    ExplainFeatureGates(result_.Text("feature-gates", ""), result_.notices_, result_.warnings_);
     return std::move(result_);
   }
 
@@ -268,6 +270,12 @@ class FlagParser {
 };
 
 absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, Environment environment) {
+  if (!arguments.empty() && (arguments[0] == "grpc-proxy" || arguments[0] == "gateway")) {
+    return absl::InvalidArgumentError(
+        fmt::format("cairn does not include etcd's {}; run it with etcd's own program in front of cairn, or "
+                    "give clients the members' URLs",
+                    arguments[0]));
+  }
   FlagParser parser;
   CAIRN_RETURN_IF_ERROR(parser.ParseArguments(arguments));
   CAIRN_RETURN_IF_ERROR(parser.ResolveAliases());

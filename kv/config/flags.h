@@ -34,6 +34,9 @@ class FlagValues {
   [[nodiscard]] std::int64_t Number(std::string_view flag, std::int64_t fallback) const;
   [[nodiscard]] std::int64_t Milliseconds(std::string_view flag, std::int64_t fallback) const;
 
+  // Sets an unset flag. REQUIRES: `value` is valid for it.
+  void SetDefault(std::string flag, std::string value) { values_.emplace(std::move(flag), std::move(value)); }
+
   // Log messages about ignored settings.
   [[nodiscard]] const std::vector<std::string>& notices() const { return notices_; }
   // Log messages about probable mistakes.

@@ -11,6 +11,8 @@
 
 #include "kv/config/auth_settings.h"
 #include "kv/config/byte_size.h"
+#include "kv/config/discovery.h"
+#include "kv/config/follow_settings.h"
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
@@ -100,6 +102,40 @@ void ApplyRestartFlags(const FlagValues& flags, Settings& settings) {
   settings.force_new_cluster = flags.Switch("force-new-cluster");
 }
 
+absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
+  // etcd adapts its default to the other flags, even if that default is given explicitly.
+  constexpr std::string_view kEtcdDefault = "default=http://localhost:2380";
+  const bool listed = flags.Text("initial-cluster", kEtcdDefault) != kEtcdDefault;
+  if (listed && flags.Has("discovery-srv"))
+    return InvalidSetting("give either --initial-cluster or --discovery-srv");
+  if (!listed && !flags.Has("discovery-srv")) {
+    settings.initial_cluster = {{.name = settings.name, .urls = settings.advertise_peer_urls}};
+    return absl::OkStatus();
+  }
+  CAIRN_ASSIGN_OR_RETURN(
+      settings.initial_cluster,
+      listed ? ParseInitialCluster(flags.Text("initial-cluster", "")) : DiscoverMembers(flags, settings));
+  if (!settings.joins && !settings.initial_cluster.empty() && settings.initial_cluster.front().name.empty()) {
+    return InvalidSetting("--initial-cluster gives {} no name; each of the first members has one",
+                          fmt::join(settings.initial_cluster.front().urls, ","));
+  }
+  const auto own = std::find_if(settings.initial_cluster.begin(), settings.initial_cluster.end(),
+                                [&](const ClusterEntry& entry) { return entry.name == settings.name; });
+  if (own == settings.initial_cluster.end()) {
+    return InvalidSetting("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
+  }
+  const bool etcd_default =
+      !flags.Has(kAdvertisePeer) && own->urls == std::vector<std::string>{"http://localhost:2380"};
+  if (!etcd_default && own->urls != settings.advertise_peer_urls &&
+      !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
+    return InvalidSetting("--{} gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
+                          listed ? "initial-cluster" : "discovery-srv", fmt::join(own->urls, ","),
+                          settings.name, fmt::join(settings.advertise_peer_urls, ","));
+  }
+  settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
+  return absl::OkStatus();
+}
+
 absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
   for (const FlagSpec& flag : FlagTable()) {
     if (flag.kind == FlagKind::kRejected && flags.Has(flag.name))
@@ -118,33 +154,7 @@ absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
     return InvalidSetting("--initial-cluster-state is '{}'; it is either new or existing", state);
   }
   settings.joins = state == "existing";
-
-  // etcd adapts its default to the other flags, even if that default is given explicitly.
-  constexpr std::string_view kEtcdDefault = "default=http://localhost:2380";
-  if (flags.Text("initial-cluster", kEtcdDefault) == kEtcdDefault) {
-    settings.initial_cluster = {{.name = settings.name, .urls = settings.advertise_peer_urls}};
-    return absl::OkStatus();
-  }
-  CAIRN_ASSIGN_OR_RETURN(settings.initial_cluster, ParseInitialCluster(flags.Text("initial-cluster", "")));
-  if (!settings.joins && !settings.initial_cluster.empty() && settings.initial_cluster.front().name.empty()) {
-    return InvalidSetting("--initial-cluster gives {} no name; each of the first members has one",
-                          fmt::join(settings.initial_cluster.front().urls, ","));
-  }
-  const auto own = std::find_if(settings.initial_cluster.begin(), settings.initial_cluster.end(),
-                                [&](const ClusterEntry& entry) { return entry.name == settings.name; });
-  if (own == settings.initial_cluster.end()) {
-    return InvalidSetting("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
-  }
-  const bool etcd_default =
-      !flags.Has(kAdvertisePeer) && own->urls == std::vector<std::string>{"http://localhost:2380"};
-  if (!etcd_default && own->urls != settings.advertise_peer_urls &&
-      !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
-    return InvalidSetting(
-        "--initial-cluster gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
-        fmt::join(own->urls, ","), settings.name, fmt::join(settings.advertise_peer_urls, ","));
-  }
-  settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
-  return absl::OkStatus();
+  return ApplyInitialMembers(flags, settings);
 }
 
 absl::Status ApplyTimingFlags(const FlagValues& flags, Settings& settings) {
@@ -272,6 +282,11 @@ absl::Status ApplyBackupFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
+bool CameFromEtcd(const std::filesystem::path& directory) {
+  std::error_code error;
+  return exists(directory / "member", error) || exists(directory / "converted-from-etcd", error);
+}
+
 absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   const std::string mode = flags.Text("auto-compaction-mode", "periodic");
   const bool periodic = mode == "periodic";
@@ -280,7 +295,8 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   }
   if (!flags.Has("auto-compaction-retention")) {
     // The default of one hour does not apply in revision mode, where etcd also keeps all history.
-    if (!periodic) settings.retention = kv::KeepAll();
+    // Nor does it apply to etcd's data, whose clients may read old revisions.
+    if (!periodic || CameFromEtcd(settings.data_directory)) settings.retention = kv::KeepAll();
     return absl::OkStatus();
   }
   constexpr std::int64_t kHourMs = 3'600'000;
@@ -319,6 +335,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   settings.name = flags.Text("name", "default");
   settings.data_directory = flags.Text("data-dir", settings.name + ".cairn");
   settings.etcd_directory = flags.Text("data-dir", settings.name + ".etcd");
+  if (has_data && !has_data(settings.data_directory) && has_data(settings.etcd_directory))
+    settings.data_directory = settings.etcd_directory;
   settings.log_directory = flags.Text("wal-dir", settings.data_directory + "/log");
   settings.self_repair = flags.Switch("self-repair", true);
   CAIRN_RETURN_IF_ERROR(ApplyAddressFlags(flags, settings));
@@ -336,6 +354,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyMemoryLimit(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyBackupFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyRetentionFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyFollowFlags(flags, settings));
   ApplyTracingFlags(flags, settings);
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
   return settings;

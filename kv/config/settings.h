@@ -38,6 +38,16 @@ struct BackupSettings {
   std::size_t retention = 24;
 };
 
+// The etcd cluster of --follow-etcd.
+struct FollowSettings {
+  std::vector<std::string> endpoints;
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
+  std::string user;
+  std::string password_file;
+};
+
 // The validated configuration of one member. MakeSettings() builds it.
 struct Settings {
   std::string name;
@@ -83,6 +93,7 @@ struct Settings {
 
   std::optional<std::uint64_t> memory_limit;  // In bytes. Unset: the cgroup's limit. 0: unlimited.
   std::optional<BackupSettings> backup;
+  std::optional<FollowSettings> follow;
 
   kv::trace::Options trace;
   bool pprof = false;

@@ -73,6 +73,8 @@ absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text) {
   return urls;
 }
 
+bool HasAddress(const std::string& host) { return !AddressesOf(host).empty(); }
+
 bool IsSameEndpoint(const Url& a, const Url& b) {
   if (a.tls != b.tls || a.port != b.port || a.path != b.path) return false;
   if (a.host == b.host) return true;

@@ -31,6 +31,9 @@ std::vector<std::string> SplitAtCommas(std::string_view text);
 // Comma-separated, at least one. Empty entries and repetitions are dropped.
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text);
 
+// May block on a DNS lookup.
+bool HasAddress(const std::string& host);
+
 // Whether both URLs reach the same listener. May block on DNS lookups.
 bool IsSameEndpoint(const Url& a, const Url& b);
 

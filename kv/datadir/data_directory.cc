@@ -67,6 +67,7 @@ absl::Status CheckPresent(const std::vector<std::string>& parts) {
 
 bool DataDirectory::HoldsMember(const std::string& path) {
   const absl::StatusOr<std::optional<OwnerRecord>> owner = LockedDirectory::OwnerOf(path);
+  if (std::error_code error; fs::exists(path + "/member/snap/db", error)) return true;
   return !owner.ok() || (owner->has_value() && (*owner)->complete);
 }
 
@@ -89,8 +90,10 @@ absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::
                             (each != path || fs::exists(each + "/member", error));
     if (!unreadable && !LockedDirectory::HasContent(each + "/member")) continue;
     return Reject(
-        "{0} looks like a data directory of etcd; import it with 'cairnctl snapshot restore {0} --data-dir "
-        "{1}' (docs/migration.md), or give another --data-dir to start empty",
+        "{0} looks like a data directory of etcd, but member/snap/db is missing or this user may not read "
+        "it; "
+        "start as its owner, import it with 'cairnctl snapshot restore {0} --data-dir {1}' "
+        "(docs/migration.md), or give another --data-dir to start empty",
         each, each == path ? "NEW-DIRECTORY" : path);
   }
   return CheckEmpty(path, {log_path, path + "/store"});

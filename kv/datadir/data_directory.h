@@ -35,7 +35,7 @@ class DataDirectory {
   static absl::StatusOr<std::unique_ptr<DataDirectory>> Open(const Options& requested);
 
   // Whether a first start or a restore has completed there. Also true of an identity that Open() will report
-  // as unreadable.
+  // as unreadable, and of etcd's data directory.
   static bool HoldsMember(const std::string& path);
   // Rejects directories that hold foreign data, and a first start that would ignore the data in `etcd_path`.
   // Writes nothing.

@@ -72,7 +72,8 @@ absl::Status FinishRestore(const std::string& path) {
   return files::Sync(path);
 }
 
-// Creates an empty log that starts after `base`, the store's last applied entry.
+}  // namespace
+
 absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
   // The next segment has the usual size.
@@ -84,8 +85,6 @@ absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base) {
   CAIRN_RETURN_IF_ERROR(opened.log->Write(writes));
   return opened.log->Reset(base);
 }
-
-}  // namespace
 
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
                                                 std::int64_t revision_bump) {

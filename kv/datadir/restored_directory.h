@@ -34,4 +34,7 @@ using MakeStore = absl::FunctionRef<absl::StatusOr<kv::RestoredContents>(const s
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
 
+// Creates an empty log that starts after `base`, the store's last applied entry.
+absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base);
+
 }  // namespace cairn::node

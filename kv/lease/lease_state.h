@@ -12,7 +12,7 @@ struct LeaseState {
   std::shared_ptr<const LeaseTable> leases;  // Both tables are live, not copies.
   std::shared_ptr<const SessionTable> sessions;
   ClusterTime time;
-  bool expiry_suspended = false;  // True while the CORRUPT alarm is raised.
+  bool expiry_suspended = false;  // True while the CORRUPT alarm is raised or etcd is followed.
 };
 
 }  // namespace cairn::kv

@@ -21,6 +21,9 @@ class Writer {
   explicit Writer(WriteAt write, std::size_t page_bytes = 4096)
       : write_(std::move(write)), page_bytes_(page_bytes) {}
 
+  // Pages are written in order, except that Finish() writes this many bytes at the start.
+  [[nodiscard]] std::uint64_t head_bytes() const { return kHeadPages * page_bytes_; }
+
   // REQUIRES: `key` is above the previous key of this bucket.
   absl::Status Put(std::string_view key, std::string_view value);
   // Names the rows put since the last call. Buckets may come in any order.
@@ -29,6 +32,8 @@ class Writer {
   absl::Status Finish();
 
  private:
+  static constexpr std::uint64_t kHeadPages = 3;  // Two meta pages and the freelist.
+
   struct Element {
     std::string key;
     std::string value = {};   // In a leaf.
@@ -49,8 +54,8 @@ class Writer {
 
   const WriteAt write_;
   const std::size_t page_bytes_;
-  std::uint64_t next_page_ = 3;  // After two meta pages and the freelist.
-  std::deque<Level> levels_;     // Leaves first.
+  std::uint64_t next_page_ = kHeadPages;
+  std::deque<Level> levels_;  // Leaves first.
   std::map<std::string, std::string> buckets_;
 };
 

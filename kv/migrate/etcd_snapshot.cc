@@ -42,6 +42,9 @@ absl::StatusOr<Snapshot> Snapshot::Open(std::unique_ptr<BackupBytesInput> input,
   CAIRN_RETURN_IF_ERROR(snapshot.file_.Scan(kMetaBucket, [&](std::string_view key, std::string_view value) {
     return snapshot.ReadMetaRow(key, value);
   }));
+  std::string head;
+  CAIRN_RETURN_IF_ERROR(snapshot.input_->Read(0, kLabelEnd, head));
+  snapshot.label_ = BackupLabelOf(head);
   return snapshot;
 }
 
@@ -81,7 +84,8 @@ absl::Status Snapshot::ReadMetaRow(std::string_view key, std::string_view value)
   return absl::OkStatus();
 }
 
-absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit) {
+absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
+                                               std::string_view step) {
   RevisionId last{};
   Revision current = std::max(kFirstRevision, compacted_);
   const auto visit_row = [&](std::string_view key, std::string_view value) {
@@ -94,7 +98,7 @@ absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(co
     }
     last = change->id;
     current = std::max(current, last.main);
-    CAIRN_RETURN_IF_ERROR(progress_("reading keys", file_.scanned_bytes(), file_.bytes()));
+    CAIRN_RETURN_IF_ERROR(progress_(step, file_.scanned_bytes(), file_.bytes()));
     return change->kv.key.empty() ? absl::OkStatus() : visit(*change);
   };
   CAIRN_RETURN_IF_ERROR(file_.Scan(kKeyBucket, visit_row));

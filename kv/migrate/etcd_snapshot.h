@@ -5,11 +5,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "kv/backup/backup_reader.h"
+#include "kv/migrate/backup_label.h"
 #include "kv/migrate/bolt_reader.h"
 #include "kv/migrate/etcd_schema.h"
 #include "kv/migrate/progress.h"
@@ -33,10 +35,14 @@ class Snapshot {
 
   [[nodiscard]] Revision compacted() const { return compacted_; }
   [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
+  [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
+  [[nodiscard]] const Progress& progress() const { return progress_; }
+  BackupBytesInput& input() { return *input_; }
   bolt::Reader& file() { return file_; }
 
   // Visits changes in order, including those left by an unfinished compaction. Returns the current revision.
-  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit);
+  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
+                                       std::string_view step = "reading keys");
   absl::Status ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit);
   // Also decodes every change and lease.
   absl::StatusOr<Summary> Summarize();
@@ -55,6 +61,7 @@ class Snapshot {
   std::unique_ptr<BackupBytesInput> input_;
   bolt::Reader file_;
   Progress progress_;
+  std::optional<BackupLabel> label_;
   Revision compacted_ = kNeverCompacted;
   std::uint64_t consistent_index_ = 0;
 };

@@ -108,6 +108,13 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
   std::error_code error;
   const std::filesystem::path member =
       std::filesystem::exists(path / "member", error) ? path / "member" : path;
+  if (std::filesystem::exists(path / kConvertedFile, error) ||
+      std::filesystem::exists(member / ".." / kConvertedFile, error)) {
+    return absl::FailedPreconditionError(
+        fmt::format("cairnd has taken over {}, so etcd's files there are outdated: use `cairnctl snapshot "
+                    "save FILE`, and give FILE",
+                    path.string()));
+  }
   const std::string file = member / "snap/db";
   if (!std::filesystem::exists(file, error) && !error) {
     return absl::InvalidArgumentError(fmt::format(
@@ -126,6 +133,10 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenLocked(const std::string& path) {
+  return LockedInput::Open(path);
+}
 
 bool IsSource(const std::string& path) {
   std::error_code error;

@@ -8,6 +8,12 @@
 
 namespace cairn::kv::etcd {
 
+// The file that marks a data directory whose etcd files cairnd has taken over.
+inline constexpr char kConvertedFile[] = "converted-from-etcd";
+
+// Opens a file with the shared lock that keeps etcd from starting. FailedPrecondition: etcd is using it.
+absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenLocked(const std::string& path);
+
 // Whether `path` is a directory, or a file that starts like a bbolt file.
 bool IsSource(const std::string& path);
 

@@ -14,14 +14,6 @@
 namespace cairn::kv::etcd {
 namespace {
 
-enum RecordType : std::uint8_t {
-  kMetadataRecord = 1,
-  kEntryRecord,
-  kStateRecord,
-  kCrcRecord,
-  kSnapshotRecord
-};
-enum ConfChangeType : std::uint8_t { kAddNode, kRemoveNode, kUpdateNode, kAddLearnerNode };
 enum RequestField : std::uint8_t { kV2Request = 2, kCompaction = 7, kLeaseGrant = 8, kLeaseRevoke = 9 };
 
 // Fields of InternalRaftRequest that change nothing that is imported.
@@ -33,22 +25,16 @@ constexpr auto kHarmlessFields = std::to_array<std::uint32_t>({
 });
 constexpr std::size_t kTailMax = 1 << 20;
 
-// Fields 1 to 4 of a protobuf message.
-struct LowFields {
-  explicit LowFields(std::string_view message) {
-    wire::Reader reader(message);
-    while (reader.Next()) {
-      if (reader.field() >= numbers.size()) continue;
-      if (reader.type() == wire::Type::kBytes) bytes[reader.field()] = reader.bytes();
-      if (reader.type() == wire::Type::kVarint) numbers[reader.field()] = reader.varint();
-    }
-    ok = reader.ok();
+// etcd's rule: segments are preallocated, so an interrupted write leaves a sector of zeroes.
+bool HasUnwrittenSector(std::string_view bytes, std::uint64_t offset) {
+  constexpr std::size_t kSectorBytes = 512;
+  for (std::size_t at = 0; at < bytes.size();) {
+    const std::string_view sector = bytes.substr(at, kSectorBytes - (offset + at) % kSectorBytes);
+    if (sector.find_first_not_of('\0') == std::string_view::npos) return true;
+    at += sector.size();
   }
-
-  std::array<std::uint64_t, 5> numbers{};
-  std::array<std::string_view, 5> bytes{};
-  bool ok = false;
-};
+  return false;
+}
 
 absl::Status Unapplied(std::uint64_t index) {
   return absl::FailedPreconditionError(
@@ -57,7 +43,17 @@ absl::Status Unapplied(std::uint64_t index) {
 
 }  // namespace
 
-absl::Status WalCheck::Read(BackupBytesInput& segment) {
+LowFields::LowFields(std::string_view message) {
+  wire::Reader reader(message);
+  while (reader.Next()) {
+    if (reader.field() >= numbers.size()) continue;
+    if (reader.type() == wire::Type::kBytes) bytes[reader.field()] = reader.bytes();
+    if (reader.type() == wire::Type::kVarint) numbers[reader.field()] = reader.varint();
+  }
+  ok = reader.ok();
+}
+
+absl::Status WalReader::Read(BackupBytesInput& segment, TornEnd torn_end, Visit visit) {
   std::string bytes;
   for (std::uint64_t offset = 0; offset < segment.size();) {
     CAIRN_RETURN_IF_ERROR(segment.Read(offset, 8, bytes));
@@ -65,25 +61,41 @@ absl::Status WalCheck::Read(BackupBytesInput& segment) {
     if (frame == 0) break;  // The preallocated rest.
     const std::uint64_t length = frame << 8 >> 8;
     const std::uint64_t padding = frame >> 56 & 7;
-    if (8 + length > segment.size() - offset)
+    if (8 + length > segment.size() - offset) {
+      if (torn_end == TornEnd::kIgnore) break;
       return Corruption(segment.name(), offset, "a record is truncated");
+    }
     CAIRN_RETURN_IF_ERROR(segment.Read(offset + 8, length, bytes));
-    if (!ParseRecord(bytes)) return Corruption(segment.name(), offset, "a record is torn or damaged");
-    if (tail_.size() > kTailMax) return Unapplied(tail_.front().index);
+    const LowFields fields(bytes);
+    if (!Verify(fields)) {
+      if (torn_end == TornEnd::kIgnore && HasUnwrittenSector(bytes, offset + 8)) break;
+      return Corruption(segment.name(), offset, "a record is torn or damaged");
+    }
+    CAIRN_RETURN_IF_ERROR(
+        visit({.type = fields.numbers[1], .data = fields.bytes[3], .offset = offset + 8, .length = length}));
     offset += 8 + length + padding;
   }
   return absl::OkStatus();
 }
 
-bool WalCheck::ParseRecord(std::string_view record) {
-  const LowFields fields(record);
-  const std::uint64_t type = fields.numbers[1];
-  const auto crc = static_cast<std::uint32_t>(fields.numbers[2]);
-  const std::string_view data = fields.bytes[3];
-  // The checksum runs through all segments, so a missing one is noticed too.
-  if (type == kCrcRecord && !crc_) crc_ = crc;
-  if (!fields.ok || !crc_ || ExtendCrc32c(*crc_, data) != crc) return false;
+// The checksum runs through all segments, so a missing one is noticed too.
+bool WalReader::Verify(const LowFields& record) {
+  const auto crc = static_cast<std::uint32_t>(record.numbers[2]);
+  if (record.numbers[1] == kCrcRecord && !crc_) crc_ = crc;
+  if (!record.ok || !crc_ || ExtendCrc32c(*crc_, record.bytes[3]) != crc) return false;
   crc_ = crc;
+  return true;
+}
+
+absl::Status WalCheck::Read(BackupBytesInput& segment) {
+  return reader_.Read(segment, WalReader::TornEnd::kReject, [&](const WalReader::Record& record) {
+    if (!ParseRecord(record.type, record.data))
+      return Corruption(segment.name(), record.offset, "a record is malformed");
+    return tail_.size() > kTailMax ? Unapplied(tail_.front().index) : absl::OkStatus();
+  });
+}
+
+bool WalCheck::ParseRecord(std::uint64_t type, std::string_view data) {
   switch (type) {
     case kMetadataRecord:
       member_ = LowFields(data).numbers[1];

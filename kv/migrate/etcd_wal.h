@@ -1,7 +1,9 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -13,6 +15,44 @@
 #include "kv/model/revision.h"
 
 namespace cairn::kv::etcd {
+
+enum RecordType : std::uint8_t {
+  kMetadataRecord = 1,
+  kEntryRecord,
+  kStateRecord,
+  kCrcRecord,
+  kSnapshotRecord
+};
+enum ConfChangeType : std::uint8_t { kAddNode, kRemoveNode, kUpdateNode, kAddLearnerNode };
+
+// Fields 1 to 4 of a protobuf message.
+struct LowFields {
+  explicit LowFields(std::string_view message);
+
+  std::array<std::uint64_t, 5> numbers{};
+  std::array<std::string_view, 5> bytes{};
+  bool ok = false;
+};
+
+// Splits consecutive segments of etcd's write-ahead log into records, and verifies their checksums.
+class WalReader {
+ public:
+  struct Record {
+    std::uint64_t type = 0;
+    std::string_view data;
+    std::uint64_t offset = 0;  // Of the message whose field 3 is `data`.
+    std::uint64_t length = 0;
+  };
+  using Visit = absl::FunctionRef<absl::Status(const Record&)>;
+  enum class TornEnd : std::uint8_t { kReject, kIgnore };
+
+  absl::Status Read(BackupBytesInput& segment, TornEnd torn_end, Visit visit);
+
+ private:
+  [[nodiscard]] bool Verify(const LowFields& record);
+
+  std::optional<std::uint32_t> crc_;
+};
 
 // The applied state recorded in etcd's database.
 struct AppliedState {
@@ -49,11 +89,11 @@ class WalCheck {
     bool initial = false;  // Written by the first start or a restore, so it cannot have been rejected.
   };
 
-  [[nodiscard]] bool ParseRecord(std::string_view record);
+  [[nodiscard]] bool ParseRecord(std::uint64_t type, std::string_view data);
   [[nodiscard]] bool ParseEntry(std::string_view entry);
 
   const AppliedState applied_;
-  std::optional<std::uint32_t> crc_;
+  WalReader reader_;
   std::uint64_t member_ = 0;
   std::uint64_t last_index_ = 0;
   std::uint64_t snapshot_index_ = 0;

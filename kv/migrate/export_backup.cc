@@ -1,21 +1,25 @@
 #include "kv/migrate/export_backup.h"
 
 #include <absl/cleanup/cleanup.h>
+#include <absl/functional/function_ref.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "kv/backup/restore_store.h"
 #include "kv/migrate/etcd_snapshot.h"
+#include "kv/migrate/etcd_source.h"
 #include "kv/migrate/export_store.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
@@ -47,7 +51,13 @@ absl::Status WriteError(const std::string& path) {
       fmt::format("cannot write {}: {}", path, std::generic_category().message(errno)));
 }
 
-absl::Status WriteSnapshot(const View& view, const std::string& path, const Progress& progress) {
+// Writes a database without its SHA-256, and returns its revision. It may create files in `scratch`.
+using WriteDatabase = absl::FunctionRef<absl::StatusOr<Revision>(const std::string& scratch,
+                                                                 const bolt::Writer::WriteAt& write)>;
+
+absl::StatusOr<Revision> WriteSnapshot(WriteDatabase database, const std::string& scratch,
+                                       const Progress& progress) {
+  const std::string path = scratch + "/db";
   const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!file.valid()) return WriteError(path);
   const auto write_at = [&](std::uint64_t offset, std::string_view bytes) {
@@ -59,13 +69,13 @@ absl::Status WriteSnapshot(const View& view, const std::string& path, const Prog
     }
     return absl::OkStatus();
   };
-  bolt::Writer writer(write_at);
-  CAIRN_RETURN_IF_ERROR(ExportStore(view, writer, progress));
+  CAIRN_ASSIGN_OR_RETURN(const Revision revision, database(scratch, write_at));
   // A second pass, because the first pages are written last.
   CAIRN_ASSIGN_OR_RETURN(const auto written, OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::string digest, etcd::DigestOfFile(*written, written->size(), progress));
   CAIRN_RETURN_IF_ERROR(write_at(written->size(), digest));
-  return fsync(file.get()) == 0 ? absl::OkStatus() : WriteError(path);
+  if (fsync(file.get()) != 0) return WriteError(path);
+  return revision;
 }
 
 absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) {
@@ -79,14 +89,33 @@ absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) 
   return View::Take(generation);
 }
 
-}  // namespace
+absl::StatusOr<Revision> ConvertBackup(BackupReader& backup, const std::string& scratch,
+                                       const bolt::Writer::WriteAt& write, const Progress& progress) {
+  CAIRN_ASSIGN_OR_RETURN(const View view, Unpack(backup, scratch + "/store"));
+  bolt::Writer writer(write);
+  CAIRN_RETURN_IF_ERROR(ExportStore(view, writer, progress));
+  return view.current();
+}
 
-absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
-                                      const Progress& progress) {
-  CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(const auto backup,
-                         BackupReader::Open(std::make_unique<ReportingInput>(std::move(input), progress),
-                                            BackupDigest::kRequired));
+// An export has no label, whichever format it was made from.
+absl::StatusOr<Revision> CopyDatabase(etcd::Snapshot& source, const bolt::Writer::WriteAt& write) {
+  constexpr std::uint64_t kStep = 1 << 20;
+  CAIRN_ASSIGN_OR_RETURN(const etcd::Snapshot::Summary summary, source.Summarize());
+  const std::uint64_t bytes = source.input().size() / kBackupPageBytes * kBackupPageBytes;
+  std::string piece;
+  for (std::uint64_t offset = 0; offset < bytes; offset += kStep) {
+    CAIRN_RETURN_IF_ERROR(source.progress()("copying the snapshot", offset, bytes));
+    const std::uint64_t length = std::min(kStep, bytes - offset);
+    CAIRN_RETURN_IF_ERROR(source.input().Read(offset, length, piece));
+    if (piece.size() != length) return Corruption(source.input().name(), offset, "the file is truncated");
+    if (offset == 0) etcd::SetBackupLabel(piece, std::nullopt);
+    CAIRN_RETURN_IF_ERROR(write(offset, piece));
+  }
+  return summary.revision;
+}
+
+absl::StatusOr<Revision> CreateOutput(const std::string& output, const Progress& progress,
+                                      WriteDatabase database) {
   std::error_code error;
   if (std::filesystem::exists(output, error)) {
     return absl::AlreadyExistsError(fmt::format("{} exists; give another --output, or move it away", output));
@@ -95,11 +124,29 @@ absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string
   if (mkdtemp(scratch.data()) == nullptr) return WriteError(output);
   const absl::Cleanup remover = [&scratch] { files::RemoveTree(scratch); };
 
-  CAIRN_ASSIGN_OR_RETURN(const View view, Unpack(*backup, scratch + "/store"));
-  CAIRN_RETURN_IF_ERROR(WriteSnapshot(view, scratch + "/db", progress));
+  CAIRN_ASSIGN_OR_RETURN(const Revision revision, WriteSnapshot(database, scratch, progress));
   CAIRN_RETURN_IF_ERROR(files::Rename(scratch + "/db", output));
   CAIRN_RETURN_IF_ERROR(files::Sync(scratch + "/.."));
-  return view.current();
+  return revision;
+}
+
+}  // namespace
+
+absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
+                                      const Progress& progress) {
+  if (etcd::IsSource(path)) {
+    CAIRN_ASSIGN_OR_RETURN(etcd::Snapshot source, etcd::OpenSource(path, BackupDigest::kRequired, progress));
+    return CreateOutput(output, progress, [&](const auto& /*scratch*/, const auto& write) {
+      return CopyDatabase(source, write);
+    });
+  }
+  CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const auto backup,
+                         BackupReader::Open(std::make_unique<ReportingInput>(std::move(input), progress),
+                                            BackupDigest::kRequired));
+  return CreateOutput(output, progress, [&](const auto& scratch, const auto& write) {
+    return ConvertBackup(*backup, scratch, write, progress);
+  });
 }
 
 }  // namespace cairn::kv

@@ -9,8 +9,9 @@
 
 namespace cairn::kv {
 
-// Converts the backup at `path` into an etcd snapshot, and returns its revision. Works in a temporary
-// directory beside `output`, which appears only when complete and durable. AlreadyExists if `output` exists.
+// Converts the backup at `path`, in either format, into an etcd snapshot, and returns its revision. Works in
+// a temporary directory beside `output`, which appears only when complete and durable. AlreadyExists if
+// `output` exists.
 absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
                                       const Progress& progress);
 

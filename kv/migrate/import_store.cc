@@ -1,21 +1,18 @@
 #include "kv/migrate/import_store.h"
 
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "kv/backup/revision_bump.h"
 #include "kv/migrate/etcd_auth.h"
+#include "kv/migrate/import_index.h"
 #include "kv/store/digest.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/generation.h"
-#include "kv/store/index/index_writer.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
-#include "kv/store/view.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
@@ -23,6 +20,7 @@ namespace cairn::kv {
 namespace {
 
 constexpr std::size_t kImportBatchBytes = 1 << 20;
+constexpr std::size_t kSortsPerKeyTable = 8;  // Small runs are sorted within the CPU cache.
 
 // Writes the rows that Writer would. Writer itself numbers revisions and versions consecutively, which a
 // compacted history does not.
@@ -31,34 +29,18 @@ class Importer {
   explicit Importer(std::shared_ptr<Generation> generation)
       : generation_(std::move(generation)),
         batch_(generation_->kv().NewBatch()),
-        view_(View::ForWriter(generation_, no_events_)) {}
+        index_(generation_->store().scratch, generation_->options().key_index_bytes / kSortsPerKeyTable) {}
 
-  absl::Status Add(const etcd::Change& change) {
-    const KeyValueView& kv = change.kv;
-    CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> previous, view_.Lookup(kv.key, change.id));
-    std::string row =
-        schema::ChangeHead(change.deletion ? schema::ChangeKind::kDeletion : schema::ChangeKind::kPut,
-                           previous ? std::optional(previous->id) : std::nullopt);
-    const std::size_t head = row.size();
-    AppendKeyValue(row, kv);
-    Put(Family::kRevisions, schema::RevisionKey(change.id), row);
-
-    const VersionInfo version{.id = change.id,
-                              .create = kv.create,
-                              .version = kv.version,
-                              .lease = kv.lease,
-                              .deletion = change.deletion,
-                              .hash = change.deletion ? 0 : Checksum(std::string_view(row).substr(head))};
-    generation_->index().Insert(kv.key, version, previous);
-    state_.live_keys += (change.deletion ? 0 : 1) - (previous ? 1 : 0);
-    state_.sum += version.hash - (previous ? previous->hash : 0);
-
-    if (const LeaseId had = previous ? previous->lease : LeaseId{0}; had != kv.lease) {
-      if (had != LeaseId{0}) batch_->Delete(Family::kLease, schema::AttachedRow(had, kv.key));
-      if (kv.lease != LeaseId{0}) Put(Family::kLease, schema::AttachedRow(kv.lease, kv.key), {});
-    }
-    if (generation_->index().active_bytes() < generation_->options().key_index_bytes) return WriteIfFull();
-    return WriteIndex(Previous(change.id.main));
+  // Reads the changes twice, because a record names the version that it replaced. Returns the revision.
+  absl::StatusOr<Revision> AddChanges(etcd::Snapshot& source) {
+    CAIRN_RETURN_IF_ERROR(
+        source.ScanChanges([this](const etcd::Change& change) { return AddVersion(change); }).status());
+    const auto add_live = [this](std::string_view key, const VersionInfo& version) {
+      return AddLiveKey(key, version);
+    };
+    CAIRN_RETURN_IF_ERROR(index_.Write(generation_->kv(), add_live, source.progress()));
+    return source.ScanChanges([this](const etcd::Change& change) { return AddRecord(change); },
+                              "writing keys");
   }
 
   absl::Status Add(const etcd::Lease& source) {
@@ -87,7 +69,8 @@ class Importer {
     Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state_));
     if (compacted != kNeverCompacted)
       Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(compacted));
-    CAIRN_RETURN_IF_ERROR(WriteIndex(revision));
+    batch_->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(revision));
+    CAIRN_RETURN_IF_ERROR(Write());
     CAIRN_RETURN_IF_ERROR(generation_->kv().FlushAll());
     return RestoredContents{
         .store = {.meta = SnapshotMetaOf(state_, *generation_->members()), .revision = revision},
@@ -95,8 +78,43 @@ class Importer {
   }
 
  private:
+  absl::Status AddVersion(const etcd::Change& change) {
+    const KeyValueView& kv = change.kv;
+    row_.clear();
+    AppendKeyValue(row_, kv);
+    return index_.Add(kv.key, {.id = change.id,
+                               .create = kv.create,
+                               .version = kv.version,
+                               .lease = kv.lease,
+                               .deletion = change.deletion,
+                               .hash = change.deletion ? 0 : Checksum(row_)});
+  }
+
+  absl::Status AddLiveKey(std::string_view key, const VersionInfo& version) {
+    ++state_.live_keys;
+    state_.sum += version.hash;
+    if (version.lease != LeaseId{0}) batch_->Put(Family::kLease, schema::AttachedRow(version.lease, key), {});
+    return WriteIfFull();
+  }
+
+  absl::Status AddRecord(const etcd::Change& change) {
+    CAIRN_ASSIGN_OR_RETURN(const ImportIndex::Replaced replaced, index_.TakeReplaced(change.id));
+    row_ = schema::ChangeHead(change.deletion ? schema::ChangeKind::kDeletion : schema::ChangeKind::kPut,
+                              replaced.id);
+    AppendKeyValue(row_, change.kv);
+    Put(Family::kRevisions, schema::RevisionKey(change.id), row_);
+    if (change.kv.lease != LeaseId{0} && !replaced.same_lease)
+      AddToChecksum(schema::AttachedRow(change.kv.lease, change.kv.key), {});
+    return WriteIfFull();
+  }
+
   void Put(Family family, std::string_view key, std::string_view value) {
     batch_->Put(family, key, value);
+    AddToChecksum(key, value);
+  }
+
+  // The cluster ID derives from the checksum, so all releases must add the same rows in the same order.
+  void AddToChecksum(std::string_view key, std::string_view value) {
     checksum_ = Checksum(value, Checksum(key, checksum_));
   }
 
@@ -108,18 +126,10 @@ class Importer {
     return absl::OkStatus();
   }
 
-  absl::Status WriteIndex(Revision complete) {
-    CAIRN_RETURN_IF_ERROR(Write());
-    generation_->index().Freeze(complete);
-    CAIRN_RETURN_IF_ERROR(WriteOldestFrozenTable(generation_->index(), generation_->kv()));
-    view_ = View::ForWriter(generation_, no_events_);
-    return absl::OkStatus();
-  }
-
   const std::shared_ptr<Generation> generation_;
   const std::unique_ptr<WriteBatch> batch_;
-  const std::vector<Event> no_events_ = {};
-  View view_;
+  ImportIndex index_;
+  std::string row_;  // Reused buffer.
   schema::State state_;
   std::uint64_t checksum_ = 0;
 };
@@ -137,9 +147,7 @@ absl::StatusOr<RestoredContents> ImportStore(etcd::Snapshot& source, const std::
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, etcd::ReadAuthBuckets(source));
   importer.Add(auth);
   CAIRN_RETURN_IF_ERROR(source.ScanLeases([&](const etcd::Lease& lease) { return importer.Add(lease); }));
-  CAIRN_ASSIGN_OR_RETURN(const Revision current, source.ScanChanges([&](const etcd::Change& change) {
-    return importer.Add(change);
-  }));
+  CAIRN_ASSIGN_OR_RETURN(const Revision current, importer.AddChanges(source));
   CAIRN_ASSIGN_OR_RETURN(const Revision raised, RaiseRevision(current, options.revision_bump));
   return importer.Finish(raised, raised > current ? raised : source.compacted());
 }

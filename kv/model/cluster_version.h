@@ -9,6 +9,7 @@ using ClusterVersion = std::uint32_t;
 
 inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Assumed if a member announces none.
 inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
-inline constexpr ClusterVersion kSupportedClusterVersion = 2;
+inline constexpr ClusterVersion kClusterVersionWithFollow = 3;  // Only for a cluster that follows etcd.
+inline constexpr ClusterVersion kSupportedClusterVersion = 3;
 
 }  // namespace cairn::kv

@@ -34,6 +34,11 @@ enum class CommandKind : std::uint8_t {
   kReportDigest = 82,           // cairn.kv.v1.ReportDigest
   kReportCorruptionState = 83,  // cairn.kv.v1.ReportFitness
   kRaiseClusterVersion = 84,    // cairn.kv.v1.RaiseClusterVersion
+  kFollowState = 96,            // cairn.kv.v1.FollowState. The first one sets cluster version 3.
+  kSourceChanges = 97,          // cairn.kv.v1.SourceChanges
+  kSourcePart = 98,             // cairn.kv.v1.SourcePart
+  kSourceLeases = 99,           // cairn.kv.v1.SourceLeases
+  kSourceAuth = 100,            // cairn.kv.v1.SourceAuth
   // Reserved: 20-31 leases, 35-63 auth, 68-79 sessions, 85-95 cluster version.
 };
 

@@ -91,6 +91,22 @@ absl::Status TooManySessions() { return absl::ResourceExhaustedError("cairn: too
 
 bool IsSessionError(const absl::Status& status) { return MessageOf(status).starts_with("cairn: "); }
 
+absl::Status LoadingFromEtcd() {
+  return absl::UnavailableError(
+      "etcdserver: this cluster has not loaded etcd's data: see `cairnctl migrate status`");
+}
+absl::Status MemberDoesNotFollow() {
+  return absl::UnavailableError(
+      "etcdserver: this cluster follows etcd: start this member with --follow-etcd too");
+}
+absl::Status FollowerNotEmpty() {
+  return absl::FailedPreconditionError(
+      "--follow-etcd needs a new cluster, and this one has had keys, leases or users");
+}
+absl::Status FollowConflict() {
+  return absl::AbortedError("the state of the migration has changed meanwhile");
+}
+
 absl::Status WouldBlock() {
   return absl::AbortedError("the read looks at more keys than it may: ask for a part of the range");
 }

@@ -53,6 +53,13 @@ absl::Status SessionExists();
 absl::Status TooManySessions();
 bool IsSessionError(const absl::Status& status);
 
+// --- Following etcd ---
+
+absl::Status LoadingFromEtcd();
+absl::Status MemberDoesNotFollow();
+absl::Status FollowerNotEmpty();
+absl::Status FollowConflict();  // The state has changed since the command was made.
+
 // --- Internal ---
 
 // A read exceeded ReadLimits::max_keys, needed the disk despite ReadLimits::in_memory, or was cancelled. The

@@ -15,6 +15,7 @@
 #include "kv/apply/database.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
+#include "kv/follow/takeover.h"
 #include "kv/integrity/corruption_state.h"
 #include "kv/integrity/quarantine.h"
 #include "kv/integrity/repair/runtime/majority_monitor.h"
@@ -108,11 +109,12 @@ class Member final : public Node {
   }
   absl::Status OpenStore();
   void MakeReplica(raft::RestoredState restored);
+  absl::Status MakeTakeover();
   absl::Status StartServers();
   void CheckDiskSpace();
   void TransferLeadership(steady_clock::time_point deadline);
 
-  [[nodiscard]] kv::ApiDependencies MakeApiDependencies();
+  [[nodiscard]] kv::ApiDependencies MakeApiDependencies(raft::Group& group);
   [[nodiscard]] kv::MemberIdentity MakeHeaderIdentity();
   void MakeTransport();
 
@@ -134,6 +136,8 @@ class Member final : public Node {
   std::unique_ptr<kv::Quota> quota_;
   std::unique_ptr<kv::StateComparison> state_comparison_;
   std::unique_ptr<kv::Hub> hub_;
+  std::unique_ptr<kv::follow::Takeover>
+      takeover_;  // Null without --follow-etcd, and if it was complete at start.
   std::unique_ptr<kv::BackupSchedule> backups_;  // Null without --backup-dir.
   std::optional<NodeTracing> tracing_;
   std::unique_ptr<kv::PeerServices> peer_services_;
@@ -147,6 +151,7 @@ class Member final : public Node {
   std::optional<EventLogger> event_logger_;
   std::unique_ptr<kv::LeaseExpiry> lease_expiry_;
   std::unique_ptr<kv::AutoCompaction> auto_compaction_;
+  steady_clock::time_point next_follow_warning_;
   bool disk_is_low_ = false;  // As last logged.
   bool stopped_ = false;
 };
@@ -170,6 +175,7 @@ absl::Status Member::Start() {
   if (!restored.entries.empty()) auth_.IgnoreLoginsUpTo(restored.entries.back().id);
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
   MakeReplica(std::move(restored));
+  CAIRN_RETURN_IF_ERROR(MakeTakeover());
   tracing_.emplace(settings_, storage_, replica_->metrics(), tls_.outbound());
   MakeTransport();
   backups_ = ScheduleBackups(settings_, storage_, *replica_);
@@ -223,6 +229,18 @@ void Member::MakeReplica(raft::RestoredState restored) {
   database().SetFeed(hub_.get());
 }
 
+absl::Status Member::MakeTakeover() {
+  if (!settings_.follow || database().follow_phase() == kv::FollowPhase::kComplete) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(
+      takeover_,
+      kv::follow::Takeover::Create(
+          *settings_.follow, *replica_, database(), *hub_,
+          {.path = storage_.directory().store_path() + "/outgoing-etcd",
+           .reserve_bytes = DatabaseOptionsOf(settings_, resources_).store.scratch_reserve_bytes}));
+  database().SetFeed(&takeover_->feed());
+  return absl::OkStatus();
+}
+
 kv::MemberIdentity Member::MakeHeaderIdentity() {
   return {.cluster_id = storage_.identity().cluster.value(),
           .member_id = storage_.identity().member.value(),
@@ -238,7 +256,8 @@ void Member::MakeTransport() {
       .corruption_state = storage_.corruption_state(),
       .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage_.seen_peers()),
       .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, replica_.get())});
-  peer_services_ = kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies());
+  peer_services_ =
+      kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
   options.handle_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
@@ -269,8 +288,8 @@ void Member::MakeTransport() {
   transport_ = std::make_unique<raft::Transport>(std::move(options), std::move(hooks));
 }
 
-kv::ApiDependencies Member::MakeApiDependencies() {
-  return {.group = *replica_,
+kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
+  return {.group = group,
           .reader = database().reader(),
           .hub = *hub_,
           .identity = MakeHeaderIdentity(),
@@ -306,7 +325,10 @@ kv::ApiDependencies Member::MakeApiDependencies() {
               [this](kv::ClusterVersion version) {
                 return kv::CheckMembersSupport(version, *database().members(), storage_.identity().member,
                                                tls_.outbound());
-              }};
+              },
+          .upstream = takeover_ ? &takeover_->upstream() : nullptr,
+          .follow_phase = &database().follow_phase(),
+          .follow_state = [this] { return database().follow(); }};
 }
 
 // Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
@@ -321,9 +343,10 @@ absl::Status Member::StartServers() {
     AddNodeMetrics(resources_, backups_.get(), out);
     AddRepairMetrics(repairs_, /*in_progress=*/false, out);
     tracing_->AddMetrics(out);
+    kv::follow::AddMigrationMetrics(database().follow_phase(), takeover_.get(), out);
   };
-  absl::StatusOr<std::unique_ptr<kv::ApiServer>> api =
-      kv::ApiServer::Start(std::move(options), MakeApiDependencies());
+  absl::StatusOr<std::unique_ptr<kv::ApiServer>> api = kv::ApiServer::Start(
+      std::move(options), MakeApiDependencies(takeover_ ? takeover_->group() : *replica_));
   if (!api.ok()) {
     return CannotListen(api.status(), "client port",
                         settings_.listen_metrics_urls.empty()
@@ -337,6 +360,7 @@ absl::Status Member::StartServers() {
   if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
   peer_listener_ = *std::move(peer_listener);
   replica_->Start(*transport_);
+  if (takeover_) takeover_->Start();
   storage_.StartScrub();
 
   lease_expiry_ = std::make_unique<kv::LeaseExpiry>(
@@ -386,10 +410,20 @@ absl::Status Member::Step(steady_clock::time_point now) {
   auth_.RevokeEmptyKeyPermissions(database(), *as_root_);
   lease_expiry_->Step(now);
   member_changes_->PromoteJoiningMembers();
-  auto_compaction_->Step(now);
+  const kv::FollowPhase phase = database().follow_phase();
+  if (takeover_) CAIRN_RETURN_IF_ERROR(takeover_->CheckUsable());
+  if (!kv::EtcdIsAuthority(phase)) {
+    auto_compaction_->Step(now);
+  } else if (!takeover_ && now >= next_follow_warning_) {
+    // Not fatal: the cluster may have taken over in entries that this member has yet to apply.
+    next_follow_warning_ = now + std::chrono::seconds(10);
+    LogWarning("the cluster follows etcd, so this member serves no keys: restart it with --follow-etcd");
+    replica_->TransferLeadership(std::nullopt, [](const absl::Status& /*status*/) {});
+  }
   quota_->Step();
   CheckDiskSpace();
-  if (backups_ != nullptr && IsReady()) backups_->Begin();
+  if (backups_ != nullptr && IsReady() && (!takeover_ || phase > kv::FollowPhase::kLoading))
+    backups_->Begin();
   return absl::OkStatus();
 }
 
@@ -433,6 +467,7 @@ absl::Status Member::Stop(milliseconds timeout) {
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
   if (storage_.has_database()) database().CancelWaiters(kv::errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
+  if (takeover_) takeover_->Stop();
   if (member_changes_ != nullptr) member_changes_->Stop();
   if (replica_ != nullptr) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - steady_clock::now());
@@ -459,6 +494,7 @@ absl::Status Member::Stop(milliseconds timeout) {
     database().SetFeed(nullptr);
     closed = database().Close();
   }
+  takeover_.reset();
   hub_.reset();
   member_changes_.reset();
   replica_.reset();

@@ -14,6 +14,14 @@ namespace cairn::node {
 absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
                                                                   const std::shared_ptr<tls::Source>& tls,
                                                                   raft::Transport& transport) {
+  return ListenForPeers(urls, tls, [&transport](UniqueFd socket, const std::string& first_bytes) {
+    transport.AddConnection(socket.release(), first_bytes);
+  });
+}
+
+absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(
+    const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls,
+    std::function<void(UniqueFd socket, const std::string& first_bytes)> add_connection) {
   kv::api::Acceptor::Options options;
   options.max_half_open = 64;  // These use descriptors that are set aside for the log and the store.
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
@@ -27,11 +35,7 @@ absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vec
   for (const Url& url : urls) options.listen.emplace_back(ListenAddressOf(url, tls)).serves_http = false;
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::api::Acceptor> acceptor,
                          kv::api::Acceptor::Bind(std::move(options)));
-  acceptor->Start(
-      [&transport](UniqueFd socket, const std::string& first_bytes) {
-        transport.AddConnection(socket.release(), first_bytes);
-      },
-      nullptr);
+  acceptor->Start(std::move(add_connection), nullptr);
   return acceptor;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -14,5 +15,9 @@ namespace cairn::node {
 absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
                                                                   const std::shared_ptr<tls::Source>& tls,
                                                                   raft::Transport& transport);
+// As above, for another gRPC server.
+absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(
+    const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls,
+    std::function<void(UniqueFd socket, const std::string& first_bytes)> add_connection);
 
 }  // namespace cairn::node

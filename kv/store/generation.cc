@@ -12,6 +12,7 @@
 #include "kv/store/count/rank_cache.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/format_upgrade.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
@@ -126,6 +127,9 @@ absl::Status Generation::Load() {
   CAIRN_ASSIGN_OR_RETURN(auth::State auth, schema::ReadAuth(kv()));
   if (Sabotaged("auth-is-off-after-a-restart")) auth.enabled = false;
   PublishAuth(std::make_shared<const auth::State>(std::move(auth)));
+  CAIRN_ASSIGN_OR_RETURN(FollowState follow,
+                         schema::ReadMeta(kv(), schema::kFollowRow, schema::DecodeFollow, FollowState{}));
+  PublishFollow(std::move(follow));
   PublishAlarms(std::make_shared<const Alarms>(std::move(alarms)));
   PublishMembers(std::make_shared<const Members>(std::move(members)));
   PublishCompacted(compacted);
@@ -289,6 +293,16 @@ void Generation::PublishAlarms(std::shared_ptr<const Alarms> alarms) {
 std::shared_ptr<const auth::State> Generation::auth() const {
   absl::MutexLock lock(&mu_);
   return auth_;
+}
+
+FollowState Generation::follow() const {
+  absl::MutexLock lock(&mu_);
+  return follow_;
+}
+
+void Generation::PublishFollow(FollowState follow) {
+  absl::MutexLock lock(&mu_);
+  follow_ = std::move(follow);
 }
 
 void Generation::PublishAuth(std::shared_ptr<const auth::State> auth) {

@@ -18,6 +18,7 @@
 #include "kv/lease/session_table.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
+#include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/store/compactor.h"
 #include "kv/store/digest.h"
@@ -69,6 +70,7 @@ class Generation {
   [[nodiscard]] const Members& genesis() const { return genesis_; }
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const;
   [[nodiscard]] std::shared_ptr<const auth::State> auth() const;
+  [[nodiscard]] FollowState follow() const;
   [[nodiscard]] ClusterVersion cluster_version() const { return cluster_version_; }
   [[nodiscard]] DigestParts digest_parts() const;
 
@@ -80,6 +82,7 @@ class Generation {
   void PublishMembers(std::shared_ptr<const Members> members);
   void PublishAlarms(std::shared_ptr<const Alarms> alarms);
   void PublishAuth(std::shared_ptr<const auth::State> auth);
+  void PublishFollow(FollowState follow);
   void PublishClusterVersion(ClusterVersion version) { cluster_version_ = version; }
 
   // The size of the records indexed by the active key table, which a restart would rescan. Applier only.
@@ -133,6 +136,7 @@ class Generation {
   std::shared_ptr<const Members> members_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Alarms> alarms_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const auth::State> auth_ ABSL_GUARDED_BY(mu_);
+  FollowState follow_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv

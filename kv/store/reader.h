@@ -173,7 +173,7 @@ class RevisionFeed {
   // No revision is skipped, even if its events are not `complete`.
   virtual void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) = 0;
   virtual void OnCompacted(Revision compacted) = 0;
-  // A snapshot was installed: history up to `current` must be read from Reader.
+  // A snapshot was installed or loaded: history up to `current` must be read from Reader.
   virtual void OnStateReplaced(Revision current, Revision compacted) = 0;
 };
 

@@ -6,6 +6,7 @@
 
 #include "kv/store/count/key_change_log.h"
 #include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/lease_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -41,35 +42,38 @@ Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
       members_(generation_->members()),
       alarms_(generation_->alarms()),
       auth_(generation_->auth()),
+      follow_(generation_->follow()),
       digest_parts_(generation_->digest_parts()) {}
 
 absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId lease,
                          const std::optional<VersionInfo>& previous) {
+  const Revision revision = Next(state_.revision);
+  return PutRecord({.key = key,
+                    .value = value,
+                    .create = previous ? previous->create : revision,
+                    .mod = revision,
+                    .version = previous ? previous->version + 1 : 1,
+                    .lease = lease},
+                   previous);
+}
+
+absl::Status Writer::PutRecord(const KeyValueView& kv, const std::optional<VersionInfo>& previous) {
   std::uint64_t replaced_hash = 0;
   if (previous) {
     CAIRN_ASSIGN_OR_RETURN(replaced_hash, HashOfRecord(*previous));
   }
-  const Revision revision = Next(state_.revision);
-  VersionInfo info{.create = previous ? previous->create : revision,
-                   .version = previous ? previous->version + 1 : 1,
-                   .lease = lease};
-  const KeyValueView kv{.key = key,
-                        .value = value,
-                        .create = info.create,
-                        .mod = revision,
-                        .version = info.version,
-                        .lease = lease};
+  const VersionInfo info{.create = kv.create, .version = kv.version, .lease = kv.lease};
   std::string stored = schema::ChangeHead(schema::ChangeKind::kPut, IdOf(previous));
   const std::size_t head = stored.size();
   stored.reserve(head + KeyValueSize(kv));
   AppendKeyValue(stored, kv);
   if (!previous) ++live_keys_added_;
   const LeaseId old_lease = previous ? previous->lease : LeaseId{0};
-  if (old_lease != lease) {
-    if (!Sabotaged("leave-key-with-its-old-lease")) Detach(old_lease, key);
-    Attach(lease, key);
+  if (old_lease != kv.lease) {
+    if (!Sabotaged("leave-key-with-its-old-lease")) Detach(old_lease, kv.key);
+    Attach(kv.lease, kv.key);
   }
-  sum_added_ += AppendChange(key, std::move(stored), head, info, previous) - replaced_hash;
+  sum_added_ += AppendChange(kv.key, std::move(stored), head, info, previous) - replaced_hash;
   return absl::OkStatus();
 }
 
@@ -283,6 +287,37 @@ void Writer::SetAuth(auth::State state) {
   auth_changed_ = true;
 }
 
+void Writer::SetFollow(FollowState state) {
+  batch_->Put(Family::kMeta, schema::kFollowRow, schema::EncodeFollow(state));
+  follow_ = std::move(state);
+  follow_changed_ = true;
+}
+
+void Writer::AdvanceTo(Revision revision) {
+  if (revision > state_.revision) EndRevision();
+  if (revision <= state_.revision) return;
+  unsplittable_ = true;
+  state_.revision = revision;
+  visible_.skipped = true;
+}
+
+void Writer::PutCommandPart(std::uint32_t number, std::string_view bytes) {
+  batch_->Put(Family::kMeta, schema::CommandPartRow(number), bytes);
+}
+
+absl::StatusOr<std::string> Writer::TakeCommandParts(std::uint32_t count) {
+  CAIRN_RETURN_IF_ERROR(Commit());
+  unsplittable_ = true;
+  std::string joined;
+  for (std::uint32_t number = 0;; ++number) {
+    const std::string row = schema::CommandPartRow(number);
+    CAIRN_ASSIGN_OR_RETURN(const auto part, generation_->kv().Get(Family::kMeta, row));
+    if (part == nullptr) return joined;
+    if (number < count) joined += part->bytes();
+    batch_->Delete(Family::kMeta, row);
+  }
+}
+
 void Writer::EndRevision() {
   if (!open_) return;
   unsplittable_ = true;
@@ -340,6 +375,7 @@ void Writer::Publish() {
   generation_->digests().Append(state_.applied.index, digests_);
   digests_.clear();
   generation_->Publish(state_);
+  if (std::exchange(follow_changed_, false)) generation_->PublishFollow(follow_);
   visible_.revisions.insert(visible_.revisions.end(), std::make_move_iterator(complete_.begin()),
                             std::make_move_iterator(complete_.end()));
   complete_.clear();

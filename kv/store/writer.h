@@ -84,8 +84,8 @@ class Writer {
   void GrantLease(LeaseId id, const Lease& lease);
   // REQUIRES: there is a lease `id`.
   void SetLeaseDeadline(LeaseId id, ClusterTime deadline);
-  // REQUIRES: the same entry has deleted the lease's keys. No SplitIfLarge() may follow, because a crash
-  // would restore the keys but not the lease.
+  // REQUIRES: the same entry has deleted the lease's keys, or the followed etcd will. No SplitIfLarge() may
+  // follow, because a crash would restore the keys but not the lease.
   void RemoveLease(LeaseId id);
   // Commits the batch if it changes the attachments of these leases, so that cursors see them. REQUIRES: the
   // current request has changed nothing.
@@ -110,6 +110,18 @@ class Writer {
   void RaiseClusterVersion(ClusterVersion version);
   void SetAuth(auth::State state);  // REQUIRES: kClusterVersionWithAuth.
 
+  // --- Following etcd ---
+
+  [[nodiscard]] const FollowState& follow() const { return follow_; }
+  void SetFollow(FollowState state);
+  // As Put(), with the given create revision and version. REQUIRES: `kv.mod` is the next revision.
+  absl::Status PutRecord(const KeyValueView& kv, const std::optional<VersionInfo>& previous);
+  // Ends all revisions up to `revision`, also those without changes. No SplitIfLarge() may follow.
+  void AdvanceTo(Revision revision);
+  void PutCommandPart(std::uint32_t number, std::string_view bytes);
+  // Deletes the stored pieces and returns the first `count`, joined. REQUIRES: between_entries().
+  absl::StatusOr<std::string> TakeCommandParts(std::uint32_t count);
+
   // The entry's next change starts a new revision. No SplitIfLarge() may follow.
   void EndRevision();
 
@@ -131,6 +143,7 @@ class Writer {
   struct Visible {
     std::vector<std::shared_ptr<const RevisionEvents>> revisions;
     std::optional<Revision> compacted;
+    bool skipped = false;  // Some revisions have no changes, so `revisions` has gaps.
   };
   Visible TakeVisible();
 
@@ -163,6 +176,7 @@ class Writer {
   std::shared_ptr<const Members> members_;
   std::shared_ptr<const Alarms> alarms_;
   std::shared_ptr<const auth::State> auth_;
+  FollowState follow_;
   DigestParts digest_parts_;
 
   std::optional<OpenRequest> open_;                 // Nullopt until the request changes a key.
@@ -170,10 +184,11 @@ class Writer {
   std::uint64_t sum_added_ = 0;                     // By the current request.
   bool unsplittable_ = false;                       // The rest of the current entry must go into this batch.
   absl::flat_hash_set<LeaseId> attached_in_batch_;  // Leases whose attachments `batch_` changes.
-  bool compacted_changed_ = false;                  // Publish() resets these four flags.
+  bool compacted_changed_ = false;                  // Publish() resets these five flags.
   bool members_changed_ = false;
   bool alarms_changed_ = false;
   bool auth_changed_ = false;
+  bool follow_changed_ = false;
   std::vector<std::shared_ptr<const RevisionEvents>> complete_;  // Not yet published.
   std::vector<std::uint64_t> digests_;                           // One per complete, unpublished entry.
   Visible visible_;

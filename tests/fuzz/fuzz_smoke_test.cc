@@ -67,7 +67,7 @@ TEST_P(FuzzSmoke, SurvivesSeedsAndMutations) {
 INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                          ::testing::Values(&kLogRecords, &kPeerMessages, &kSnapshotChunks, &kFirstBytes,
                                            &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText,
-                                           &kEtcdDatabase, &kEtcdWal, &kJwtClaims),
+                                           &kEtcdDatabase, &kEtcdRecovery, &kEtcdWal, &kJwtClaims),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

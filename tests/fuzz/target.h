@@ -24,6 +24,7 @@ extern const Target kBackupFile;
 extern const Target kHistoryText;
 extern const Target kPemText;
 extern const Target kEtcdDatabase;
+extern const Target kEtcdRecovery;
 extern const Target kEtcdWal;
 extern const Target kJwtClaims;
 

@@ -2,7 +2,10 @@
 
 import os
 import pathlib
+import platform
 import subprocess
+
+from package_test import ROOT, run
 
 # The directory of docker-compose and a Python with CycloneDX's library.
 TOOLS = pathlib.Path(os.environ.get("DEPLOY_TOOLS_BIN", "/nonexistent"))
@@ -10,3 +13,15 @@ TOOLS = pathlib.Path(os.environ.get("DEPLOY_TOOLS_BIN", "/nonexistent"))
 
 def can_unshare():
     return subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "true"], capture_output=True).returncode == 0
+
+
+def package(out, *flags):
+    return run(ROOT / "dev", "package", "--quick", "--no-build", "--out", out, *flags)
+
+
+def bootstrap(directory):
+    """A minimal root of this machine's release of Debian."""
+    run("unshare", "--mount", "--propagation=private", "debootstrap", "--variant=minbase",
+        platform.freedesktop_os_release()["VERSION_CODENAME"], directory, run(ROOT / ".ci/apt-mirror").strip(), timeout=1200)
+    for archive in directory.glob("var/cache/apt/archives/*.deb"):
+        archive.unlink()

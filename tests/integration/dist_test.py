@@ -2,15 +2,16 @@
 
 import json
 import pathlib
-import platform
 import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 
+import podman
 import suite
-from deploy_tools import TOOLS, can_unshare
+from cluster import wait_for
+from deploy_tools import TOOLS, bootstrap, can_unshare, package
 from package_test import ROOT, run
 
 PROGRAMS = ("cairnd", "cairnctl", "cairn-bench", "cairn-torture")
@@ -48,8 +49,8 @@ class DistTest(unittest.TestCase):
         cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="cairn-dist-")))
         cls.dist, cls.unpacked = cls.work / "dist", cls.work / "unpacked"
         run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", cls.work / "key")
-        cls.printed = run(ROOT / "dev", "package", "--quick", "--no-build", "--key", cls.work / "key", "--out", cls.dist)
-        (cls.deb,), (cls.tarball,) = cls.dist.glob("*.deb"), cls.dist.glob("*.tar.gz")
+        cls.printed = package(cls.dist, "--key", cls.work / "key")
+        (cls.deb,), (cls.tarball,) = cls.dist.glob("cairn_*.deb"), cls.dist.glob("*.tar.gz")
         run("dpkg-deb", "--raw-extract", cls.deb, cls.unpacked)
 
     def test_the_printed_verification_notices_a_changed_file_and_changed_checksums(self):
@@ -86,8 +87,8 @@ class DistTest(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("lintian"), "lintian is not installed")
     def test_lintian_warns_only_that_no_copyright_holder_is_named(self):
-        warnings = re.findall(r"(?m)^[EW]: cairn: (.*)", run("lintian", self.deb, timeout=600))
-        self.assertEqual(warnings, ["copyright-without-copyright-notice"])
+        warnings = re.findall(r"(?m)^[EW]: \S+ (.*)", run("lintian", *self.dist.glob("*.deb"), timeout=600))
+        self.assertEqual(warnings, ["copyright-without-copyright-notice"] * 2)
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
     def test_the_unit_is_valid_and_hardened(self):
@@ -116,26 +117,14 @@ class DistTest(unittest.TestCase):
             self.skipTest("needs debootstrap and root")
         base, self.root = self.work / "base", self.work / self.id()
         if not base.exists():
-            release = platform.freedesktop_os_release()["VERSION_CODENAME"]
-            mirror = run(ROOT / ".ci/apt-mirror").strip()
-            run("unshare", "--mount", "--propagation=private", "debootstrap", "--variant=minbase", release, base, mirror,
-                timeout=1200)
+            bootstrap(base)
         run("cp", "-a", base, self.root)
         shutil.copytree(self.dist, self.root / "dist")
 
     def pack_a_later_version(self):
-        later = shutil.copytree(self.unpacked, self.work / "later")
+        later = shutil.copytree(self.unpacked, self.work / "later", symlinks=True)
         run("sed", "-i", "s/^Version: .*/&+1/", later / "DEBIAN/control")
         run("dpkg-deb", "-Znone", "--build", later, self.root / "later.deb")
-
-    def test_the_containerfile_steps_in_a_minimal_root(self):
-        self.make_root()
-        steps = dict(re.findall(r"(?m)^([A-Z]+) (.*)$", (ROOT / "deploy/Containerfile").read_text().replace("\\\n", "")))
-        self.in_root(f"cd /dist; cp {steps['COPY']}; {steps['RUN']}", "online")
-        (entrypoint,) = json.loads(steps["ENTRYPOINT"])
-        self.assertEqual("OK\n", self.in_root(
-            f"cd {steps['WORKDIR']}; chroot --skip-chdir --userspec={steps['USER']} / {entrypoint} &"
-            "cairnctl put k v --dial-timeout 60s --command-timeout 60s"))
 
     def test_the_tarball_in_a_minimal_root(self):
         self.make_root()
@@ -143,10 +132,12 @@ class DistTest(unittest.TestCase):
         self.assertIn("k\nv\n", self.in_root(
             "tar -C /opt --strip-components=1 -xf /dist/*.tar.gz; PATH=/opt/bin:$PATH\n"
             + "".join(f"{program} --version\n" for program in PROGRAMS) + USE_A_CLUSTER))
+        self.assertEqual("OK\n", self.in_root("test ! -e /opt/bin/etcd; PATH=/opt/libexec/cairn:$PATH\n"
+                                              "etcd & etcdctl put k v --dial-timeout 60s --command-timeout 60s"))
 
     def test_install_upgrade_and_removal_in_a_minimal_root(self):
         self.make_root()
-        self.in_root(f"{INSTALL} /dist/*.deb", "online")
+        self.in_root(f"{INSTALL} /dist/cairn_*.deb", "online")
         self.assertEqual(self.in_root("stat -c '%U %G %a' /var/lib/cairn"), "cairn cairn 700\n")
         self.assertIn("k\nv\n", self.in_root(f"runuser -u cairn -- sh -ec '{USE_A_CLUSTER}'"))
         self.assertIn("PASS", self.in_root("runuser -u cairn -- cairn-torture run --time 10s --nemesis kill "
@@ -160,6 +151,47 @@ class DistTest(unittest.TestCase):
         self.assertEqual(configuration.read_text(), "ETCD_NAME=mine\n")
         self.in_root("dpkg --purge cairn; test ! -e /etc/default/cairnd; dpkg -i /later.deb")
         self.assertIn("k\nv\n", self.in_root("runuser -u cairn -- sh -ec 'cairnctl cluster up; cairnctl get k'"))
+
+    def boot_a_host_with_etcd(self):
+        """Runs systemd in a container without a network. Returns a function that runs a script there."""
+        self.make_root()
+        self.in_root(f"{INSTALL} systemd /dist/cairn_*.deb; cd /opt; apt-get download etcd-server etcd-client", "online")
+        engine = self.enterContext(podman.Podman(self.work))
+        container = engine.run("--detach", "--network=none", "--systemd=always", "--rootfs", self.root,
+                               "/lib/systemd/systemd").strip()
+
+        def shell(script):
+            return engine("exec", container, "bash", "-exc", script)
+
+        wait_for(lambda: shell("systemctl is-active multi-user.target || true") == "active\n", "systemd", 120)
+        shell("dpkg -i /opt/*.deb; echo DAEMON_ARGS=--listen-metrics-urls=http://127.0.0.1:2381 >> /etc/default/etcd\n"
+              "systemctl restart etcd; etcdctl put k v")
+        return shell
+
+    @unittest.skipUnless(podman.available(), "needs podman and runc")
+    def test_cairn_etcd_replaces_debians_etcd_under_systemd(self):
+        shell = self.boot_a_host_with_etcd()
+        kept = "id etcd; cat /etc/default/etcd; ls /var/lib/etcd/default/member"
+        serve = "systemctl is-enabled etcd; systemctl start etcd; etcdctl get k; etcdctl member list; : </dev/tcp/127.0.0.1/2381"
+        state = "systemctl show --value -p ActiveState etcd"
+        files, served = shell(kept), shell(serve)
+        for install in ("apt-get install -y", "apt-get install -y --purge", "dpkg -i"):
+            shell(f"{install} /dist/cairn-etcd_*.deb; dpkg --purge etcd-server etcd-client")
+            self.assertEqual((shell(kept), shell(state)), (files, "inactive\n"), install)
+            self.assertEqual(shell(serve), served, install)
+            self.assertEqual(shell("realpath /usr/bin/etcd; stat -c%U /var/lib/etcd/default/* | uniq"), "/usr/bin/cairnd\netcd\n")
+            shell("dpkg -i /dist/cairn-etcd_*.deb")
+            self.assertEqual(shell(state), "active\n", "an upgrade must not stop the member")
+
+            shell("systemctl stop etcd; find /var/lib/etcd/default -mindepth 1 -maxdepth 1 ! -name member -exec rm -r {} +\n"
+                  "cp /opt/*.deb /var/cache/apt/archives\n"
+                  "apt-get install -y --purge -o DPkg::Options::=--force-confold etcd-server etcd-client")
+            self.assertEqual((shell(kept), shell(serve)), (files, served), "back on etcd")
+        shell("dpkg -i /dist/cairn-etcd_*.deb; systemctl start etcd; dpkg --purge etcd-server; dpkg --purge cairn-etcd")
+        self.assertEqual((shell(kept), shell(state)), (files, "inactive\n"))
+
+        shell("deluser etcd; rm -r /var/lib/etcd /etc/default/etcd; dpkg -i /dist/cairn-etcd_*.deb")
+        self.assertEqual(shell("systemctl start etcd; etcdctl put k v"), "OK\n", "on a host that had no etcd")
 
 
 if __name__ == "__main__":

@@ -52,10 +52,10 @@ class ApiServer:
         if self.node.process:
             self.node.kill()
 
-    def open(self, path, body=None):
+    def open(self, path, body=None, method=None):
         return self.opener.open(urllib.request.Request(
             f"https://{self.node.client}{path}", body and json.dumps(body).encode(),
-            {"Authorization": "Bearer secret", "Content-Type": "application/json"}), timeout=60)
+            {"Authorization": "Bearer secret", "Content-Type": "application/json"}, method=method), timeout=60)
 
     def status(self, path, body=None):
         try:
@@ -69,6 +69,14 @@ class ApiServer:
     def list(self, path):
         with self.open(path) as response:
             return json.load(response)
+
+    def write(self, method, path, body=None):
+        """One attempt. Returns the resulting object."""
+        try:
+            with self.open(path, body, method) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            raise OSError(f"{method} {path}: {error.read().decode()}") from None
 
     def create(self, name):
         # 409: an attempt with an unknown outcome had taken effect.

@@ -213,7 +213,7 @@ class MigrationTest(unittest.TestCase):
             bad.write_bytes(contents)
             self.assert_refused(bad, cause)
         backup = source.directory / "backup.db"
-        ctl(self.enterContext(cairn()), "snapshot", "save", backup)
+        ctl(self.enterContext(cairn()), "snapshot", "save", backup, program=CAIRNCTL)
         self.assertIn("exists", run(CAIRNCTL, "snapshot", "export", backup, "--output", file, code=1).stderr)
         self.assertEqual(file.read_bytes(), whole)
 

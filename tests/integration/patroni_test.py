@@ -73,14 +73,18 @@ class Patroni:
     def __init__(self, cluster):
         self.node = Node(cluster, "patroni", *free_ports(2))  # PostgreSQL's port, and the REST API's.
         self.password = os.urandom(16).hex()
+        self.config = self.node.data / "patroni.yml"
 
     def __enter__(self):
-        node = self.node
-        node.data.mkdir(mode=0o700)
-        config = node.data / "patroni.yml"
+        self.node.data.mkdir(mode=0o700)
+        self.start(self.node.cluster)
+        return self
+
+    def start(self, cluster):
+        node, config = self.node, self.config
         config.write_text(json.dumps({
             "scope": "test", "name": "primary",
-            "etcd3": {"hosts": node.cluster.endpoints},
+            "etcd3": {"hosts": cluster.endpoints},
             "restapi": {"listen": node.peer, "connect_address": node.peer,
                         "authentication": {"username": "admin", "password": self.password}},
             "watchdog": {"mode": "off"},
@@ -101,7 +105,6 @@ class Patroni:
             user = [f"--reuid={nobody.pw_uid}", f"--regid={nobody.pw_gid}", "--clear-groups"]
         # TERM, because PostgreSQL outlives a killed Patroni.
         node.run(["setpriv", *user, "--pdeathsig=TERM", "env", "-i", "-C", node.data, "PATH=/usr/bin:/bin", PATRONI, config])
-        return self
 
     def __exit__(self, kind, *_):
         if kind is not None:

@@ -188,7 +188,7 @@ def main():
         return 0
     if arguments.programs:
         names = {pathlib.Path(command_of(check, arguments.bin)[0][0]).name for bug in bugs for check in bug.checks}
-        print(*sorted("cairnd" if name == "integration.sh" else name for name in names))
+        print(*sorted({"cairnd" if name.endswith(".sh") else name for name in names}))
         return 0
     if arguments.list:
         print(*(bug.name for bug in bugs), sep="\n")

@@ -1,11 +1,15 @@
 #!/bin/sh
-# A check of REAL_PROCESSES.md: cairn-torture beside servers with the bug that CAIRN_SABOTAGE names. Arguments are those
-# of `cairn-torture run`.
+# torture.sh [migrate] FLAG...: `cairn-torture run` or `migrate`, on servers with the bug that CAIRN_SABOTAGE names.
 set -u
+verb=run
+if [ "${1-}" = migrate ]; then
+  verb=$1
+  shift
+fi
 builds=$(cd "$(dirname "$0")/../../build" && pwd)
 folder=$(mktemp -d -p /dev/shm)
 trap 'rm -rf "$folder"' EXIT
-verdict=$("$builds/release/bin/cairn-torture" run --server "$builds/sabotage/bin/cairnd" --out "$folder/run" \
+verdict=$("$builds/release/bin/cairn-torture" "$verb" --server "$builds/sabotage/bin/cairnd" --out "$folder/run" \
   --server-flags=--disk-reserve-bytes=1048576 "$@" 2>&1 | tail -n 1)
 echo "$verdict"
 # Whether the servers came by the bug, and what they said of it.

@@ -83,6 +83,11 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
       principal_ = wrapped.principal;
       return ApplyCommand(wrapped.command, time);
     }
+    case CommandKind::kFollowState:
+    case CommandKind::kSourceChanges:
+    case CommandKind::kSourcePart:
+    case CommandKind::kSourceLeases:
+    case CommandKind::kSourceAuth:
     case CommandKind::kRaiseClusterVersion:
       auth_.RaiseVersion();
       return Success({});

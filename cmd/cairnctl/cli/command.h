@@ -65,6 +65,10 @@ std::unique_ptr<Command> NewSnapshotSaveCommand();
 std::unique_ptr<Command> NewSnapshotStatusCommand();
 std::unique_ptr<Command> NewSnapshotRestoreCommand();
 std::unique_ptr<Command> NewSnapshotExportCommand();
+std::unique_ptr<Command> NewFileHashCommand();
+std::unique_ptr<Command> NewMigrateStatusCommand();
+std::unique_ptr<Command> NewMigrateCutoverCommand();
+std::unique_ptr<Command> NewMigrateAbortCommand();
 std::unique_ptr<Command> NewMigrateVerifyCommand();
 std::unique_ptr<Command> NewAuthEnableCommand();
 std::unique_ptr<Command> NewAuthDisableCommand();
@@ -99,6 +103,6 @@ std::unique_ptr<Command> NewCompletionCommand();
 std::string VersionText();
 
 // Returns all commands, in the order of the help page.
-std::vector<std::unique_ptr<Command>> AllCommands();
+std::vector<std::unique_ptr<Command>> AllCommands(node::ProgramName program = node::ProgramName::kCairn);
 
 }  // namespace cairn::ctl

@@ -2,12 +2,14 @@
 
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/srv_records.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -16,14 +18,37 @@ absl::Status CommandContext::Prepare(bool value_only) {
   if (value_only && options_.format != "simple") {
     return BadArguments("print-value-only is only for `--write-out=simple`");
   }
-  printer_ = MakePrinter({.format = options_.format, .hex = options_.hex, .value_only = value_only});
+  printer_ = MakePrinter({.format = options_.format,
+                          .hex = options_.hex,
+                          .value_only = value_only,
+                          .as_etcdctl = options_.has_etcd_name()});
   if (printer_ == nullptr) return BadFeature("unsupported output format");
   return PrepareClient();
 }
 
+absl::Status CommandContext::DiscoverEndpoints() {
+  if (options_.discovery_srv.empty()) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::vector<node::Url> urls,
+      node::LookUpSrvUrls("etcd-client", options_.discovery_srv_name, options_.discovery_srv));
+  std::vector<std::string> usable;
+  for (const node::Url& url : urls) {
+    if (url.tls || options_.insecure_discovery) {
+      usable.push_back(url.text);
+    } else {
+      Err(fmt::format("Warning: skipping {}, because --insecure-discovery is false\n", url.text));
+    }
+  }
+  // As in etcdctl, --endpoints applies if none is left.
+  if (!usable.empty()) options_.endpoints = fmt::format("{}", fmt::join(usable, ","));
+  // A forged record could name any host that has a valid certificate.
+  if (!options_.insecure_discovery) options_.tls.options.server_name = options_.discovery_srv;
+  return absl::OkStatus();
+}
+
 absl::Status CommandContext::PrepareClient() {
-  if (absl::Status status = ValidateOptions(options_); !status.ok()) return status;
   if (MakePrinter({.format = options_.format}) == nullptr) return BadFeature("unsupported output format");
+  CAIRN_RETURN_IF_ERROR(DiscoverEndpoints());
   CAIRN_ASSIGN_OR_RETURN(tls_, options_.tls.Load());
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
       kv::client::ParseEndpoints(options_.endpoints, tls_);

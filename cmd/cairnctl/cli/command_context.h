@@ -25,7 +25,7 @@ class CommandContext {
 
   // Prevents reading a password from standard input, which carries data. Call it before Prepare().
   void ReserveStdin() { password_source_ = PasswordSource::kTerminal; }
-  // Validates the options and creates the printer and the client. Sends nothing.
+  // Validates the options and creates the printer and the client. Contacts no member.
   absl::Status Prepare(bool value_only = false);
   // Like Prepare(), for commands that need no printer.
   absl::Status PrepareClient();
@@ -50,7 +50,10 @@ class CommandContext {
   ExitCode Fail(const absl::Status& failure);
 
  private:
-  const GlobalOptions options_;
+  // Applies --discovery-srv to the endpoints and TLS options.
+  absl::Status DiscoverEndpoints();
+
+  GlobalOptions options_;
   absl::Mutex mu_;  // Serializes output.
   std::unique_ptr<Printer> printer_;
   kv::client::TlsCredentials tls_;

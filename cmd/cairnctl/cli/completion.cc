@@ -1,3 +1,4 @@
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <map>
@@ -117,7 +118,7 @@ class CompletionCommand final : public Command {
     FlagSet global;
     options.AddTo(global);
     tables.AddFlags(CompletionTables::kGlobal, global);
-    for (const std::unique_ptr<Command>& command : AllCommands()) {
+    for (const std::unique_ptr<Command>& command : AllCommands(context.options().program)) {
       FlagSet set;
       command->AddFlags(set);
       const std::string path(command->usage().path);
@@ -125,8 +126,10 @@ class CompletionCommand final : public Command {
       tables.AddFlags(path, set);
     }
     tables.AddWord("completion", "bash");
-    return context.Out("# bash completion for cairnctl; made by `cairnctl completion bash`\n" +
-                       tables.Text() + std::string(kScript));
+    const std::string script = "# bash completion for cairnctl; made by `cairnctl completion bash`\n" +
+                               tables.Text() + std::string(kScript);
+    const std::string name(node::ClientName(context.options().program));
+    return context.Out(absl::StrReplaceAll(script, {{"cairnctl", name}}));
   }
 };
 

@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/cli/flags.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 
@@ -85,6 +86,13 @@ absl::Status FlagSet::Set(std::string_view name, std::string_view value) {
   return Assign(*flag, value);
 }
 
+void FlagSet::JoinRepeated(std::string_view name) {
+  const Flag* flag = Find(name);
+  CAIRN_ASSERT(flag != nullptr, "no flag {}", name);
+  if (!flag->given.empty())
+    *std::get<std::string*>(flag->target) = fmt::format("{}", fmt::join(flag->given, ","));
+}
+
 bool FlagSet::IsSet(std::string_view name) const {
   for (const Flag& flag : flags_) {
     if (flag.name == name) return flag.set;
@@ -109,6 +117,7 @@ absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& a
     const auto value = scanner.TakeValue(std::holds_alternative<bool*>(flag->target));
     if (!value) return FlagError(fmt::format("flag needs an argument: {}", argument));
     CAIRN_RETURN_IF_ERROR(Assign(*flag, *value));
+    flag->given.emplace_back(*value);
   }
   parsed.before_dashes = parsed.arguments.size();
   for (const std::string& argument : scanner.rest()) parsed.arguments.push_back(argument);

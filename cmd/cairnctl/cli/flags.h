@@ -27,6 +27,7 @@ class FlagSet {
     std::string default_text;         // The target's value before parsing.
     std::vector<std::string> values;  // Values that completion offers; may be empty.
     bool set = false;
+    std::vector<std::string> given = {};  // Each value on the command line.
   };
 
   // The target's current value is the default. REQUIRES: it outlives the set, and `name` is new.
@@ -40,6 +41,9 @@ class FlagSet {
     bool dashes = false;            // There was a `--`.
   };
   absl::StatusOr<Parsed> Parse(const std::vector<std::string>& arguments);
+
+  // Sets a text flag that was repeated to all of its values, separated by commas. Otherwise the last counts.
+  void JoinRepeated(std::string_view name);
 
   bool IsSet(std::string_view name) const;
   const std::vector<Flag>& flags() const { return flags_; }

@@ -3,8 +3,6 @@
 #include <cctype>
 #include <vector>
 
-#include "cmd/cairnctl/cli/exit_code.h"
-
 namespace cairn::ctl {
 
 void GlobalOptions::AddTo(FlagSet& flags) {
@@ -30,9 +28,10 @@ void GlobalOptions::AddTo(FlagSet& flags) {
       .Add("max-request-bytes", &max_request_bytes, "accepted as by etcdctl; the members set the limit")
       .Add("max-recv-bytes", &max_receive_bytes, "accepted as by etcdctl; responses of any size are read")
       .Add("discovery-srv", &discovery_srv,
-           "a DNS domain to find endpoints in; not supported, use --endpoints", {}, 'd')
-      .Add("discovery-srv-name", &discovery_srv_name, "goes with --discovery-srv")
-      .Add("insecure-discovery", &insecure_discovery, "goes with --discovery-srv");
+           "find the endpoints in this domain's SRV records, instead of --endpoints", {}, 'd')
+      .Add("discovery-srv-name", &discovery_srv_name, "appended to the SRV service names")
+      .Add("insecure-discovery", &insecure_discovery,
+           "false: use only discovered TLS endpoints whose certificates name the domain");
 }
 
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) {
@@ -52,15 +51,6 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
       if (absl::Status status = flags.Set(name, *value); !status.ok()) return status;
       break;
     }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ValidateOptions(const GlobalOptions& options) {
-  if (!options.discovery_srv.empty()) {
-    return BadFeature(
-        "finding endpoints by DNS is not supported: leave out --discovery-srv and name the nodes with "
-        "--endpoints");
   }
   return absl::OkStatus();
 }

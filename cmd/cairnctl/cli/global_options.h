@@ -10,11 +10,13 @@
 
 #include "cmd/cairnctl/cli/flags.h"
 #include "cmd/cairnctl/cli/tls_flags.h"
+#include "kv/config/program_name.h"
 
 namespace cairn::ctl {
 
 // The flags that every command accepts.
 struct GlobalOptions {
+  node::ProgramName program = node::ProgramName::kCairn;
   std::string endpoints = "127.0.0.1:2379";
   std::chrono::milliseconds dial_timeout{2000};
   std::chrono::milliseconds command_timeout{5000};
@@ -33,6 +35,8 @@ struct GlobalOptions {
   bool insecure_discovery = true;
 
   void AddTo(FlagSet& flags);
+  // Whether the program runs as etcdctl or etcdutl.
+  [[nodiscard]] bool has_etcd_name() const { return program != node::ProgramName::kCairn; }
 };
 
 using Environment = std::function<std::optional<std::string>(const std::string& name)>;
@@ -40,8 +44,5 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 // Sets each flag from CAIRNCTL_<NAME>, else ETCDCTL_<NAME>, with dashes as underscores. Call it before
 // parsing the command line, which takes precedence. REQUIRES: `flags` holds only the global flags.
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
-
-// Rejects options that are unsupported and unsafe to ignore: DNS discovery.
-absl::Status ValidateOptions(const GlobalOptions& options);
 
 }  // namespace cairn::ctl

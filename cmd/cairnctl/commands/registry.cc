@@ -1,4 +1,5 @@
 #include <array>
+#include <span>
 
 #include "cmd/cairnctl/cli/command.h"
 
@@ -41,6 +42,9 @@ constexpr std::array kCommandFactories = {
     NewSnapshotStatusCommand,
     NewSnapshotRestoreCommand,
     NewSnapshotExportCommand,
+    NewMigrateStatusCommand,
+    NewMigrateCutoverCommand,
+    NewMigrateAbortCommand,
     NewMigrateVerifyCommand,
     NewAuthEnableCommand,
     NewAuthDisableCommand,
@@ -72,11 +76,17 @@ constexpr std::array kCommandFactories = {
     NewCompletionCommand,
 };
 
+constexpr std::array kEtcdutlFactories = {NewDefragCommand,         NewFileHashCommand,
+                                          NewSnapshotStatusCommand, NewSnapshotRestoreCommand,
+                                          NewVersionCommand,        NewCompletionCommand};
+
 }  // namespace
 
-std::vector<std::unique_ptr<Command>> AllCommands() {
+std::vector<std::unique_ptr<Command>> AllCommands(node::ProgramName program) {
+  std::span<const decltype(&NewGetCommand)> factories = kCommandFactories;
+  if (program == node::ProgramName::kEtcdutl) factories = kEtcdutlFactories;
   std::vector<std::unique_ptr<Command>> commands;
-  for (const auto factory : kCommandFactories) commands.push_back(factory());
+  for (const auto factory : factories) commands.push_back(factory());
   return commands;
 }
 

@@ -1,4 +1,5 @@
 #include <cairn_version.h>
+#include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
 
@@ -20,13 +21,18 @@ class VersionCommand final : public Command {
   const Usage& usage() const override { return kVersionUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(CommandContext& context, const FlagSet::Parsed&) override { return context.Out(VersionText()); }
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
+    if (!context.options().has_etcd_name()) return context.Out(VersionText());
+    return context.Out(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
+                                   node::ClientName(context.options().program), node::kEtcdApiVersion));
+  }
 };
 
 }  // namespace
 
 std::string VersionText() {
-  return "cairnctl version: " CAIRN_VERSION "\nGit commit: " CAIRN_COMMIT "\nAPI version: 3.6\n";
+  return fmt::format("cairnctl version: {}\nGit commit: {}\nAPI version: {}\n", CAIRN_VERSION, CAIRN_COMMIT,
+                     node::kEtcdApiVersion);
 }
 
 std::unique_ptr<Command> NewVersionCommand() { return std::make_unique<VersionCommand>(); }

@@ -11,8 +11,8 @@ std::string Printer::TxnOp(const pb::ResponseOp& op) const {
 
 std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options) {
   if (options.format == "simple") return MakeSimplePrinter(options.hex, options.value_only);
-  if (options.format == "fields") return MakeFieldsPrinter();
-  if (options.format == "json") return MakeJsonPrinter();
+  if (options.format == "fields") return MakeFieldsPrinter(options.as_etcdctl);
+  if (options.format == "json") return MakeJsonPrinter(options.as_etcdctl && options.hex);
   if (options.format == "table") return MakeTablePrinter();
   if (options.format == "protobuf") return MakeProtobufPrinter();
   return nullptr;

@@ -97,6 +97,7 @@ struct PrinterOptions {
   std::string format = "simple";
   bool hex = false;         // Simple format only: prints keys and values as \x61\x62.
   bool value_only = false;  // Simple format only: omits keys.
+  bool as_etcdctl = false;  // Adds what etcdctl prints since 3.5: hexadecimal IDs with `hex`, and more sizes.
 };
 
 // Null for an unknown format.
@@ -104,8 +105,8 @@ std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options);
 
 // Defined in printer_FORMAT.cc.
 std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only);
-std::unique_ptr<Printer> MakeFieldsPrinter();
-std::unique_ptr<Printer> MakeJsonPrinter();
+std::unique_ptr<Printer> MakeFieldsPrinter(bool all_sizes = false);
+std::unique_ptr<Printer> MakeJsonPrinter(bool hex_ids = false);
 std::unique_ptr<Printer> MakeTablePrinter();
 std::unique_ptr<Printer> MakeProtobufPrinter();
 

@@ -12,6 +12,8 @@ namespace {
 // Every field on a line of its own: "Name" : value.
 class FieldsPrinter final : public Printer {
  public:
+  explicit FieldsPrinter(bool all_sizes) : all_sizes_(all_sizes) {}
+
   std::string Get(const pb::RangeResponse& response) const override {
     return Header(response.header()) + KeyValues(response) + Totals(response);
   }
@@ -124,8 +126,11 @@ class FieldsPrinter final : public Printer {
         out += fmt::format("\"SupportedClusterVersion\" : {}\n\"ClusterVersion\" : {}\n",
                            versions->supported_cluster_version, versions->cluster_version);
       }
-      out += fmt::format("\"Version\" : {}\n\"DBSize\" : {}\n\"Leader\" : {}\n\"IsLearner\" : {}\n",
-                         Quoted(status.version()), status.dbsize(), status.leader(), status.islearner());
+      out += fmt::format("\"Version\" : {}\n\"DBSize\" : {}\n", Quoted(status.version()), status.dbsize());
+      if (all_sizes_)
+        out += fmt::format("\"DBSizeInUse\" : {}\n\"DBSizeQuota\" : {}\n", status.dbsizeinuse(),
+                           status.dbsizequota());
+      out += fmt::format("\"Leader\" : {}\n\"IsLearner\" : {}\n", status.leader(), status.islearner());
       out += fmt::format("\"RaftIndex\" : {}\n\"RaftTerm\" : {}\n\"RaftAppliedIndex\" : {}\n",
                          status.raftindex(), status.raftterm(), status.raftappliedindex());
       out +=
@@ -189,10 +194,14 @@ class FieldsPrinter final : public Printer {
     out += fmt::format("\"{}Lease\" : {}\n", prefix, kv.lease());
     return out;
   }
+
+  const bool all_sizes_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeFieldsPrinter() { return std::make_unique<FieldsPrinter>(); }
+std::unique_ptr<Printer> MakeFieldsPrinter(bool all_sizes) {
+  return std::make_unique<FieldsPrinter>(all_sizes);
+}
 
 }  // namespace cairn::ctl

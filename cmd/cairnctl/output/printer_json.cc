@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
+
 #include "cmd/cairnctl/output/go_json.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/printer.h"
@@ -36,13 +38,28 @@ std::string VersionsJson(const std::optional<CairnVersions>& versions) {
       versions->cluster_version);
 }
 
+// Scripts pass these IDs to `member remove`; jq would round them as numbers.
+std::string MembersWithHexIds(const pb::MemberListResponse& response) {
+  auto json = nlohmann::ordered_json::parse(GoJson(response));
+  json["header"]["cluster_id"] = fmt::format("{:x}", response.header().cluster_id());
+  json["header"]["member_id"] = fmt::format("{:x}", response.header().member_id());
+  std::size_t index = 0;
+  for (const pb::Member& member : response.members())
+    json["members"][index++]["ID"] = fmt::format("{:x}", member.id());
+  return json.dump() + "\n";
+}
+
 class JsonPrinter final : public Printer {
  public:
+  explicit JsonPrinter(bool hex_ids) : hex_ids_(hex_ids) {}
+
   std::string Get(const pb::RangeResponse& response) const override { return Line(response); }
   std::string Put(const pb::PutResponse& response) const override { return Line(response); }
   std::string Del(const pb::DeleteRangeResponse& response) const override { return Line(response); }
   std::string Txn(const pb::TxnResponse& response) const override { return Line(response); }
-  std::string MemberList(const pb::MemberListResponse& response) const override { return Line(response); }
+  std::string MemberList(const pb::MemberListResponse& response) const override {
+    return hex_ids_ ? MembersWithHexIds(response) : Line(response);
+  }
   std::string Auth(std::string_view, const pb::ResponseHeader&,
                    const google::protobuf::Message& response) const override {
     return Line(response);
@@ -126,10 +143,13 @@ class JsonPrinter final : public Printer {
       return out + '}';
     });
   }
+
+ private:
+  const bool hex_ids_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeJsonPrinter() { return std::make_unique<JsonPrinter>(); }
+std::unique_ptr<Printer> MakeJsonPrinter(bool hex_ids) { return std::make_unique<JsonPrinter>(hex_ids); }
 
 }  // namespace cairn::ctl

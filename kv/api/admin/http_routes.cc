@@ -147,6 +147,7 @@ std::string HttpRoutes::ReadOneKey() const {
 
 void HttpRoutes::AfterReadBarrier(absl::AnyInvocable<void(std::string)> next) {
   CAIRN_ASSERT(post_ != nullptr, "SetPost() comes first");
+  if (!backend_.HasKeys()) return next(std::string(MessageOf(backend_.WhyNoKeys())));
   backend_.deps.group.ReadBarrier([post = post_, next = std::move(next)](absl::Status status) mutable {
     post([next = std::move(next), status = std::move(status)]() mutable {
       next(status.ok() ? std::string() : std::string(MessageOf(ToEtcdError(status))));

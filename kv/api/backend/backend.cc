@@ -9,7 +9,12 @@
 
 namespace cairn::kv::api {
 
-absl::Status Backend::CheckQuarantine(const MethodInfo& method) const {
+absl::Status Backend::WhyNoKeys() const {
+  return deps.upstream != nullptr ? errors::LoadingFromEtcd() : errors::MemberDoesNotFollow();
+}
+
+absl::Status Backend::CheckServes(const MethodInfo& method) const {
+  if (!HasKeys() && method.UsesKeys()) return WhyNoKeys();
   if (deps.corruption_state == nullptr || method.allowed_in_quarantine ||
       !deps.corruption_state->is_corrupt())
     return absl::OkStatus();

@@ -46,9 +46,17 @@ struct Backend {
 
   [[nodiscard]] bool IsLearner() const { return deps.is_learner && deps.is_learner(); }
 
-  // Fails if corruption bars this member from serving the method. A sole voter with damaged files rejects
-  // writes but serves reads, since the readable data is correct.
-  [[nodiscard]] absl::Status CheckQuarantine(const MethodInfo& method) const;
+  // False while the cluster loads etcd's data, or follows etcd without this member.
+  [[nodiscard]] bool HasKeys() const {
+    if (deps.follow_phase == nullptr) return true;
+    return deps.upstream != nullptr ? *deps.follow_phase > FollowPhase::kLoading
+                                    : !EtcdIsAuthority(*deps.follow_phase);
+  }
+  [[nodiscard]] absl::Status WhyNoKeys() const;
+
+  // Fails if that or corruption bars this member from serving the method. A sole voter with damaged files
+  // rejects writes but serves reads, since the readable data is correct.
+  [[nodiscard]] absl::Status CheckServes(const MethodInfo& method) const;
 
   [[nodiscard]] std::size_t ReaderCount() const;  // ApiOptions::readers, with 0 resolved.
 

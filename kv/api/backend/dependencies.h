@@ -12,10 +12,12 @@
 #include <vector>
 
 #include "kv/api/access/access_control.h"
+#include "kv/api/backend/upstream.h"
 #include "kv/integrity/corruption_state.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
+#include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/space/quota.h"
@@ -82,6 +84,10 @@ struct ApiDependencies {
   std::function<ClusterVersion()> cluster_version = [] { return kFirstClusterVersion; };
   // OK if every member supports the version. May block. Empty: there is no other member.
   std::function<absl::Status(ClusterVersion)> check_members_support = nullptr;
+
+  api::Upstream* upstream = nullptr;                       // Null without --follow-etcd.
+  const std::atomic<FollowPhase>* follow_phase = nullptr;  // Null: kNone.
+  std::function<FollowState()> follow_state = [] { return FollowState(); };
 };
 
 }  // namespace cairn::kv

@@ -96,12 +96,20 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
      .allowed_on_learner = true,
      .allowed_in_quarantine = true,
      .urgent = true},
+    {.service = services::kMigration, .name = "Status", .urgent = true},
+    {.service = services::kMigration, .name = "Cutover", .urgent = true},
+    {.service = services::kMigration, .name = "Abort", .urgent = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 
 }  // namespace
 
 std::string MethodInfo::Path() const { return "/" + std::string(service) + "/" + std::string(name); }
+
+bool MethodInfo::UsesKeys() const {
+  return service == services::kKv || service == "etcdserverpb.Watch" || service == services::kLease ||
+         service == services::kLock || service == services::kElection || service == services::kSession;
+}
 
 const std::array<MethodInfo, kMethods>& Methods() { return kTable; }
 

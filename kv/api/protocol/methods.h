@@ -24,6 +24,7 @@ inline constexpr std::string_view kMembers = "cairn.v1.Members";  // This and th
 inline constexpr std::string_view kIntegrity = "cairn.v1.Integrity";
 inline constexpr std::string_view kSession = "cairn.v1.Session";
 inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
+inline constexpr std::string_view kMigration = "cairn.v1.Migration";
 }  // namespace services
 
 // One RPC of the client port.
@@ -39,11 +40,12 @@ struct MethodInfo {
   bool urgent = false;                 // A health check or keepalive: admitted under overload.
 
   [[nodiscard]] std::string Path() const;  // "/service/name"
+  [[nodiscard]] bool UsesKeys() const;     // Reads or writes keys or leases.
   // Whether a StreamDriver serves it, with a stream's limits and shutdown.
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 60;
+inline constexpr std::size_t kMethods = 63;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

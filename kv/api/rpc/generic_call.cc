@@ -77,8 +77,8 @@ void GenericCall::Dispatch() {
     if (!Methods()[method_].allowed_on_learner && backend().IsLearner()) {
       return Finish(ForGoClient(errors::NotSupportedForLearner(), Methods()[method_], metadata.api_version));
     }
-    if (const absl::Status quarantined = backend().CheckQuarantine(Methods()[method_]); !quarantined.ok())
-      return Finish(quarantined);
+    if (const absl::Status serves = backend().CheckServes(Methods()[method_]); !serves.ok())
+      return Finish(serves);
     if (require_leader_ && !backend().deps.group.has_leader()) return Finish(errors::NoLeader());
     return Authenticate(false);
   }
@@ -271,9 +271,8 @@ void GenericCall::OnLeaderLost() {
   if (require_leader_) Abort(errors::NoLeader());
 }
 
-void GenericCall::OnCorruption() {
-  if (const absl::Status quarantined = backend().CheckQuarantine(Methods()[method_]); !quarantined.ok())
-    Abort(quarantined);
+void GenericCall::OnServiceLimited() {
+  if (const absl::Status serves = backend().CheckServes(Methods()[method_]); !serves.ok()) Abort(serves);
 }
 
 void GenericCall::OnServerStopping() { Abort(errors::Stopped()); }

@@ -89,7 +89,7 @@ class GenericCall final : private Completion, private StreamObserver {
   ~GenericCall();
 
   void OnLeaderLost() override;
-  void OnCorruption() override;
+  void OnServiceLimited() override;
   void OnAuthChanged() override;
   void OnServerStopping() override;
   void OnArrived(bool ok);

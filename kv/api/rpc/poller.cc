@@ -139,8 +139,9 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
   CancelStalledResponses(now);
   ReauthorizeStreams();
-  if (backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt())
-    NotifyStreams(&StreamObserver::OnCorruption);
+  if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
+      !backend_.HasKeys())
+    NotifyStreams(&StreamObserver::OnServiceLimited);
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;
     CheckLeader();

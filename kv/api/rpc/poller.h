@@ -21,7 +21,7 @@ namespace cairn::kv::api {
 class StreamObserver {
  public:
   virtual void OnLeaderLost() = 0;
-  virtual void OnCorruption() = 0;
+  virtual void OnServiceLimited() = 0;
   virtual void OnAuthChanged() = 0;
   virtual void OnServerStopping() = 0;
 

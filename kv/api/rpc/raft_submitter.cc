@@ -26,6 +26,13 @@ void RaftSubmitter::OnApplied(absl::StatusOr<std::unique_ptr<raft::ApplyResult>>
 }
 
 Awaitable RaftSubmitter::ReadBarrier() {
+  if (Upstream* const upstream = call_.backend.deps.upstream;
+      upstream != nullptr && !call_.info().UsesKeys()) {
+    call_.backend.leader_wait.Retry(
+        RetryLimit(), [upstream](raft::ReadDone done) { upstream->LocalBarrier(std::move(done)); },
+        raft::ReadDone([this](absl::Status status) { OnConfirmed(std::move(status)); }));
+    return waiter_.Wait();
+  }
   batch_.ReadBarrier([this](absl::Status status) {
     if (!ShouldRetry(status)) return OnConfirmed(std::move(status));
     call_.backend.leader_wait.ReadBarrier(RetryLimit(),

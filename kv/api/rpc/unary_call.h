@@ -43,6 +43,7 @@ class UnaryCall {
   // --- The request ---
 
   [[nodiscard]] Backend& backend() { return state_.backend; }
+  [[nodiscard]] MethodIndex method() const { return state_.method; }
   [[nodiscard]] const Caller& caller() const { return auth_.caller(); }
   [[nodiscard]] bool in_session() const { return state_.session.session != SessionId{0}; }
   [[nodiscard]] const std::atomic<bool>& cancelled() const { return state_.cancelled; }

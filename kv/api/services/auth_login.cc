@@ -78,6 +78,13 @@ Task IssueToken(UnaryCall& call, const Principal& principal) {
 
 }  // namespace
 
+Task ServeVerifiedLogin(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
+  const Principal principal{.user = request->name(),
+                            .login_revision = call.backend().access.state()->revision};
+  co_return co_await IssueToken(call, principal);
+}
+
 Task ServeAuthenticate(UnaryCall& call) {
   if (HasNoAuthAndNoLeader(call.backend())) co_return RespondAsDisabled(call);
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());

@@ -11,7 +11,9 @@ inline bool HasNoAuthAndNoLeader(const Backend& backend) {
   return backend.deps.cluster_version() < kClusterVersionWithAuth && !backend.deps.group.has_leader();
 }
 
-Task ServeAuthenticate(UnaryCall& call);  // auth_login.cc
+// auth_login.cc
+Task ServeAuthenticate(UnaryCall& call);
+Task ServeVerifiedLogin(UnaryCall& call);  // The followed etcd has checked the password.
 
 // auth_reads.cc
 Task ServeAuthStatus(UnaryCall& call);

@@ -16,6 +16,7 @@
 #include "kv/api/services/kv_service.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/maintenance_service.h"
+#include "kv/api/services/migration_service.h"
 #include "kv/api/services/session_service.h"
 #include "kv/api/services/streams/lease_keep_alive.h"
 #include "kv/api/services/streams/range_stream.h"
@@ -53,6 +54,9 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"cairn.v1.Integrity", "Digest", &ServeDigest},
     {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},
     {"cairn.v1.Diagnosis", "SlowRequests", &ServeSlowRequests},
+    {"cairn.v1.Migration", "Status", &ServeMigration},
+    {"cairn.v1.Migration", "Cutover", &ServeMigration},
+    {"cairn.v1.Migration", "Abort", &ServeMigration},
     {"cairn.v1.Session", "Open", &ServeSessionOpen},
     {"cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive},
     {"cairn.v1.Session", "Close", &ServeSessionClose},
@@ -100,6 +104,15 @@ std::array<MethodHandler, kMethods> IndexHandlers() {
   return handlers;
 }
 
+const MethodHandler& HandlerOf(MethodIndex method) {
+  static const std::array<MethodHandler, kMethods> handlers = IndexHandlers();
+  return handlers[method];
+}
+
+Task ServeWhileFollowing(UnaryCall& call) {
+  return ServeThroughUpstream(call, HandlerOf(call.method()).unary);
+}
+
 // Reads the one message of a generic call and serves it as a UnaryCall.
 class UnaryDriver final : public StreamDriver, public UnaryTransport {
  public:
@@ -141,11 +154,12 @@ std::vector<RegisteredService::Entry> RegisteredMethods() {
 }
 
 std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call) {
-  static const std::array<MethodHandler, kMethods> handlers = IndexHandlers();
-  const MethodHandler& handler = handlers[call.method()];
+  const MethodHandler& handler = HandlerOf(call.method());
   if (handler.unary == nullptr && handler.stream == nullptr) return nullptr;
   if (Methods()[call.method()].is_served_as_stream()) return handler.stream(call);
-  return std::make_unique<UnaryDriver>(call, handler.unary);
+  const Upstream* const upstream = call.backend().deps.upstream;
+  const bool following = upstream != nullptr && upstream->Serves(Methods()[call.method()]);
+  return std::make_unique<UnaryDriver>(call, following ? &ServeWhileFollowing : handler.unary);
 }
 
 }  // namespace cairn::kv::api

@@ -42,7 +42,8 @@ Task ServeHealthCheck(UnaryCall& call) {
   if (!request->service().empty()) return absl::NotFoundError("unknown service");
   HealthCheckResponse response;
   const CorruptionState* corruption_state = call.backend().deps.corruption_state;
-  const bool healthy = corruption_state == nullptr || !corruption_state->is_corrupt();
+  const bool healthy =
+      (corruption_state == nullptr || !corruption_state->is_corrupt()) && call.backend().HasKeys();
   response.set_status(healthy ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
   return call.Respond(response);
 }

@@ -7,7 +7,6 @@
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
 #include "kv/store/schema/schema.h"
-#include "raft/base/checksum.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/format.h"
@@ -33,9 +32,10 @@ void Service::Serve(const v1::RepairRequest& request, Done done) {
     case v1::RepairRequest::kEntriesFrom:
       return Entries(raft::Index{request.entries_from()}, std::move(done));
     case v1::RepairRequest::kSnapshot:
-      return done(Snapshot(request.member()));
     case v1::RepairRequest::kChunk:
-      return done(Chunk(request.member(), request.chunk()));
+      return done(snapshots_.Serve(request, deps_.database.state_machine()));
+    case v1::RepairRequest::kConversion:
+      return done(DescribeState());
     case v1::RepairRequest::OPERATION_NOT_SET:
       return done(absl::UnimplementedError("unknown repair operation"));
   }
@@ -55,11 +55,9 @@ absl::Status Service::CheckCaller(const v1::RepairRequest& request) const {
       fmt::format("it knows no member {:x} with this incarnation", request.member()));
 }
 
-v1::RepairResponse Service::NewResponse(std::string data) const {
+v1::RepairResponse Service::NewResponse() const {
   v1::RepairResponse response;
   response.mutable_header()->set_member_id(deps_.self.value());
-  response.set_data_checksum(Checksum(data));
-  response.set_data(std::move(data));
   return response;
 }
 
@@ -111,31 +109,6 @@ void Service::Entries(raft::Index from, Done done) {
                          }
                          done(std::move(response));
                        });
-}
-
-Response Service::Snapshot(std::uint64_t member) {
-  snapshots_.erase(member);
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<raft::SnapshotSource> source,
-                         deps_.database.state_machine().OpenSnapshot());
-  v1::RepairResponse response = NewResponse(source->manifest());
-  snapshots_[member].source = std::move(source);
-  return response;
-}
-
-Response Service::Chunk(std::uint64_t member, const v1::RepairRequest::Chunk& chunk) {
-  const auto open = snapshots_.find(member);
-  if (open == snapshots_.end() || Checksum(open->second.source->manifest()) != chunk.manifest_checksum()) {
-    return absl::AbortedError("the snapshot is no longer open");
-  }
-  open->second.used = true;
-  std::string data;
-  CAIRN_RETURN_IF_ERROR(open->second.source->Read(chunk.file(), chunk.offset(), deps_.chunk_bytes, data));
-  return NewResponse(std::move(data));
-}
-
-void Service::CloseIdleSnapshots() {
-  std::erase_if(snapshots_, [](const auto& open) { return !open.second.used; });
-  for (auto& [member, snapshot] : snapshots_) snapshot.used = false;
 }
 
 }  // namespace cairn::kv::repair

@@ -3,13 +3,12 @@
 #include <absl/functional/any_invocable.h>
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 
 #include "kv/apply/database.h"
 #include "kv/integrity/corruption_state.h"
-#include "kv/integrity/repair/procedure.h"
+#include "kv/integrity/repair/open_snapshots.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::repair {
@@ -29,32 +28,25 @@ class Service {
     // For a member that has not published its incarnation yet.
     std::function<std::optional<raft::Incarnation>(raft::NodeId)> seen_incarnation;
     std::function<void(raft::Index from, std::size_t max_bytes, EntriesDone)> read_committed;
-    std::size_t chunk_bytes = 2 << 20;
+    std::size_t chunk_bytes = kChunkBytes;
   };
 
   explicit Service(Dependencies dependencies) : deps_(std::move(dependencies)) {}
 
   void Serve(const v1::RepairRequest& request, Done done);
   // Closes the snapshots that were not used since the previous call.
-  void CloseIdleSnapshots();
+  void CloseIdleSnapshots() { snapshots_.CloseIdle(); }
 
  private:
-  struct OpenSnapshot {
-    std::unique_ptr<raft::SnapshotSource> source;
-    bool used = true;
-  };
-
   [[nodiscard]] absl::Status CheckCaller(const v1::RepairRequest& request) const;
-  [[nodiscard]] v1::RepairResponse NewResponse(std::string data = {}) const;
+  [[nodiscard]] v1::RepairResponse NewResponse() const;
   [[nodiscard]] v1::RepairResponse DescribeState() const;
   void Fence(std::uint64_t member, Done done);
   void Digest(raft::Index index, Done done);
   void Entries(raft::Index from, Done done);
-  Response Snapshot(std::uint64_t member);
-  Response Chunk(std::uint64_t member, const v1::RepairRequest::Chunk& chunk);
 
   const Dependencies deps_;
-  std::map<std::uint64_t, OpenSnapshot> snapshots_;  // By member.
+  OpenSnapshots snapshots_{deps_.self, deps_.chunk_bytes};
 };
 
 }  // namespace cairn::kv::repair

@@ -33,10 +33,12 @@ absl::Status SnapshotFetch::Receive(const v1::RepairResponse& response) {
   if (response.data().empty() || Checksum(response.data()) != response.data_checksum()) {
     return absl::DataLossError("a part of the snapshot is missing or was damaged in transit");
   }
+  received_bytes_ += response.data().size();
   if (incoming_ != nullptr) return incoming_->Write(incoming_->next(), response.data());
   CAIRN_ASSIGN_OR_RETURN(const ImageManifest manifest, ImageManifest::Decode(response.data()));
   CAIRN_ASSIGN_OR_RETURN(incoming_, store_directory_.Receive(manifest));
   manifest_checksum_ = response.data_checksum();
+  for (const StoreImage::FileInfo& file : manifest.files) total_bytes_ += file.size;
   files_ = manifest.files.size();
   return absl::OkStatus();
 }

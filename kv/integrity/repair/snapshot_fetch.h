@@ -20,6 +20,9 @@ class SnapshotFetch final : public Procedure {
 
   absl::StatusOr<Call> Step(std::span<const Response> responses) override;
 
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+  [[nodiscard]] std::uint64_t total_bytes() const { return total_bytes_; }
+
  private:
   absl::Status Receive(const v1::RepairResponse& response);
   absl::Status Install();
@@ -31,6 +34,8 @@ class SnapshotFetch final : public Procedure {
   raft::EntryId& reached_;
   std::uint64_t manifest_checksum_ = 0;
   std::size_t files_ = 0;
+  std::uint64_t received_bytes_ = 0;
+  std::uint64_t total_bytes_ = 0;
   std::unique_ptr<IncomingStore> incoming_;  // Null until the manifest has arrived.
 };
 

@@ -17,13 +17,6 @@ constexpr std::string_view kUserRowPrefix = "auth/user/";
 constexpr std::string_view kRoleRowPrefix = "auth/role/";
 constexpr std::string_view kAfterAuthRows = "auth0";
 
-struct AuthRow {
-  [[nodiscard]] std::uint64_t hash() const { return Checksum(value, Checksum(key)); }
-
-  std::string key;
-  std::string value;
-};
-
 AuthRow AuthRowOf(const auth::State& state) {
   v1::StoredAuthSettings stored;
   stored.set_enabled(state.enabled);
@@ -88,6 +81,17 @@ class AuthDifference {
   std::uint64_t hash_ = 0;
 };
 
+}  // namespace
+
+std::uint64_t AuthRow::hash() const { return Checksum(value, Checksum(key)); }
+
+std::vector<AuthRow> EncodeAuthRows(const auth::State& state) {
+  std::vector<AuthRow> rows = {AuthRowOf(state)};
+  for (const auto& user : state.users.all()) rows.push_back(AuthRowOf(*user));
+  for (const auto& role : state.roles.all()) rows.push_back(AuthRowOf(*role));
+  return rows;
+}
+
 bool DecodeAuthRow(std::string_view key, const std::string& value, auth::State& state) {
   if (v1::StoredUser user; key.starts_with(kUserRowPrefix) && user.ParseFromString(value)) {
     state.users.Put({.name = std::string(key.substr(kUserRowPrefix.size())),
@@ -113,8 +117,6 @@ bool DecodeAuthRow(std::string_view key, const std::string& value, auth::State& 
   state.disabled_at = settings.disabled_at();
   return true;
 }
-
-}  // namespace
 
 void PutClusterVersion(ClusterVersion version, WriteBatch& batch) {
   batch.Put(Family::kMeta, kClusterVersionRow, EncodeRevision(Revision{version}));

@@ -25,6 +25,16 @@ absl::StatusOr<ClusterVersion> ReadClusterVersion(OrderedKv& kv);
 // REQUIRES: the store has, or the batch sets, kClusterVersionWithAuth.
 std::uint64_t PutAuth(const auth::State& before, const auth::State& after, WriteBatch& batch);
 absl::StatusOr<auth::State> ReadAuth(OrderedKv& kv);
+struct AuthRow {
+  [[nodiscard]] std::uint64_t hash() const;
+
+  std::string key;
+  std::string value;
+};
+std::vector<AuthRow> EncodeAuthRows(const auth::State& state);
+// Adds one row to `state`. False if it is malformed.
+bool DecodeAuthRow(std::string_view key, const std::string& value, auth::State& state);
+
 // For the state digest. 0 for a state that was never changed.
 std::uint64_t HashOfAuth(const auth::State& state);
 

@@ -21,9 +21,7 @@ FEATURES = {
 # as not supported; when it passes, the run fails, since the line is then wrong. When a feature lands, its line goes, and that is all.
 NOT_YET = {
     "etcd": {},
-    "cairn": {
-        "snapshot status": "a backup of cairn is not a file of bbolt, which etcdctl reads: cairnctl snapshot status",
-    },
+    "cairn": {},
 }
 
 # Where the two differ on purpose: cairn follows etcd 3.6, and Debian's etcd is 3.4. What a check is to see at each, and why.

@@ -2,6 +2,7 @@
 
 #include "kv/config/byte_size.h"
 #include "kv/config/config_file.h"
+#include "kv/config/feature_gates.h"
 #include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "raft/base/assert.h"
@@ -12,6 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!file.ok()) return 0;
   for (const auto& [name, setting] : file->settings) {
     CAIRN_ASSERT(node::FindFlag(name) != nullptr, "{} is no flag", name);
+    std::vector<std::string> messages;
+    node::ExplainFeatureGates(setting.value, messages, messages);
     node::ParseByteSize(setting.value);
     node::ParseNumber(setting.value);
     node::ParseMilliseconds(setting.value);

@@ -292,7 +292,7 @@ TEST(FlagTable, HelpNamesEveryFlagThatIsAccepted) {
   for (const FlagSpec& flag : FlagTable()) {
     const bool rejected = flag.kind == FlagKind::kRejected;
     EXPECT_EQ(help.find("--" + std::string(flag.name)) != std::string::npos,
-              !rejected || flag.name == "discovery" || flag.name == "discovery-srv")
+              !rejected || flag.name == "discovery")
         << flag.name;
   }
 }

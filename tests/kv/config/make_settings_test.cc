@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "kv/config/etcd_defaults.h"
 #include "kv/datadir/identity.h"
 #include "raft/base/status.h"
 
@@ -22,6 +23,51 @@ std::string SettingsError(const std::vector<std::string>& arguments) {
   const auto settings = Make(arguments);
   EXPECT_FALSE(settings.ok());
   return settings.ok() ? "" : std::string(MessageOf(settings.status()));
+}
+
+TEST(Settings, FollowFlags) {
+  EXPECT_FALSE(Make({})->follow.has_value());
+  EXPECT_THAT(Make({"--follow-etcd=a:1, https://b:2/"})->follow->endpoints,
+              ElementsAre("http://a:1", "https://b:2"));
+  EXPECT_THAT(Make({"--follow-etcd=a:1", "--follow-etcd-cacert=ca"})->follow->endpoints,
+              ElementsAre("https://a:1"));
+  EXPECT_THAT(SettingsError({"--follow-etcd=http://a:1", "--follow-etcd-cacert=ca"}),
+              HasSubstr("use https://"));
+  EXPECT_THAT(SettingsError({"--follow-etcd=a"}), HasSubstr("port is missing"));
+  EXPECT_THAT(SettingsError({"--follow-etcd=http://u:secret@a:1"}), testing::Not(HasSubstr("secret")));
+  EXPECT_EQ(SettingsError({"--follow-etcd-cacert=ca"}), "--follow-etcd-cacert needs --follow-etcd");
+  for (const std::string half : {"cert", "key", "user", "password-file"})
+    EXPECT_THAT(SettingsError({"--follow-etcd=a:1", "--follow-etcd-" + half + "=x"}),
+                HasSubstr(half + " needs"));
+}
+
+TEST(Settings, EtcdsDefaultsYieldToFlags) {
+  FlagValues flags = ParseFlags(std::vector<std::string>{"--name=n", "--heartbeat-interval=20"}, {}).value();
+  UseEtcdDefaults(flags);
+  const Settings settings = MakeSettings(flags).value();
+  EXPECT_EQ(settings.data_directory, "n.etcd");
+  EXPECT_EQ(settings.heartbeat_interval.count(), 20);
+  EXPECT_EQ(settings.election_timeout.count(), 1000);
+  EXPECT_TRUE(std::holds_alternative<kv::KeepAll>(settings.retention));
+}
+
+TEST(Settings, EtcdsDefaultDirectoryIsUsedIfOnlyItHasData) {
+  EXPECT_EQ(MakeSettings({}, [](const std::string& path) { return path == "default.etcd"; })->log_directory,
+            "default.etcd/log");
+  EXPECT_EQ(MakeSettings({}, [](const std::string&) { return true; })->data_directory, "default.cairn");
+}
+
+TEST(Settings, FeatureGatesAreExplainedAndNeverRejected) {
+  const FlagValues flags =
+      ParseFlags(
+          std::vector<std::string>{
+              "--feature-gates=InitialCorruptCheck = true,,SetMemberLocalAddr=1,New=false,LeaseCheckpoint"},
+          {})
+          .value();
+  EXPECT_THAT(flags.notices(), ElementsAre(HasSubstr("InitialCorruptCheck")));
+  EXPECT_THAT(flags.warnings(), ElementsAre(HasSubstr("cannot honour SetMemberLocalAddr"),
+                                            HasSubstr("cannot honour New"), HasSubstr("not NAME=true")));
+  EXPECT_TRUE(MakeSettings(flags).ok());
 }
 
 TEST(Settings, TracingIsCheckedOnlyWhenItIsOn) {
@@ -159,7 +205,7 @@ TEST(Settings, OwnEntryOfTheClusterMustBeThereAndAgree) {
 TEST(Settings, AMemberWithDataIgnoresTheFlagsOfAFirstStart) {
   for (const char* flag :
        {"--initial-cluster=other=http://h:1", "--initial-cluster=,", "--initial-cluster-state=old",
-        "--initial-advertise-peer-urls=x", "--discovery-srv=h"}) {
+        "--initial-advertise-peer-urls=x", "--discovery=h"}) {
     const std::vector<std::string> arguments = {flag};
     EXPECT_FALSE(Make(arguments).ok()) << flag;
     const auto restart = MakeSettings(*ParseFlags(arguments, {}), [](const std::string&) { return true; });

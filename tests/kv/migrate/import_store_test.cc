@@ -9,9 +9,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "kv/migrate/export_backup.h"
 #include "kv/migrate/export_store.h"
+#include "kv/migrate/export_stream.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
@@ -53,6 +55,33 @@ class Migration : public testing::Test {
     return rows;
   }
 
+  // Checks the announced size and the digest.
+  static std::string Stream(std::unique_ptr<StoreImage> image) {
+    const auto stream = OpenExportStream(std::move(image)).value();
+    while (!stream->Prepare().value()) {
+    }
+    const std::uint64_t announced = stream->bytes();
+    std::string file;
+    for (std::string piece = stream->Next().value(); !piece.empty(); piece = stream->Next().value()) {
+      EXPECT_LT(piece.size(), 2U << 20);
+      file += piece;
+    }
+    EXPECT_EQ(file.size(), announced);
+    file += stream->Digest();
+    EXPECT_EQ(OpenEtcd(file).status(), absl::OkStatus());
+    return file;
+  }
+
+  // Streams a store after `change` has edited its rows.
+  BoltContents StreamEdited(const std::string& name, absl::FunctionRef<void(WriteBatch&)> change) const {
+    DiskStoreDirectory store_directory(Path(name), {});
+    const OpenedStore store = store_directory.OpenCurrent().value();
+    const auto batch = store.kv->NewBatch();
+    change(*batch);
+    EXPECT_TRUE(store.kv->Write(*batch).ok());
+    return ReadBolt(Stream(store_directory.MakeImage(store).value())).value();
+  }
+
   TempDirectory directory_;
 };
 
@@ -73,7 +102,8 @@ TEST_F(Migration, ImportWritesWhatTheApplierWrites) {
     }
     ASSERT_TRUE(member.database().Close().ok());
   }
-  Import(Export("applied"), "imported");
+  // Members restored by different releases must get the same cluster ID.
+  EXPECT_EQ(Import(Export("applied"), "imported").checksum, 1189145161061496960U);
 
   const auto applied = Open("applied");
   const auto imported = Open("imported");
@@ -114,6 +144,7 @@ TEST_F(Migration, ThePlaceholderOfABumpedRevisionIsNoKey) {
   contents["meta"]["scheduledCompactRev"] = bumped;
   EXPECT_EQ(Import(contents, "store").store.revision, Revision{1000});
   EXPECT_EQ(Open("store")->state().live_keys, 1);
+  EXPECT_EQ(Export("store")["key"].rbegin()->first, bumped);
 }
 
 TEST_F(Migration, ALeaseKeepsItsCheckpointedTime) {
@@ -142,6 +173,47 @@ TEST_F(Migration, OnlyUsersAndRolesRaiseTheClusterVersion) {
   const auto store = Open("with");
   EXPECT_EQ(store->cluster_version(), kClusterVersionWithAuth);
   EXPECT_EQ(store->auth()->revision, 9U);
+}
+
+TEST_F(Migration, AStreamHoldsTheRowsOfAnExport) {
+  MemberUnderTest member(Path("applied"));
+  member.Grant(1, 90);
+  for (int i = 0; i < 50; ++i) member.Put(std::to_string(i % 20), std::string(100'000, 'v'));
+  const std::string file = Stream(member.database().MakeImage().value());
+  EXPECT_EQ(etcd::BackupLabelOf(file).value_or(etcd::BackupLabel{}).keys, 20);
+  BoltContents contents = ReadBolt(file).value();
+  EXPECT_EQ(contents["key"].size(), 50U);
+  EXPECT_EQ(contents["lease"].size(), 1U);
+  Import(contents, "imported");
+  EXPECT_TRUE(Export("imported") == contents);
+}
+
+TEST_F(Migration, AStreamOmitsCompactedRecordsWhileTheIndexIsBehindAndAPartlyWrittenRequest) {
+  Import(EtcdContents(4), "store");
+  Import(EtcdContents(10), "later");
+  BoltContents streamed = StreamEdited("store", [this](WriteBatch& batch) {
+    for (const auto& [key, value] : Rows(*Open("later"), Family::kRevisions))
+      batch.Put(Family::kRevisions, key, value);
+    schema::State state;
+    state.revision = Revision{9};
+    batch.Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
+    batch.Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(Revision{7}));
+  });
+  auto expected = EtcdContents(9)["key"];
+  expected.erase(expected.begin(), expected.find(etcd::EncodeRevision({.main = Revision{7}})));
+  EXPECT_EQ(streamed["key"], expected);
+}
+
+TEST_F(Migration, AnImportCanBeCancelledInEachStep) {
+  for (const std::string last : {"reading", "indexing", "writing"}) {
+    const auto cancel = [&](std::string_view step, auto, auto) {
+      return step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
+    };
+    auto source = etcd::Snapshot::Open(std::make_unique<MemoryFile>(WriteBolt(EtcdContents(9))),
+                                       BackupDigest::kOptional, cancel);
+    EXPECT_TRUE(absl::IsCancelled(ImportStore(source.value(), Path(last), {.members = OneMember()}).status()))
+        << last;
+  }
 }
 
 TEST_F(Migration, AnInterruptedExportLeavesNothing) {

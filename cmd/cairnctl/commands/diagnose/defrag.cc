@@ -3,6 +3,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/datadir/locked_directory.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -21,6 +22,20 @@ constexpr Usage kDefragUsage = {
         "cairnctl defrag --cluster --command-timeout 60s   all members",
 };
 
+// Maintenance scripts defragment a stopped etcd. On cairn's data there is nothing to do, so they must not
+// fail.
+ExitCode SkipOfflineDefrag(CommandContext& context, const std::string& directory) {
+  if (directory.empty()) return context.Fail(absl::InvalidArgumentError("defrag needs --data-dir"));
+  const auto owner = node::LockedDirectory::OwnerOf(directory);
+  if (!owner.ok()) return context.Fail(owner.status());
+  if (!owner->has_value()) {
+    return context.Fail(absl::NotFoundError(fmt::format(
+        "{} is not a data directory of cairn; only etcd's own tools defragment etcd's files", directory)));
+  }
+  context.Err(fmt::format("{} is unchanged: cairn frees unused space while it runs\n", directory));
+  return kSuccess;
+}
+
 class DefragCommand final : public Command {
  public:
   const Usage& usage() const override { return kDefragUsage; }
@@ -30,7 +45,8 @@ class DefragCommand final : public Command {
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (!data_directory_.empty()) {
+    if (!data_directory_.empty() || context.options().program == node::ProgramName::kEtcdutl) {
+      if (context.options().has_etcd_name()) return SkipOfflineDefrag(context, data_directory_);
       return context.Fail(
           BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir"));
     }

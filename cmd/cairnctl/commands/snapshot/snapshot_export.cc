@@ -18,7 +18,8 @@ constexpr Usage kSnapshotExportUsage = {
     .summary = "Converts a backup into a snapshot file for etcd",
     .details =
         "Keys, history, revisions, leases, users and roles are kept. Restore the result with etcd's own\n"
-        "`snapshot restore`. The backup is unpacked into a temporary directory beside the output file.",
+        "`snapshot restore`. The backup is unpacked into a temporary directory beside the output file.\n"
+        "A file that already has etcd's format is verified and copied.",
     .examples = "cairnctl snapshot export backup.db --output etcd.db",
 };
 

@@ -7,8 +7,10 @@
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
 #include "kv/datadir/restored_directory.h"
+#include "kv/migrate/backup_label.h"
 #include "kv/migrate/etcd_source.h"
 #include "kv/migrate/import_store.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -24,7 +26,8 @@ constexpr Usage kSnapshotRestoreUsage = {
         "what was before it counts as compacted, so that no watcher and no cache takes the new cluster for\n"
         "the old one at an earlier time. Give each restored cluster a token of its own.\n"
         "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
-        "--bump-revision defaults to 0, so that revisions and history stay and watches resume.",
+        "--bump-revision defaults to 0, so that revisions and history stay and watches resume.\n"
+        "A snapshot that etcdctl saved from cairn is a backup: its revision is raised.",
     .examples =
         "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one member, which listens on 2380\n"
         "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
@@ -32,6 +35,12 @@ constexpr Usage kSnapshotRestoreUsage = {
         "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"
         "    --initial-advertise-peer-urls http://10.0.0.1:2380",
 };
+
+// Reads only the start, so that wrong flags are reported before a large file is verified.
+bool HasBackupLabel(const std::string& path) {
+  std::string head;
+  return files::ReadAt(path, 0, kv::etcd::kLabelEnd, head).ok() && kv::etcd::BackupLabelOf(head).has_value();
+}
 
 class SnapshotRestoreCommand final : public Command {
  public:
@@ -72,7 +81,9 @@ class SnapshotRestoreCommand final : public Command {
  private:
   absl::StatusOr<node::RestoredMember> Restore(CommandContext& context, const std::string& path) {
     const bool from_etcd = kv::etcd::IsSource(path);
-    if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
+    const bool as_etcdutl = context.options().has_etcd_name();
+    if (as_etcdutl) UseEtcdDefaults();
+    if (from_etcd && (as_etcdutl || !HasBackupLabel(path)) && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
     CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
     const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
@@ -87,6 +98,11 @@ class SnapshotRestoreCommand final : public Command {
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
     CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::BackupReader::Open(std::move(input), digest));
     return node::RestoreDirectory(settings, *backup, bump_);
+  }
+
+  void UseEtcdDefaults() {
+    if (data_directory_.empty()) data_directory_ = name_ + ".etcd";
+    if (peer_urls_.empty() && initial_cluster_.empty()) peer_urls_ = "http://localhost:2380";
   }
 
   // As in etcdutl, --bump-revision and --mark-compacted are valid only together.

@@ -7,6 +7,9 @@
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/failure.h"
+#include "kv/client/login.h"
+#include "kv/client/snapshot.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -19,7 +22,8 @@ constexpr Usage kSnapshotSaveUsage = {
     .details =
         "The member keeps serving meanwhile. The file holds everything as of one revision; it appears under\n"
         "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
-        "the first voter that knows a leader is used, or else the first member that responds.",
+        "the first voter that knows a leader is used, or else the first member that responds.\n"
+        "Under the name etcdctl, the program saves etcd's format.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
         "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this member",
@@ -27,6 +31,8 @@ constexpr Usage kSnapshotSaveUsage = {
 
 // The member first syncs its own files, which can be slow.
 constexpr std::chrono::milliseconds kSnapshotChunkTimeout{30'000};
+// Before the first byte of etcd's format, it scans its whole store.
+constexpr std::chrono::milliseconds kSnapshotScanTimeout{600'000};
 
 class SnapshotSaveCommand final : public Command {
  public:
@@ -56,12 +62,28 @@ class SnapshotSaveCommand final : public Command {
     return search.failure;
   }
 
+  // ChooseEndpoint() has just made a call, so the token needs no refresh.
+  static absl::Status ReceiveEtcdFormat(kv::client::Endpoints& endpoints, std::size_t endpoint,
+                                        std::chrono::milliseconds timeout,
+                                        kv::client::TakeSnapshotPart take) {
+    grpc::ClientContext call;
+    call.AddMetadata("cairn-snapshot-format", "etcd");
+    kv::client::CallToken token(endpoints.login());
+    CAIRN_RETURN_IF_ERROR(
+        kv::client::ToStatus(token.Attach(endpoint, timeout, call), endpoints.name(endpoint)));
+    return kv::client::ReceiveSnapshot(endpoints.channel(endpoint), call, endpoints.name(endpoint),
+                                       std::max(timeout, kSnapshotScanTimeout), take);
+  }
+
   static absl::Status Save(CommandContext& context, std::size_t endpoint, const std::string& path) {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
     kv::client::CallOptions options = context.call_options();
     options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
-    CAIRN_RETURN_IF_ERROR(context.client().maintenance().Snapshot(
-        endpoint, options, [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); }));
+    const auto append = [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); };
+    CAIRN_RETURN_IF_ERROR(
+        context.options().has_etcd_name()
+            ? ReceiveEtcdFormat(context.client().endpoints(), endpoint, options.timeout, append)
+            : context.client().maintenance().Snapshot(endpoint, options, append));
     return file->Finish();
   }
 };

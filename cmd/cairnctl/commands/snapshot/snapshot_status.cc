@@ -15,7 +15,7 @@ constexpr Usage kSnapshotStatusUsage = {
         "Simple output has hash, revision, total keys, total size. All of the file is read and compared "
         "with\n"
         "its checksums. The hash is that of the file: two backups of the same state need not have the same\n"
-        "one. For etcd's snapshot file or data directory, the figures are those of etcdctl 3.4 and 3.5.",
+        "one. For a snapshot or data directory made by etcd, the figures are those of etcdctl 3.4 and 3.5.",
     .examples = "cairnctl snapshot status backup.db -w table",
 };
 
@@ -24,10 +24,11 @@ absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::strin
     CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
                            kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
     CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
+    const auto& label = source.label();
     return SnapshotStatus{.hash = summary.hash,
                           .revision = summary.revision.value(),
-                          .keys = summary.rows,
-                          .bytes = summary.bytes};
+                          .keys = label ? label->keys : summary.rows,
+                          .bytes = label ? source.input().size() : summary.bytes};
   }
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::BackupReader> backup,

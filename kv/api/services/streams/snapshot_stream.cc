@@ -18,6 +18,7 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/backup/backup_source.h"
+#include "kv/migrate/export_stream.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -30,6 +31,24 @@ constexpr std::size_t kBlobBytes = 32 << 10;
 
 // Poll interval while waiting for another backup to end.
 constexpr int kBackupPollMillis = 50;
+
+// cairn's releases that name no format are known by their call: gRPC's default user agent for C++, and no
+// deadline. The JSON gateway's calls look the same, apart from their handoff token.
+bool LooksLikeCairnClient(const grpc::ServerContext& context) {
+  const auto& metadata = context.client_metadata();
+  const auto agent = metadata.find("user-agent");
+  return agent != metadata.end() && agent->second.starts_with("grpc-c++/") &&
+         context.deadline() == std::chrono::system_clock::time_point::max() &&
+         !metadata.contains(ResponseHandoff::kMetadataKey);
+}
+
+absl::StatusOr<bool> WantsCairnFormat(const grpc::ServerContext& context) {
+  const auto [first, end] = context.client_metadata().equal_range("cairn-snapshot-format");
+  if (first == end) return LooksLikeCairnClient(context);
+  if (first->second == "cairn") return true;
+  if (first->second == "etcd") return false;
+  return absl::InvalidArgumentError("cairn-snapshot-format must be cairn or etcd");
+}
 
 // The worker reads one piece ahead, so a client holds at most two pieces. It also pins the checkpoint until
 // the stream ends or times out.
@@ -55,6 +74,9 @@ class SnapshotStream final : public StreamDriver, private Completion {
     if (!call_.backend().deps.make_image) {
       return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
     }
+    const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context());
+    if (!cairn_format.ok()) return call_.Finish(cairn_format.status());
+    cairn_format_ = *cairn_format;
     BeginOrWait();
   }
 
@@ -73,7 +95,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
  private:
   // The output of one job, owned by the worker until OnCompletion().
   struct Piece {
-    std::string bytes;
+    std::string bytes;  // Empty while the source prepares.
     bool last = false;  // The digest.
   };
 
@@ -113,17 +135,27 @@ class SnapshotStream final : public StreamDriver, private Completion {
   }
 
   // On the worker's thread.
+  absl::StatusOr<std::unique_ptr<BackupStream>> OpenSource() {
+    const Backend& backend = call_.backend();
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, backend.deps.make_image());
+    if (!cairn_format_) return OpenExportStream(std::move(image));
+    return BackupSource::Open(std::move(image), {.program = backend.options.build_version,
+                                                 .cluster_id = backend.deps.identity.cluster_id,
+                                                 .member_id = backend.deps.identity.member_id});
+  }
+
+  // On the worker's thread. Each job is short, so that backups take turns and end soon when cancelled.
   absl::StatusOr<Piece> ReadPiece() {
     Backend& backend = call_.backend();
     if (backend.stopping.load()) return errors::Stopped();
     if (abandoned_) return RequestCanceled();
     if (source_ == nullptr) {
       began_ = std::chrono::steady_clock::now();
-      CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, backend.deps.make_image());
-      CAIRN_ASSIGN_OR_RETURN(
-          source_, BackupSource::Open(std::move(image), {.program = backend.options.build_version,
-                                                         .cluster_id = backend.deps.identity.cluster_id,
-                                                         .member_id = backend.deps.identity.member_id}));
+      CAIRN_ASSIGN_OR_RETURN(source_, OpenSource());
+    }
+    if (!prepared_) {
+      CAIRN_ASSIGN_OR_RETURN(prepared_, source_->Prepare());
+      if (!prepared_) return Piece{};
       remaining_ = source_->bytes();
     }
     CAIRN_ASSIGN_OR_RETURN(std::string bytes, source_->Next());
@@ -135,7 +167,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   // Sends one message of the current piece. At its end, switches to the next piece and reads ahead.
   void SendNext() {
     idle_ = false;
-    if (sent_ == current_.bytes.size()) {
+    while (sent_ == current_.bytes.size()) {
       if (reading_ || !next_) {
         idle_ = true;                                     // OnCompletion() continues.
         call_.poller().UntrackResponse(call_.context());  // This wait is not the client's fault.
@@ -159,6 +191,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   }
 
   GenericCall& call_;
+  bool cairn_format_ = false;
   bool queued_ = false;  // The alarm is set.
   grpc::Alarm alarm_;
   CallbackTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
@@ -170,7 +203,8 @@ class SnapshotStream final : public StreamDriver, private Completion {
   std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.
 
   bool reading_ = false;  // While true, the worker owns the following fields.
-  std::unique_ptr<BackupSource> source_;
+  std::unique_ptr<BackupStream> source_;
+  bool prepared_ = false;
   std::chrono::steady_clock::time_point began_;
   std::optional<absl::StatusOr<Piece>> next_;
 };

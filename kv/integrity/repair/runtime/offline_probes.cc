@@ -1,20 +1,23 @@
 #include "kv/integrity/repair/runtime/offline_probes.h"
 
+#include <fmt/format.h>
+
 #include "kv/integrity/repair/runtime/report.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
 
-OfflineProbes::OfflineProbes(const kv::ApiOptions& options)
-    : http_({.max_connections = 256},
+OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
+    : handler_(std::move(handler)),
+      http_({.max_connections = 256},
             [this](const kv::api::HttpRequest& request, const kv::api::HttpBody& /*body*/,
                    const kv::api::HttpServer::Exchange& exchange) { exchange.Respond(Respond(request)); }) {
   std::vector<kv::ListenAddress> addresses = options.listen;
   addresses.insert(addresses.end(), options.listen_probes.begin(), options.listen_probes.end());
   auto acceptor = kv::api::Acceptor::Bind({.listen = std::move(addresses)});
   if (!acceptor.ok()) {
-    LogWarning("cannot serve probes during the repair",
+    LogWarning("cannot serve probes while the member is offline",
                {{"reason", std::string(MessageOf(acceptor.status()))}});
     return;
   }
@@ -24,27 +27,35 @@ OfflineProbes::OfflineProbes(const kv::ApiOptions& options)
       [this](auto socket, std::string bytes) { http_.Add(std::move(socket), std::move(bytes)); });
 }
 
-void OfflineProbes::Update(const RepairHistory& history) {
+kv::api::HttpResponse OfflineProbes::Health(std::string_view problem) {
+  kv::api::HttpResponse response;
+  response.status = problem.empty() ? 200 : 503;
+  response.content_type = "application/json";
+  response.body = fmt::format(R"({{"health":"{}","reason":"{}"}})", problem.empty(), problem);
+  return response;
+}
+
+kv::api::HttpResponse OfflineProbes::Respond(const kv::api::HttpRequest& request) const {
+  if (request.path != "/livez" && !request.path.starts_with("/livez/")) return handler_(request);
+  kv::api::HttpResponse response;
+  response.body = "ok\n";
+  return response;
+}
+
+void RepairProbes::Update(const RepairHistory& history) {
   const absl::MutexLock lock(&mu_);
   history_ = history;
 }
 
-kv::api::HttpResponse OfflineProbes::Respond(const kv::api::HttpRequest& request) {
+kv::api::HttpResponse RepairProbes::Respond(const kv::api::HttpRequest& request) {
+  if (request.path != "/metrics") return OfflineProbes::Health("self-repair in progress");
   kv::api::HttpResponse response;
-  if (request.path == "/livez" || request.path.starts_with("/livez/")) {
-    response.body = "ok\n";
-  } else if (request.path == "/metrics") {
-    kv::api::MetricFamilies metrics;
-    metrics.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
-    const absl::MutexLock lock(&mu_);
-    AddRepairMetrics(history_, /*in_progress=*/true, metrics);
-    response.content_type = "text/plain; version=0.0.4; charset=utf-8";
-    response.body = metrics.Serialize();
-  } else {
-    response.status = 503;
-    response.content_type = "application/json";
-    response.body = R"({"health":"false","reason":"self-repair in progress"})";
-  }
+  kv::api::MetricFamilies metrics;
+  metrics.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
+  const absl::MutexLock lock(&mu_);
+  AddRepairMetrics(history_, /*in_progress=*/true, metrics);
+  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+  response.body = metrics.Serialize();
   return response;
 }
 

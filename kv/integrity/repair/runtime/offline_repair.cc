@@ -30,13 +30,13 @@ struct OfflineRepair {
   RepairHistory& history;
   const std::optional<kv::Members> members = ReadRecordedMembers(directory.path());
 
-  absl::Status Run(IfRepairFails if_fails, OfflineProbes& probes);
+  absl::Status Run(IfRepairFails if_fails, RepairProbes& probes);
   [[nodiscard]] std::vector<std::string> PeerUrls() const;
   absl::Status Attempt(const kv::repair::Source& source);
   void SaveHistory() const;
 };
 
-absl::Status OfflineRepair::Run(IfRepairFails if_fails, OfflineProbes& probes) {
+absl::Status OfflineRepair::Run(IfRepairFails if_fails, RepairProbes& probes) {
   const raft::NodeId self = directory.identity().member;
   RepairWaitLog waiting;
   while (true) {
@@ -139,7 +139,7 @@ absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment
              {{"part", damage.in_store ? "store" : "log"}, {"cause", damage.cause}});
 
   CAIRN_ASSIGN_OR_RETURN(const RepairEnvironment environment, open_environment());
-  OfflineProbes probes(environment.api);
+  RepairProbes probes(environment.api);
   OfflineRepair repair{.settings = settings,
                        .environment = environment,
                        .directory = *directory,

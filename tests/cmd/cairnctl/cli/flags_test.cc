@@ -153,19 +153,6 @@ TEST(GlobalOptions, TlsIsOffUntilAFlagAsksForIt) {
   }
 }
 
-TEST(GlobalOptions, DnsDiscoveryIsRejectedWithAdvice) {
-  GlobalOptions options;
-  FlagSet set;
-  options.AddTo(set);
-  ASSERT_TRUE(
-      set.Parse({"--insecure-discovery=false", "--discovery-srv-name", "n", "--discovery-srv="}).ok());
-  EXPECT_TRUE(ValidateOptions(options).ok());
-  ASSERT_TRUE(set.Parse({"-d", "example.com"}).ok());
-  EXPECT_EQ(ExitCodeOf(ValidateOptions(options)), kBadFeature);
-  EXPECT_NE(MessageOf(ValidateOptions(options)).find("name the nodes with --endpoints"),
-            std::string_view::npos);
-}
-
 TEST(GlobalOptions, IncludeAllFlagsOfEtcdctl) {
   GlobalOptions options;
   FlagSet set;

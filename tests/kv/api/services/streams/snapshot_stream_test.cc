@@ -65,6 +65,7 @@ class SnapshotStreams : public ApiTest {
 
   SnapshotReader Begin(grpc::ClientContext& context) {
     SetDeadline(context);
+    context.AddMetadata("cairn-snapshot-format", "cairn");
     return maintenance_->Snapshot(&context, {});
   }
 
@@ -151,6 +152,7 @@ TEST_F(SnapshotsOfADatabase, HoldTheStateInBlobsWithTheirDigestLast) {
   for (int i = 0; i < 30; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), std::string(100'000, 'v')).ok());
   grpc::ClientContext context;
   SetDeadline(context);
+  context.AddMetadata("cairn-snapshot-format", "cairn");
   const SnapshotReader stream = etcdserverpb::Maintenance::NewStub(channel_)->Snapshot(&context, {});
   std::vector<etcdserverpb::SnapshotResponse> parts;
   etcdserverpb::SnapshotResponse part;
@@ -190,7 +192,7 @@ TEST_F(SnapshotsOfADatabase, ComeThroughTheJsonGateway) {
   client.Send("POST /v3/maintenance/snapshot HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}");
   const std::string seen = client.ReadUntil("\r\n0\r\n\r\n");
   EXPECT_NE(seen.find(R"({"result":{"remaining_bytes":")"), std::string::npos) << seen.substr(0, 500);
-  EXPECT_NE(seen.find(R"("blob":"Y2Fpcm5iYW)"), std::string::npos) << "cairnba...";
+  EXPECT_NE(seen.find(R"("blob":"AAAAAAAAAAAEAAAAAAAAAO3aDO)"), std::string::npos) << "a bbolt meta page";
   EXPECT_EQ(seen.find("error"), std::string::npos);
 }
 

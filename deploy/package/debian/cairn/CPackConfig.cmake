@@ -1,17 +1,10 @@
-# deb.py passes the version, the maintainer and the staged files, which come from two build directories.
-set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME cairn)
-set(CPACK_PACKAGE_FILE_NAME cairn)
-set(CPACK_PACKAGING_INSTALL_PREFIX /)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "replicated key-value store with the etcd v3 API")
 set(CPACK_PACKAGE_DESCRIPTION "cairn replicates its data with Raft and works with etcd's clients.
 This package has the server cairnd, the client cairnctl, the load generator
 cairn-bench and the fault-injection tool cairn-torture.")
-set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "bash-completion, iproute2")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
-list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND "${CMAKE_CURRENT_LIST_DIR}/")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+include(${CMAKE_CURRENT_LIST_DIR}/../common.cmake)

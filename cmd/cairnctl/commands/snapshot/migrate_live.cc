@@ -1,0 +1,226 @@
+// `migrate status`, `cutover` and `abort`. The cluster runs a cut-over itself; these start and observe it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+#include "cairn/follow.grpc.pb.h"
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/interrupt_handler.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/migration_report.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using v1::MigrationStatus;
+
+constexpr Usage kMigrateStatusUsage = {
+    .path = "migrate status",
+    .arguments = "",
+    .summary = "Shows the phase and lag of a cluster that follows etcd",
+    .details =
+        "Also lists what would block the cut-over. --endpoints names cairn. With authentication, needs root.",
+    .examples =
+        "cairnctl migrate status\n"
+        "cairnctl migrate status -w json",
+};
+
+constexpr Usage kMigrateCutoverUsage = {
+    .path = "migrate cutover",
+    .arguments = "",
+    .summary = "Fences etcd and makes the cluster that follows it the authority",
+    .details =
+        "Move all clients to cairn first: afterwards etcd rejects writes and serves stale reads.\n"
+        "Waits for the end, without a limit unless --command-timeout is given. The cut-over continues\n"
+        "if this command is interrupted, and the command can be repeated.",
+    .examples = "cairnctl --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 migrate cutover",
+};
+
+constexpr Usage kMigrateAbortUsage = {
+    .path = "migrate abort",
+    .arguments = "",
+    .summary = "Cancels a cut-over and removes etcd's fence",
+    .details =
+        "cairn goes on following etcd and forwarding writes. Fails once cairn is the authority.\n"
+        "Waits for the end, without a limit unless --command-timeout is given.",
+    .examples = "cairnctl --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 migrate abort",
+};
+
+constexpr std::chrono::milliseconds kMigrationPollInterval{50};
+constexpr std::chrono::milliseconds kBlockedPollInterval{500};
+// A member asks etcd before it responds, and etcd may be down.
+constexpr std::chrono::milliseconds kMigrationCallTimeout{20'000};
+
+constexpr std::string_view kAfterCutover =
+    "Stop etcd now: it rejects writes, but still serves stale reads.\n"
+    "Never disarm its CORRUPT alarm, or both clusters accept writes.\n";
+constexpr std::string_view kAfterAbort =
+    "etcd is the authority and is not fenced. cairn still follows it and forwards writes.\n"
+    "To try again, run `cairnctl migrate cutover`. To give up, move the clients back to etcd and stop "
+    "cairn.\n";
+constexpr std::string_view kOutcomeUnknown =
+    "The cluster continues by itself. Keep both clusters running, and repeat this command or run "
+    "`cairnctl migrate status`.\n";
+
+// What the three commands share.
+class MigrationCommand : public Command {
+ public:
+  void AddFlags(FlagSet& flags) final { flags_ = &flags; }
+
+ protected:
+  using Method = decltype(&v1::Migration::Stub::Status);
+
+  absl::Status Prepare(CommandContext& context, const FlagSet::Parsed& parsed) const {
+    if (!parsed.arguments.empty())
+      return BadArguments(
+          fmt::format("{} takes no arguments; name cairn's members with --endpoints", usage().path));
+    if (!IsJson(context) && context.options().format != "simple")
+      return BadFeature(fmt::format("{} supports the output formats simple and json", usage().path));
+    return context.PrepareClient();
+  }
+
+  absl::StatusOr<MigrationStatus> Call(CommandContext& context, Method method) const {
+    kv::client::CallOptions options = context.call_options();
+    if (!HasTimeout()) options.timeout = kMigrationCallTimeout;
+    MigrationStatus response;
+    const absl::Status status = context.client().caller().CallOnChannel(
+        method == &v1::Migration::Stub::Status ? kv::client::CallKind::kRead
+                                               : kv::client::CallKind::kRepeatable,
+        options, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
+          return (v1::Migration::NewStub(channel).get()->*method)(&call, {}, &response);
+        });
+    if (absl::IsUnimplemented(status)) {
+      return absl::UnimplementedError(
+          "the server is etcd, a proxy or an older cairnd; give --endpoints the members that have "
+          "--follow-etcd");
+    }
+    CAIRN_RETURN_IF_ERROR(status);
+    return response;
+  }
+
+  static bool IsJson(const CommandContext& context) { return context.options().format == "json"; }
+  [[nodiscard]] bool HasTimeout() const { return flags_->IsSet("command-timeout"); }
+
+ private:
+  const FlagSet* flags_ = nullptr;
+};
+
+class MigrateStatusCommand final : public MigrationCommand {
+ public:
+  const Usage& usage() const override { return kMigrateStatusUsage; }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (const absl::Status status = Prepare(context, parsed); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<MigrationStatus> status = Call(context, &v1::Migration::Stub::Status);
+    if (!status.ok()) return context.Fail(status.status());
+    return context.Out(IsJson(context) ? MigrationJson(*status) : MigrationText(*status));
+  }
+};
+
+// `migrate cutover` and `migrate abort` wait for the same end, and differ in which outcome is a success.
+class MigrateChangeCommand final : public MigrationCommand {
+ public:
+  explicit MigrateChangeCommand(bool cutover) : cutover_(cutover) {}
+  const Usage& usage() const override { return cutover_ ? kMigrateCutoverUsage : kMigrateAbortUsage; }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    const InterruptHandler interrupt;
+    if (const absl::Status status = Prepare(context, parsed); !status.ok()) return context.Fail(status);
+    const auto started =
+        Call(context, cutover_ ? &v1::Migration::Stub::Cutover : &v1::Migration::Stub::Abort);
+    if (!started.ok()) return FailToStart(context, started.status());
+    const absl::StatusOr<MigrationStatus> last = AwaitEnd(context, *started, interrupt.token());
+    if (last.ok()) return Conclude(context, *last);
+    const ExitCode code = context.Fail(last.status());
+    context.Err(kOutcomeUnknown);
+    return code;
+  }
+
+ private:
+  static bool IsRunning(const MigrationStatus& status) {
+    return status.phase() > MigrationStatus::FOLLOWING && status.phase() != MigrationStatus::COMPLETE;
+  }
+
+  static bool IsFinal(const absl::Status& error) {
+    return absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error) ||
+           absl::IsInvalidArgument(error) || absl::IsUnimplemented(error);
+  }
+
+  ExitCode FailToStart(CommandContext& context, const absl::Status& error) {
+    const ExitCode code = context.Fail(error);
+    if (absl::IsFailedPrecondition(error)) {
+      if (const auto status = Call(context, &v1::Migration::Stub::Status); status.ok())
+        Show(context, *status);
+    } else if (!IsFinal(error)) {
+      context.Err("Run `cairnctl migrate status` to see which cluster is the authority.\n");
+    }
+    return code;
+  }
+
+  absl::StatusOr<MigrationStatus> AwaitEnd(CommandContext& context, MigrationStatus status,
+                                           const std::stop_token& interrupted) {
+    const auto deadline = std::chrono::steady_clock::now() + context.options().command_timeout;
+    Show(context, status);
+    while (IsRunning(status)) {
+      if (interrupted.stop_requested()) return absl::CancelledError("interrupted");
+      if (HasTimeout() && std::chrono::steady_clock::now() >= deadline)
+        return absl::DeadlineExceededError("--command-timeout has passed");
+      std::this_thread::sleep_for(status.blockers().empty() ? kMigrationPollInterval : kBlockedPollInterval);
+      absl::StatusOr<MigrationStatus> next = Call(context, &v1::Migration::Stub::Status);
+      if (IsFinal(next.status())) return next;
+      if (!next.ok()) {
+        ShowOnce(context, fmt::format("Waiting for a member: {}\n", Printable(MessageOf(next.status()))));
+      } else if (next->attempt() >=
+                 status.attempt()) {  // A member that lags still reports the attempt before.
+        status = *std::move(next);
+        Show(context, status);
+      }
+    }
+    return status;
+  }
+
+  void Show(CommandContext& context, const MigrationStatus& status) {
+    std::string text = fmt::format("Phase: {}\n", MigrationPhaseText(status.phase()));
+    for (const std::string& blocker : status.blockers())
+      text += fmt::format("  blocked by: {}\n", Printable(blocker));
+    ShowOnce(context, text);
+  }
+
+  void ShowOnce(CommandContext& context, const std::string& text) {
+    if (std::exchange(shown_, text) != text) context.Err(text);
+  }
+
+  ExitCode Conclude(CommandContext& context, const MigrationStatus& status) const {
+    if (status.phase() == MigrationStatus::NONE)
+      return context.Fail(absl::FailedPreconditionError("the members were started without --follow-etcd"));
+    const bool complete = status.phase() == MigrationStatus::COMPLETE;
+    const std::string advice = complete
+                                   ? fmt::format("cairn is the authority; etcd's last revision is {}.\n{}",
+                                                 status.source_revision(), kAfterCutover)
+                                   : std::string(kAfterAbort);
+    if (complete != cutover_) {
+      const ExitCode code =
+          context.Fail(absl::AbortedError(complete ? "the cut-over is complete and cannot be aborted"
+                                                   : "the cut-over was cancelled: " + status.failure()));
+      context.Err(advice);
+      return code;
+    }
+    if (!IsJson(context)) return context.Out(advice);
+    context.Err(advice);
+    return context.Out(MigrationJson(status));
+  }
+
+  const bool cutover_;
+  std::string shown_;  // The last progress message.
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMigrateStatusCommand() { return std::make_unique<MigrateStatusCommand>(); }
+std::unique_ptr<Command> NewMigrateCutoverCommand() { return std::make_unique<MigrateChangeCommand>(true); }
+std::unique_ptr<Command> NewMigrateAbortCommand() { return std::make_unique<MigrateChangeCommand>(false); }
+
+}  // namespace cairn::ctl

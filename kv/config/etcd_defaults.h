@@ -1,0 +1,11 @@
+#pragma once
+
+#include "kv/config/flags.h"
+
+namespace cairn::node {
+
+// Gives unset flags etcd's defaults, for a server that runs under the name etcd. etcd's quota and learner
+// limit are left out: no working setup depends on reaching them.
+void UseEtcdDefaults(FlagValues& flags);
+
+}  // namespace cairn::node

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace cairn::node {
+
+// The etcd release that the programs report as theirs.
+inline constexpr std::string_view kEtcdApiVersion = "3.6";
+
+// The name that a program was started under. etcd's names select etcd's defaults and output.
+enum class ProgramName : std::uint8_t { kCairn, kEtcd, kEtcdctl, kEtcdutl };
+
+// Names with a suffix, such as etcdctl-3.5, count too.
+constexpr ProgramName ProgramNameOf(std::string_view argv0) {
+  const std::string_view name = argv0.substr(argv0.rfind('/') + 1);
+  if (name.starts_with("etcdctl")) return ProgramName::kEtcdctl;
+  if (name.starts_with("etcdutl")) return ProgramName::kEtcdutl;
+  return name.starts_with("etcd") ? ProgramName::kEtcd : ProgramName::kCairn;
+}
+
+constexpr std::string_view ClientName(ProgramName program) {
+  if (program == ProgramName::kEtcdutl) return "etcdutl";
+  return program == ProgramName::kCairn ? "cairnctl" : "etcdctl";
+}
+
+}  // namespace cairn::node

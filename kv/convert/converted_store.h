@@ -1,0 +1,27 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/apply/database.h"
+#include "kv/convert/inspect.h"
+
+namespace cairn::node::convert {
+
+// A store in `directory` that comes from etcd's files. Each call opens and closes it, and is durable on OK.
+struct ConvertedStore {
+  // Imports the database and replays the rest of the log. REQUIRES: there is no store.
+  absl::Status Build(EtcdFiles& etcd, int bcrypt_cost, const kv::Progress& progress) const;
+
+  // FailedPrecondition: it does not come from etcd's files.
+  [[nodiscard]] absl::StatusOr<kv::v1::StoreOrigin> ReadOrigin() const;
+  [[nodiscard]] absl::Status WriteOrigin(const kv::v1::StoreOrigin& origin) const;
+  [[nodiscard]] absl::StatusOr<raft::EntryId> ReadApplied() const;
+  [[nodiscard]] absl::Status WriteApplied(const raft::EntryId& applied) const;
+
+  std::string directory;
+  const kv::DatabaseOptions& options;
+};
+
+}  // namespace cairn::node::convert

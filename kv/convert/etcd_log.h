@@ -1,0 +1,65 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "kv/migrate/etcd_wal.h"
+
+namespace cairn::node::convert {
+
+// The Raft state in etcd's write-ahead log, as etcd would recover it. Entries stay on disk.
+class EtcdLog {
+ public:
+  struct Position {
+    std::uint64_t term = 0;
+    std::uint64_t index = 0;
+  };
+  struct Entry {
+    std::uint64_t index = 0;
+    bool changes_members = false;
+    std::string_view data;
+  };
+  using Segments = std::vector<std::unique_ptr<kv::BackupBytesInput>>;
+
+  // `segments` are in order. Only the last may have a torn end.
+  static absl::StatusOr<EtcdLog> Read(Segments segments);
+
+  [[nodiscard]] std::uint64_t cluster() const { return cluster_; }
+  [[nodiscard]] std::uint64_t member() const { return member_; }
+  [[nodiscard]] std::uint64_t term() const { return term_; }
+  [[nodiscard]] std::uint64_t commit() const { return commit_; }
+  [[nodiscard]] Position snapshot() const { return snapshot_; }  // The entries follow it.
+  [[nodiscard]] Position last() const { return entries_.empty() ? snapshot_ : entries_.back().position; }
+
+  // Includes the entries that are not known to be committed.
+  absl::Status ScanAfter(std::uint64_t index, absl::FunctionRef<absl::Status(const Entry&)> visit) const;
+
+ private:
+  struct Location {
+    Position position;
+    std::size_t segment = 0;
+    std::uint64_t offset = 0;
+    std::uint64_t length = 0;
+  };
+
+  [[nodiscard]] bool Add(std::size_t segment, const kv::etcd::WalReader::Record& record);
+  void AddEntry(const Location& entry);
+  void AdoptCommittedSnapshots();
+  [[nodiscard]] absl::Status CheckComplete() const;
+
+  Segments segments_;
+  std::uint64_t cluster_ = 0;
+  std::uint64_t member_ = 0;
+  std::uint64_t term_ = 0;
+  std::uint64_t commit_ = 0;
+  Position snapshot_;
+  std::vector<Location> pending_snapshots_;  // Above the commit index.
+  std::deque<Location> entries_;             // Ascending.
+};
+
+}  // namespace cairn::node::convert

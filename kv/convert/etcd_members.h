@@ -1,0 +1,35 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+
+#include "kv/model/member.h"
+
+namespace cairn::node::convert {
+
+// etcd's membership, rebuilt from its last .snap file and the entries after it. The database's list does not
+// serve: up to 3.5 it may hold the members of a restored snapshot's cluster.
+class EtcdMembers {
+ public:
+  absl::Status LoadSnapshot(std::string_view file);
+  // Applies a ConfChange, unless etcd would reject it.
+  absl::Status ApplyChange(std::string_view change, std::size_t max_learners);
+  // Applies any other entry, which may publish a member's name and client URLs.
+  absl::Status ApplyRequest(std::string_view entry);
+
+  [[nodiscard]] kv::Members ToMembers() const;
+  [[nodiscard]] bool has_v2_keys() const { return has_v2_keys_; }
+
+ private:
+  void ApplyV2(std::string_view request);
+
+  std::map<raft::NodeId, kv::MemberInfo> members_;
+  std::set<raft::NodeId> removed_;
+  bool has_v2_keys_ = false;
+};
+
+}  // namespace cairn::node::convert

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <absl/time/time.h>
+
+#include <string>
+
+#include "kv/convert/converted_store.h"
+#include "kv/convert/layout.h"
+#include "kv/convert/peers.h"
+
+namespace cairn::node::convert {
+
+// Carries out one member's part of the agreement, on its disk and the peer port.
+class Participant {
+ public:
+  struct Dependencies {
+    const Settings& settings;
+    const Environment& environment;
+    const Layout& layout;
+    EtcdFiles& etcd;
+    Identity self;
+    kv::Progress progress;
+  };
+
+  explicit Participant(Dependencies dependencies) : deps_(std::move(dependencies)) {}
+
+  // Returns the directory of the chosen store, which is closed when this object is destroyed.
+  absl::StatusOr<std::string> Run();
+
+ private:
+  [[nodiscard]] ConvertedStore StoreIn(std::string directory) const {
+    return {.directory = std::move(directory), .options = deps_.environment.database};
+  }
+  absl::Status Recover();
+  absl::StatusOr<Peers::Poll> Exchange();
+  absl::Status Step();
+  absl::Status Promise(const Ballot& ballot);
+  absl::Status Propose(const Peers::Poll& poll);
+  absl::Status Copy(std::uint64_t member, bool is_chosen);
+  absl::Status OfferAcceptedStore();
+  absl::Status Commit();
+  void Wait();
+
+  const Dependencies deps_;
+  State state_ = deps_.etcd.InitialState();
+  Agreement agreement_;
+  PeerServer server_{deps_.self};
+  Peers peers_{deps_.self, deps_.environment};
+  std::optional<std::string> chosen_;
+  absl::Time next_report_ = absl::InfinitePast();
+};
+
+}  // namespace cairn::node::convert

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+#include <grpcpp/server.h>
+#include <grpcpp/server_builder.h>
+
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "cairn/repair.grpc.pb.h"
+#include "kv/convert/agreement.h"
+#include "kv/convert/conversion.h"
+#include "kv/datadir/identity.h"
+#include "kv/integrity/repair/open_snapshots.h"
+
+namespace cairn::node::convert {
+
+inline constexpr std::size_t kMaxPeers = 256;
+
+// The peer port of a converting member: exchanges states, and serves copies of the accepted store.
+// Thread-safe.
+class PeerServer final : private kv::v1::Repair::Service {
+ public:
+  explicit PeerServer(const Identity& self) : self_(self) {}
+  ~PeerServer() override;
+
+  absl::Status Start(const Environment& environment);
+  void Publish(const State& state);
+  // Closes the previous store, which fails the copies in flight. `store` may be null.
+  void Offer(std::unique_ptr<kv::KvDatabase> store);
+  // The states that peers have sent since the last call, by member.
+  std::map<std::uint64_t, State> TakeReceived();
+
+ private:
+  grpc::Status Call(grpc::ServerContext* context, const kv::v1::RepairRequest* request,
+                    kv::v1::RepairResponse* response) override;
+  kv::repair::Response Serve(const kv::v1::RepairRequest& request);
+
+  const Identity self_;
+  absl::Mutex mu_;
+  State state_ ABSL_GUARDED_BY(mu_);
+  std::map<std::uint64_t, State> received_ ABSL_GUARDED_BY(mu_);
+  absl::Mutex store_mu_;  // Held during disk reads.
+  std::unique_ptr<kv::KvDatabase> store_ ABSL_GUARDED_BY(store_mu_);
+  std::optional<kv::repair::OpenSnapshots> snapshots_ ABSL_GUARDED_BY(store_mu_);
+  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
+  std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<kv::api::Acceptor> listener_;
+};
+
+}  // namespace cairn::node::convert

@@ -1,0 +1,171 @@
+#include "kv/convert/replay.h"
+
+#include <absl/strings/escaping.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "cairn/auth_state.pb.h"
+#include "cairn/command.pb.h"
+#include "etcd/rpc.pb.h"
+#include "kv/auth/change.h"
+#include "kv/auth/password.h"
+#include "kv/migrate/etcd_wal.h"
+#include "kv/model/user_command.h"
+#include "kv/model/wire.h"
+#include "raft/base/status.h"
+
+namespace cairn::node::convert {
+namespace {
+
+using kv::v1::AuthChange;
+using RequestKind = EtcdRequest::Kind;
+
+constexpr char kLetEtcdApply[] = "go back to etcd, let it apply its log, and stop it with SIGTERM";
+
+// etcd 3.4 logs the password itself, and its bcrypt ignores all but 72 bytes.
+absl::StatusOr<std::string> LoggedPasswordHash(std::string_view password, std::string_view base64_hash,
+                                               int cost) {
+  if (base64_hash.empty()) {
+    auto hash = kv::auth::HashPassword(std::string(password.substr(0, 72)), cost);
+    return absl::IsInvalidArgument(hash.status()) ? std::string(kv::auth::kLockedPassword) : hash;
+  }
+  std::string hash;
+  if (!absl::Base64Unescape(std::string(base64_hash), &hash)) return std::string(kv::auth::kLockedPassword);
+  return hash;
+}
+
+absl::StatusOr<AuthChange::Kind> AuthChangeKindOf(RequestKind kind) {
+  const std::map<RequestKind, AuthChange::Kind> kinds = {
+      {RequestKind::kAuthEnable, AuthChange::ENABLE},
+      {RequestKind::kAuthDisable, AuthChange::DISABLE},
+      {RequestKind::kUserAdd, AuthChange::ADD_USER},
+      {RequestKind::kUserDelete, AuthChange::DELETE_USER},
+      {RequestKind::kUserChangePassword, AuthChange::CHANGE_PASSWORD},
+      {RequestKind::kUserGrantRole, AuthChange::GRANT_ROLE},
+      {RequestKind::kUserRevokeRole, AuthChange::REVOKE_ROLE},
+      {RequestKind::kRoleAdd, AuthChange::ADD_ROLE},
+      {RequestKind::kRoleDelete, AuthChange::DELETE_ROLE},
+      {RequestKind::kRoleGrantPermission, AuthChange::GRANT_PERMISSION},
+      {RequestKind::kRoleRevokePermission, AuthChange::REVOKE_PERMISSION}};
+  if (const auto found = kinds.find(kind); found != kinds.end()) return found->second;
+  return absl::FailedPreconditionError(
+      fmt::format("request type {} is unknown; {}", static_cast<int>(kind), kLetEtcdApply));
+}
+
+absl::StatusOr<AuthChange> AuthChangeOf(const EtcdRequest& request, int bcrypt_cost) {
+  CAIRN_ASSIGN_OR_RETURN(const AuthChange::Kind kind, AuthChangeKindOf(request.kind));
+  const auto fields = kv::etcd::LowFields(request.body).bytes;
+  AuthChange change;
+  change.set_kind(kind);
+  *(request.kind >= RequestKind::kRoleAdd ? change.mutable_role() : change.mutable_user()) = fields[1];
+  const bool adds_password = kind == AuthChange::ADD_USER && kv::etcd::LowFields(fields[3]).numbers[1] == 0;
+  if (adds_password || kind == AuthChange::CHANGE_PASSWORD) {
+    CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(),
+                           LoggedPasswordHash(fields[2], fields[adds_password ? 4 : 3], bcrypt_cost));
+  } else if (kind == AuthChange::GRANT_ROLE || kind == AuthChange::REVOKE_ROLE) {
+    change.set_role(std::string(fields[2]));
+  } else if (kind == AuthChange::GRANT_PERMISSION) {
+    if (!change.mutable_permission()->ParseFromString(std::string(fields[2])))
+      return absl::DataLossError("the permission is malformed");
+  } else if (kind == AuthChange::REVOKE_PERMISSION) {
+    change.mutable_permission()->set_key(std::string(fields[2]));
+    change.mutable_permission()->set_range_end(std::string(fields[3]));
+  }
+  return change;
+}
+
+// etcd raises a TTL to its minimum only when it applies the grant.
+std::string GrantWithMinimumTtl(std::string_view request) {
+  const kv::etcd::LowFields fields(request);
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(std::max<std::int64_t>(static_cast<std::int64_t>(fields.numbers[1]), 2));
+  grant.set_id(static_cast<std::int64_t>(fields.numbers[2]));
+  return grant.SerializeAsString();
+}
+
+// The checkpoint in the database is outdated. With its full TTL the lease cannot end early.
+std::string RenewalOfCheckpoints(std::string_view request) {
+  kv::v1::RenewLeases renewal;
+  for (kv::wire::Reader checkpoints(request); checkpoints.Next();)
+    renewal.add_ids(static_cast<std::int64_t>(kv::etcd::LowFields(checkpoints.bytes()).numbers[1]));
+  return renewal.SerializeAsString();
+}
+
+}  // namespace
+
+absl::Status Replay::RaiseAlarm(std::string_view row) {
+  etcdserverpb::AlarmMember alarm;
+  if (!alarm.ParseFromString(std::string(row)))
+    return absl::DataLossError("an alarm in etcd's database is malformed");
+  etcdserverpb::AlarmRequest request;
+  request.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  request.set_memberid(alarm.memberid());
+  request.set_alarm(alarm.alarm());
+  return RunAsRoot(kv::CommandKind::kAlarm, request.SerializeAsString());
+}
+
+absl::Status Replay::Apply(std::string_view entry) {
+  CAIRN_ASSIGN_OR_RETURN(const EtcdRequest request, EtcdRequest::Decode(entry));
+  CAIRN_ASSIGN_OR_RETURN(const bool permitted, EtcdPermits(request, rules_, database_));
+  if (!permitted) return absl::OkStatus();
+  switch (request.kind) {
+    case RequestKind::kNoEffect:
+    case RequestKind::kV2:
+    case RequestKind::kMemberAttributes:
+      return absl::OkStatus();
+    case RequestKind::kPut:
+      return RunAsRoot(kv::CommandKind::kPut, request.body);
+    case RequestKind::kDeleteRange:
+      return RunAsRoot(kv::CommandKind::kDeleteRange, request.body);
+    case RequestKind::kTxn:
+      return RunAsRoot(kv::CommandKind::kTxn, request.body);
+    case RequestKind::kCompact:
+      return RunAsRoot(kv::CommandKind::kCompact, request.body);
+    case RequestKind::kAlarm:
+      return RunAsRoot(kv::CommandKind::kAlarm, request.body);
+    case RequestKind::kLeaseRevoke:
+      return RunAsRoot(kv::CommandKind::kLeaseRevoke, request.body);
+    case RequestKind::kLeaseGrant:
+      return RunAsRoot(kv::CommandKind::kLeaseGrant, GrantWithMinimumTtl(request.body));
+    case RequestKind::kLeaseCheckpoint:
+      return RunAsRoot(kv::CommandKind::kLeaseRenew, RenewalOfCheckpoints(request.body));
+    default:
+      return ChangeAuth(request);
+  }
+}
+
+absl::Status Replay::ChangeAuth(const EtcdRequest& request) {
+  CAIRN_ASSIGN_OR_RETURN(const AuthChange change, AuthChangeOf(request, bcrypt_cost_));
+  const bool adds = change.kind() == AuthChange::ADD_USER || change.kind() == AuthChange::ADD_ROLE;
+  if (adds && change.user().size() + change.role().size() > kv::auth::kMaxNameBytes)
+    return absl::FailedPreconditionError(
+        fmt::format("a name exceeds {} bytes; {}", kv::auth::kMaxNameBytes, kLetEtcdApply));
+  if (database_.cluster_version() < kv::kClusterVersionWithAuth) {
+    kv::v1::RaiseClusterVersion raise;
+    raise.set_version(kv::kClusterVersionWithAuth);
+    CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
+  }
+  const std::uint64_t before = database_.auth()->revision;
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kAuthChange, change.SerializeAsString()));
+  rules_.auth_revision += database_.auth()->revision - before;
+  return absl::OkStatus();
+}
+
+absl::Status Replay::RunAsRoot(kv::CommandKind kind, std::string_view body) {
+  Payload command = kv::EncodeCommand(kind, body);
+  if (database_.auth()->enabled)
+    command = kv::EncodeAsUser({.user = std::string(kv::auth::kRoot)}, command.bytes());
+  const raft::SnapshotMeta state = database_.state_machine().recovered();
+  raft::ApplyItem item;
+  item.entry = {.id = {.term = state.last.term, .index = Next(state.last.index)},
+                .kind = raft::EntryKind::kCommand,
+                .time = state.time,
+                .proposal = {},
+                .payload = std::move(command)};
+  return database_.state_machine().Apply(std::span(&item, 1));
+}
+
+}  // namespace cairn::node::convert

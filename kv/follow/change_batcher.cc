@@ -1,0 +1,71 @@
+#include "kv/follow/change_batcher.h"
+
+#include "kv/follow/snapshot_keys.h"
+#include "kv/model/errors.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::follow {
+
+ChangeBatcher::ChangeBatcher(LocalCluster& local, std::uint64_t load_version, Revision compacted)
+    : window_(local), start_(local.revision()), compacted_(compacted) {
+  batch_.set_after(start_.value());
+  batch_.set_load_version(load_version);
+}
+
+absl::Status ChangeBatcher::Add(const KeyValueView& record) {
+  if (record.mod <= proposed()) return absl::OkStatus();
+  if (record.mod > last_) {
+    if (record.mod > compacted_) CAIRN_RETURN_IF_ERROR(ProposeThrough(compacted_));
+    // The first command compacts beyond the revision that watchers wait for, so that they are cancelled.
+    if (bytes_ >= ProposalWindow::kEntryBytes / 2 && last_ > Next(start_))
+      CAIRN_RETURN_IF_ERROR(ProposeThrough(last_));
+    last_ = record.mod;
+  }
+  std::string& encoded = *batch_.add_records();
+  AppendKeyValue(encoded, record);
+  bytes_ += encoded.size();
+  return absl::OkStatus();
+}
+
+absl::Status ChangeBatcher::Flush(Revision through) {
+  CAIRN_RETURN_IF_ERROR(ProposeThrough(compacted_));
+  return ProposeThrough(through);
+}
+
+absl::Status ChangeBatcher::ProposeThrough(Revision through) {
+  if (through <= proposed()) return absl::OkStatus();
+  batch_.set_through(through.value());
+  batch_.set_compact(through == compacted_ || (through < compacted_ && proposed() == start_));
+  const std::string body = batch_.SerializeAsString();
+  batch_.set_after(through.value());
+  google::protobuf::RepeatedPtrField<std::string>().Swap(
+      batch_.mutable_records());  // Clear() keeps the memory.
+  bytes_ = 0;
+  return window_.Add(CommandKind::kSourceChanges, body);
+}
+
+absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Snapshot& snapshot,
+                      const Progress& progress) {
+  ChangeBatcher batcher(local, load_version, snapshot.compacted());
+  const Revision start = batcher.proposed();
+  if (start > kFirstRevision && start < snapshot.compacted()) {
+    // Compaction has removed the tombstones of the keys that were deleted in between.
+    CAIRN_ASSIGN_OR_RETURN(const SnapshotKeys live, SnapshotKeys::Read(snapshot, snapshot.compacted()));
+    Reader& reader = local.database().reader();
+    const std::uint64_t keys = reader.sizes().keys;
+    std::uint64_t seen = 0;
+    CAIRN_RETURN_IF_ERROR(ScanKeys(reader, start, [&](const KeyValueView& kv) {
+      CAIRN_RETURN_IF_ERROR(progress("finding deleted keys", ++seen, keys));
+      return live.Contains(kv.key) ? absl::OkStatus()
+                                   : batcher.Add({.key = kv.key, .value = {}, .mod = Next(start)});
+    }));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const Revision last, snapshot.ScanChanges([&](const etcd::Change& change) {
+    return batcher.Add(change.kv);
+  }));
+  if (last < start) return errors::FollowConflict();  // Another leader has begun to load a newer snapshot.
+  CAIRN_RETURN_IF_ERROR(batcher.Flush(last));
+  return batcher.Drain();
+}
+
+}  // namespace cairn::kv::follow

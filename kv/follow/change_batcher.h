@@ -1,0 +1,39 @@
+#pragma once
+
+#include "cairn/command.pb.h"
+#include "kv/follow/local_cluster.h"
+#include "kv/migrate/etcd_snapshot.h"
+
+namespace cairn::kv::follow {
+
+// Turns etcd's records into commands of whole revisions, and proposes them. Unusable after an error.
+class ChangeBatcher {
+ public:
+  // Continues at the store's revision. `load_version` is as in v1::SourceChanges. Up to `compacted`, the
+  // records are not etcd's whole history.
+  ChangeBatcher(LocalCluster& local, std::uint64_t load_version, Revision compacted = kNeverCompacted);
+
+  // Ignores records up to proposed(). REQUIRES: revisions do not decrease.
+  absl::Status Add(const KeyValueView& record);
+  // Proposes what was added. REQUIRES: that includes all records up to `through`.
+  absl::Status Flush(Revision through);
+  absl::Status Drain() { return window_.Drain(); }
+
+  [[nodiscard]] Revision proposed() const { return Revision{batch_.after()}; }
+
+ private:
+  absl::Status ProposeThrough(Revision through);
+
+  ProposalWindow window_;
+  const Revision start_;
+  const Revision compacted_;
+  Revision last_ = start_;
+  v1::SourceChanges batch_;
+  std::size_t bytes_ = 0;
+};
+
+// Brings the store from any earlier revision to that of the snapshot. REQUIRES: the phase is kLoading.
+absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Snapshot& snapshot,
+                      const Progress& progress);
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,34 @@
+#pragma once
+
+#include "kv/follow/auth_mirror.h"
+#include "kv/follow/change_batcher.h"
+#include "kv/follow/source_watch.h"
+
+namespace cairn::kv::follow {
+
+// Copies etcd's keys into the Raft log: from a snapshot first, and then from a watch. One thread.
+class ChangeFeed {
+ public:
+  ChangeFeed(LocalCluster& local, Source& source, AuthMirror& auth, Scratch scratch)
+      : local_(local), source_(source), auth_(auth), scratch_(std::move(scratch)) {}
+
+  // Runs on the leader until an error or the cut-over. The next call continues from the replicated state.
+  absl::Status Run();
+
+ private:
+  absl::Status Begin();
+  absl::Status Load(SourceWatch& watch);
+  absl::StatusOr<FollowState> LoadOnce(etcd::Snapshot& snapshot, const Progress& progress);
+  absl::Status Follow(SourceWatch& watch);
+  absl::Status Reload(const absl::Status& cause);
+  // etcd's revision. Ends the migration for good if it is below this store's.
+  absl::StatusOr<Revision> CheckedSourceRevision();
+
+  LocalCluster& local_;
+  Source& source_;
+  AuthMirror& auth_;
+  const Scratch scratch_;
+  int stalls_ = 0;  // Watches in a row that delivered nothing although etcd had changes.
+};
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/api/admin/metric_families.h"
+#include "kv/api/backend/upstream.h"
+#include "kv/apply/database.h"
+#include "kv/config/settings.h"
+#include "kv/follow/scratch.h"
+
+namespace cairn::kv::follow {
+
+// All that a member runs for --follow-etcd (docs/internals/following.md).
+class Takeover {
+ public:
+  // The references must outlive it. `hub` gets the revisions that feed() receives.
+  static absl::StatusOr<std::unique_ptr<Takeover>> Create(const node::FollowSettings& settings,
+                                                          raft::Group& group, KvDatabase& database,
+                                                          RevisionFeed& hub, const Scratch& scratch);
+  virtual ~Takeover() = default;
+
+  // The database must use the first, and the API the others.
+  virtual RevisionFeed& feed() = 0;
+  virtual raft::Group& group() = 0;
+  virtual api::Upstream& upstream() = 0;
+
+  virtual void Start() = 0;
+  // Fails all requests and joins the threads. Call it before the group stops.
+  virtual void Stop() = 0;
+
+  // Fails if the cluster has data of its own.
+  [[nodiscard]] virtual absl::Status CheckUsable() const = 0;
+  [[nodiscard]] virtual std::int64_t lag_revisions() const = 0;
+};
+
+// `takeover` may be null.
+void AddMigrationMetrics(FollowPhase phase, const Takeover* takeover, api::MetricFamilies& out);
+
+}  // namespace cairn::kv::follow

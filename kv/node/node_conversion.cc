@@ -1,0 +1,31 @@
+#include "kv/node/node_conversion.h"
+
+#include "kv/convert/conversion.h"
+#include "kv/node/node_options.h"
+#include "kv/node/peer_listener.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+
+absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
+                                  const std::function<void()>& on_conversion) {
+  NodeTls tls;
+  const auto listen = [&](convert::Environment::AddConnection add) {
+    return ListenForPeers(settings.listen_peer_urls, tls.peer(), std::move(add));
+  };
+  const auto open_environment = [&]() -> absl::StatusOr<convert::Environment> {
+    on_conversion();
+    CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
+    return convert::Environment{
+        .api = ListeningApiOptionsOf(settings, resources, tls),
+        .database = DatabaseOptionsOf(settings, resources),
+        .peer_tls = tls.peer(),
+        .peer_credentials = tls.outbound(),
+        .reload_tls = [&tls] { static_cast<void>(tls.Step(std::chrono::steady_clock::now())); },
+        .listen_for_peers = listen};
+  };
+  CAIRN_ASSIGN_OR_RETURN(settings.log_directory, convert::PrepareDirectory(settings, open_environment));
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::node

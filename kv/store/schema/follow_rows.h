@@ -1,0 +1,22 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "kv/model/follow.h"
+
+// The rows of the `meta` family that only a cluster which follows etcd, or once did, has.
+namespace cairn::kv::schema {
+
+inline constexpr std::string_view kFollowRow = "follow";
+
+std::string EncodeFollow(const FollowState& state);
+absl::StatusOr<FollowState> DecodeFollow(std::string_view value);
+
+// The row that holds one piece of a command until its last piece arrives.
+std::string CommandPartRow(std::uint32_t number);
+
+}  // namespace cairn::kv::schema

@@ -1,0 +1,29 @@
+"""The two ways of docs/migration.md that need no restore, for tests and benchmarks that run clients through them."""
+
+import json
+
+import migration
+from cluster import cairnd_from_environment
+
+
+def swap(cluster, seconds=60):
+    """Kills etcd's members, and starts cairnd with their command lines."""
+    for node in cluster.nodes:
+        node.kill()
+    cluster.binary = cairnd_from_environment()
+    for node in cluster.nodes:
+        node.start()
+    cluster.wait_ready(seconds=seconds)
+
+
+def follow_flags(etcd):
+    urls = ",".join(f"{node.scheme}://{node.client}" for node in etcd.nodes)
+    return [f"--follow-etcd={urls}", *migration.tls_flags(etcd, "--follow-etcd-")]
+
+
+def status(cairn):
+    return json.loads(migration.ctl(cairn, "migrate", "status", "-w", "json", program=migration.CAIRNCTL).stdout)
+
+
+def cut_over(cairn):
+    migration.ctl(cairn, "migrate", "cutover", "--command-timeout=290s", program=migration.CAIRNCTL)

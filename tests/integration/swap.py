@@ -1,0 +1,73 @@
+"""Steps for tests that start cairnd on the data directories of etcd. ETCD_BIN selects the version, as in migration.py."""
+
+import hashlib
+import json
+import re
+import signal
+
+from cluster import Cluster, cairnd_from_environment, wait_for
+from migration import ETCD, ETCDCTL, run, tls_flags
+
+QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
+
+
+def etcd_cluster(nodes, *flags):
+    return Cluster(ETCD, nodes=nodes, extra=[*QUICK, *flags])
+
+
+def on(node, *arguments, code=0):
+    return run(ETCDCTL, "--endpoints", f"{node.scheme}://{node.client}", "--command-timeout=30s", "--dial-timeout=30s",
+               *tls_flags(node.cluster), *arguments, code=code).stdout
+
+
+def contents(node, *flags):
+    keys = json.loads(on(node, "get", "", "--prefix", "-w", "json", *flags))
+    return keys.get("kvs"), keys["header"]["revision"], keys["header"]["cluster_id"]
+
+
+def members(node):
+    return sorted(on(node, "member", "list").splitlines())
+
+
+def kill(*nodes):
+    for node in nodes:
+        node.signal(signal.SIGKILL)
+    for node in nodes:
+        node.wait()
+
+
+def stop(node):
+    node.signal(signal.SIGTERM)
+    return node.wait()
+
+
+def start(*nodes, program=None, ready=True):
+    cluster = nodes[0].cluster
+    cluster.binary = program or cairnd_from_environment()
+    for node in nodes:
+        node.start()
+    if ready:
+        cluster.wait_ready(nodes, seconds=60)
+
+
+def rejection(node, program=None):
+    """What the program logs before it fails."""
+    node.cluster.binary = program or cairnd_from_environment()
+    code, log = node.start_refused()
+    assert code != 0, log
+    return log
+
+
+def wait_for_log(node, text):
+    wait_for(lambda: text in node.log_text(), f"{node.name} to log {text}")
+
+
+def etcd_files(node):
+    return {path: hashlib.sha1(path.read_bytes()).digest() for path in (node.data / "member").rglob("*") if path.is_file()}
+
+
+def delete_cairn_files(node):
+    """With the command that the log gives."""
+    command = re.search("`(rm -rf .*?)`", node.log_text())[1]
+    assert command.count(f" '{node.cluster.directory}/") == 2, command
+    run("bash", "-c", command)

@@ -1,0 +1,163 @@
+"""cairnd starts on the data directory of a single etcd member."""
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+import unittest
+import unittest.mock
+
+import suite
+from cluster import cairnd_from_environment
+from migration import CAIRNCTL, ETCD, ETCDCTL, restore, run, save
+from swap import contents, delete_cairn_files, etcd_cluster, etcd_files, kill, members, on, rejection, start, stop
+
+ROOT = "--user=root:secret"
+APP = "--user=app:second"
+
+
+def send_every_kind_of_request(node):
+    kept, revoked = (on(node, "lease", "grant", "900").split()[1] for _ in range(2))
+    for command in ["put a 1", "put a 2", "put b 1", "del b", f"put kept 1 --lease={kept}", f"put gone 1 --lease={revoked}",
+                    f"lease revoke {revoked}", "compact 3", "user add root:secret", "user grant-role root root",
+                    "user add app:first", "user add certified --no-password", "user add former:x", "user delete former",
+                    "role add r", "role add other", "role add former", "role delete former",
+                    "role grant-permission r readwrite app/ --prefix",
+                    "role grant-permission r write a c", "role revoke-permission r a c", "user grant-role app r",
+                    "user grant-role app other", "user revoke-role app other", "auth enable", f"auth disable {ROOT}"]:
+        on(node, *command.split())
+    large = "\n" + "".join(f"put many/{i} v\n" for i in range(200)) + "\n\n"
+    for command, text in [("txn", large), ("user passwd app --interactive=false", "second\n"), ("put large", "x" * 1_900_000)]:
+        subprocess.run([ETCDCTL, "--endpoints", node.client, *command.split()], input=text.encode(),
+                       check=True, capture_output=True, timeout=60)
+    on(node, "auth", "enable")
+    on(node, APP, "put", "app/k", "1")
+    for denied in ["put a 3", "del a", f"lease revoke {kept}", f"put app/k 2 --lease={kept}",
+                   "put app/k 3 --lease=1", "role add mine"]:
+        result = subprocess.run([ETCDCTL, "--endpoints", node.client, APP, *denied.split()], capture_output=True, timeout=60)
+        assert result.returncode != 0, denied
+
+
+def everything(node):
+    listed = [on(node, ROOT, *command.split())
+              for command in ["user list", "role list", "user get app", "role get r", "lease list", "member list"]]
+    return (listed, contents(node, ROOT), contents(node, ROOT, "--rev=4"), on(node, APP, "get", "app/k"),
+            on(node, ROOT, "get", "a", "--rev=2", code=1))
+
+
+class SwapTest(unittest.TestCase):
+    def test_the_log_beyond_the_database_gives_the_results_of_etcd(self):
+        with etcd_cluster(1, "--max-txn-ops=200", "--max-request-bytes=3000000") as cluster:
+            node, = cluster.nodes
+            stop(node)
+            start(node, program=ETCD)
+            stop(node)
+            database = node.data / "member/snap/db"
+            early = database.read_bytes()
+            start(node, program=ETCD)
+            send_every_kind_of_request(node)
+            before = everything(node)
+            term = json.loads(on(node, ROOT, "get", "a", "-w", "json"))["header"]["raft_term"]
+            kill(node)
+            database.write_bytes(early)  # As if etcd had not committed it since.
+            cluster.extra = []
+            start(node)
+            self.assertTrue(everything(node) == before)
+            self.assertGreater(json.loads(on(node, ROOT, "get", "a", "-w", "json"))["header"]["raft_term"], term)
+
+    def test_etcd_is_kept_out_until_the_operator_goes_back(self):
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            on(node, "put", "k", "etcd")
+            before = contents(node)
+            self.assertIn("etcd is still running", run(cairnd_from_environment(), *node.process.args[4:], code=1).stderr)
+            kill(node)
+            files = etcd_files(node)
+            start(node)
+            on(node, "put", "k", "cairn")
+            stop(node)
+            self.assertIn("proxy", rejection(node, ETCD))
+            self.assertEqual(etcd_files(node), files)
+            self.assertIn("outdated", run(CAIRNCTL, "snapshot", "status", node.data, code=1).stderr)
+
+            (node.data / "proxy").unlink()
+            start(node, program=ETCD)
+            kill(node)
+            self.assertIn("etcd has run on", rejection(node))
+
+            delete_cairn_files(node)
+            start(node, program=ETCD)
+            self.assertEqual(contents(node), before)
+            kill(node)
+            start(node)
+            self.assertEqual(contents(node), before)
+
+    def test_a_wal_directory_and_deleting_the_files_of_etcd(self):
+        cluster = etcd_cluster(1)
+        node, = cluster.nodes
+        wal = cluster.directory / "wal"
+        node.extra = [f"--wal-dir={wal}"]
+        with cluster:
+            on(node, "put", "k", "etcd")
+            kill(node)
+            with unittest.mock.patch.object(node, "extra", []):
+                self.assertIn("give the --wal-dir", rejection(node))
+            start(node)
+            on(node, "put", "l", "cairn")
+            before = contents(node)
+            shutil.rmtree(node.data / "member")
+            for segment in wal.glob("*.wal"):
+                segment.unlink()
+            kill(node)
+            self.assertIn("proxy", rejection(node, ETCD))
+            start(node)
+            self.assertEqual(contents(node), before)
+
+    def test_the_default_directory_under_systemd(self):
+        with etcd_cluster(1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            node, = cluster.nodes
+            on(node, "put", "k", "v")
+            before = contents(node)
+            flags = [flag for flag in node.process.args[4:] if flag not in ("--data-dir", str(node.data))]
+            kill(node)
+            node.data.rename(cluster.directory / "n1.etcd")
+            systemd.bind(str(cluster.directory / "notify"))
+            systemd.settimeout(30)
+            node.run(["env", "-C", cluster.directory, f"NOTIFY_SOCKET={systemd.getsockname()}",
+                      os.path.abspath(cairnd_from_environment()), *flags])
+            self.assertIn(b"EXTEND_TIMEOUT_USEC=", systemd.recv(1024))
+            cluster.wait_ready()
+            self.assertEqual(contents(node), before)
+            self.assertFalse((cluster.directory / "n1.cairn").exists())
+
+    def test_a_directory_that_etcd_restored_and_never_ran_on(self):
+        with etcd_cluster(1) as source:
+            on(source.nodes[0], "put", "k", "v")
+            restored = restore(save(source), etcd_cluster(1))
+            restored.binary = cairnd_from_environment()
+            with restored:
+                self.assertEqual(contents(restored.nodes[0])[:2], contents(source.nodes[0])[:2])
+                self.assertEqual(len(members(restored.nodes[0])), 1)
+
+    def test_a_snapshot_that_etcd_received_but_did_not_apply(self):
+        with etcd_cluster(1, "--snapshot-count=3") as cluster:
+            node, = cluster.nodes
+            stop(node)
+            database = node.data / "member/snap/db"
+            early = database.read_bytes()
+            start(node, program=ETCD)
+            for i in range(8):
+                on(node, "put", "k", i)
+            before = contents(node)
+            stop(node)
+            received = database.read_bytes()
+            database.write_bytes(early)
+            self.assertIn("older than the snapshot", rejection(node))
+            database.with_name(max(database.parent.glob("*.snap")).name[17:] + ".db").write_bytes(received)
+            start(node)
+            self.assertEqual(contents(node), before)
+
+
+if __name__ == "__main__":
+    suite.main()
