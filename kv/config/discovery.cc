@@ -45,6 +45,8 @@ absl::StatusOr<std::vector<ClusterEntry>> DiscoverMembers(const FlagValues& flag
         fmt::format("--discovery-srv gives {}, and none is this member's {} (--initial-advertise-peer-urls)",
                     fmt::join(TextsOf(urls), ","), fmt::join(settings.advertise_peer_urls, ",")));
   }
+  // With public CAs, a forged record could name any host that has a valid certificate.
+  if (settings.peer_tls && settings.peer_tls->ca_file.empty()) settings.peer_tls->server_name = domain;
   std::ranges::sort(own.urls);
   members.push_back(std::move(own));
   std::ranges::sort(members, {}, &ClusterEntry::name);

@@ -149,7 +149,8 @@ absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::st
                                        VerifyMode check) const {
   if (policy_.self_signed) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const Certificates chain, ParseCertificates(chain_pem));
-  const Verdict verdict = trust().VerifyServer(AsPresented(chain), host, check);
+  const Verdict verdict = trust().VerifyServer(
+      AsPresented(chain), policy_.server_name.empty() ? host : policy_.server_name, check);
   std::optional<Rejection> rejection = verdict.rejection;
   // etcd does not check servers for revocation, so the same serial number from another issuer must not match.
   if (!rejection) rejection = CheckRevocation({}, verdict.path);

@@ -24,6 +24,7 @@ struct Policy {
   Version min_version = Version::k12;
   Version max_version = Version::k13;
   std::vector<std::string> cipher_suites;  // IANA names. As in etcd they restrict TLS 1.2 only.
+  std::string server_name = {};  // If set, servers are verified against it instead of the dialled host.
 };
 
 }  // namespace cairn::tls

@@ -122,6 +122,13 @@ class DiscoveryTest(isolated.IsolatedTest):
                 self.call(f"{client} -d db.test --cacert=ca --insecure-discovery=false get k", code=0 if accepted else 1)
             self.stop(server)
 
+    def test_peers_verify_the_domain_with_the_systems_cas(self):
+        self.publish((1, 2), "-ssl")
+        self.issue(peer=("DNS:db.test", "IP:127.0.0.1"))
+        for n in (1, 2):
+            self.start(member(CAIRND, n, scheme="https") + " --peer-cert-file=peer --peer-key-file=key", SSL_CERT_FILE="ca")
+        self.wait_healthy("-d db.test --insecure-skip-tls-verify")
+
     def test_secure_discovery_skips_plaintext(self):
         self.publish((1,))
         self.start(member(CAIRND, 1))
