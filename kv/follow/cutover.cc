@@ -73,6 +73,7 @@ absl::Status Cutover::Verify(FollowState state) {
     if (absl::Now() - began < kShortRehearsal) break;
   }
   CAIRN_RETURN_IF_ERROR(CheckNoOtherAlarm(source_, state));
+  CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
   LogStep("holding writes", "hold", state);
   return local_.Enter(FollowPhase::kFencing, state);
 }
@@ -90,12 +91,15 @@ absl::Status Cutover::Fence(FollowState state) {
   const absl::Time began = absl::Now();
   LogStep("fencing etcd with a CORRUPT alarm", "fence", state);
   CAIRN_RETURN_IF_ERROR(RaiseFence(source_, state));
+  CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
   LogStep("applying etcd's last revision", "catch-up", state);
   CAIRN_ASSIGN_OR_RETURN(state.final_revision, source_.CurrentRevision());
   CAIRN_RETURN_IF_ERROR(CatchUp(state.final_revision, state));
+  CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
   LogStep("comparing leases and users", "compare", state);
   CAIRN_RETURN_IF_ERROR(MirrorLeases(local_, source_, state.version));
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
+  CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
   node::LogInfo("taking over from etcd",
                 {{"step", "serve"},
                  {"revision", fmt::to_string(state.final_revision)},

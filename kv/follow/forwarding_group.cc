@@ -4,6 +4,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/apply/authorize.h"
+#include "kv/follow/source_leases.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::follow {
@@ -94,8 +95,9 @@ Forwarded ForwardingGroup::Write(const UserCommand& request, absl::Time deadline
 Forwarded ForwardingGroup::Renew(std::string_view body, absl::Time deadline) {
   CAIRN_ASSIGN_OR_RETURN(const auto request, ParseRequest<v1::RenewLeases>(body));
   return forwarder_.Send(Forwarder::Hold::kNever, deadline, [&]() -> Forwarded {
-    CAIRN_ASSIGN_OR_RETURN(const std::vector<std::int64_t> ttls,
-                           forwarder_.source.Renew({request.ids().begin(), request.ids().end()}));
+    CAIRN_ASSIGN_OR_RETURN(
+        const std::vector<std::int64_t> ttls,
+        RenewAtSource(forwarder_.source, {request.ids().begin(), request.ids().end()}, deadline));
     CAIRN_RETURN_IF_ERROR(local_.Propose(CommandKind::kLeaseRenew, body));
     if (HasTakenOver(local_.phase())) return nullptr;  // etcd's response may be outdated.
     v1::LeasesRenewed renewed;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cairn/command.pb.h"
+#include "kv/follow/source_leases.h"
 
 namespace cairn::kv::follow {
 namespace {
@@ -31,9 +32,7 @@ absl::Status ProposeLeases(LocalCluster& local, std::uint64_t version, const std
 }
 
 absl::Status ReadLease(Source& source, CopiedLease& lease) {
-  pb::LeaseTimeToLiveRequest request;
-  request.set_id(lease.id());
-  CAIRN_ASSIGN_OR_RETURN(const auto response, source.Read(&pb::Lease::Stub::LeaseTimeToLive, request));
+  CAIRN_ASSIGN_OR_RETURN(const auto response, ReadTimeToLive(source, lease.id()));
   lease.set_ttl(response.grantedttl());
   lease.set_remaining(std::min(response.ttl(), response.grantedttl()) + 1);  // etcd rounds down.
   return absl::OkStatus();

@@ -98,10 +98,12 @@ absl::StatusOr<Revision> Source::CompactRevision(Revision low, Revision high) {
   return low;
 }
 
-absl::StatusOr<std::vector<std::int64_t>> Source::Renew(const std::vector<std::int64_t>& leases) {
+absl::StatusOr<std::vector<std::int64_t>> Source::Renew(const std::vector<std::int64_t>& leases,
+                                                        std::chrono::milliseconds timeout) {
   std::vector<std::int64_t> ttls;
   pb::LeaseKeepAliveResponse response;
   const auto attempt = [&](pb::Lease::Stub& stub, grpc::ClientContext& context) {
+    context.set_deadline(std::chrono::system_clock::now() + timeout);
     return RunCancellable(context, [&] {
       const auto stream = stub.LeaseKeepAlive(&context);
       pb::LeaseKeepAliveRequest request;
@@ -113,12 +115,13 @@ absl::StatusOr<std::vector<std::int64_t>> Source::Renew(const std::vector<std::i
         if (!stream->Read(&response)) break;
       }
       stream->WritesDone();
-      return stream->Finish();
+      const grpc::Status status = stream->Finish();
+      // etcd may notice the deadline first, and reports that in several ways.
+      return std::chrono::system_clock::now() >= context.deadline() ? grpc::Status::OK : status;
     });
   };
   CAIRN_RETURN_IF_ERROR(client_->caller().Converse<pb::Lease::Stub>(client::CallKind::kRead, kCallOptions,
                                                                     std::nullopt, attempt));
-  if (ttls.size() < leases.size()) return errors::Timeout();
   CAIRN_RETURN_IF_ERROR(CheckHeader(response.header()));
   return ttls;
 }

@@ -47,8 +47,9 @@ class Source {
   absl::StatusOr<std::size_t> CurrentEndpoint();
   // etcd's compact revision, clamped to the given ones.
   absl::StatusOr<Revision> CompactRevision(Revision low, Revision high);
-  // Returns each lease's TTL, or 0 if it does not exist.
-  absl::StatusOr<std::vector<std::int64_t>> Renew(const std::vector<std::int64_t>& leases);
+  // Returns the TTLs that arrived within `timeout`, in order; 0 if a lease does not exist.
+  absl::StatusOr<std::vector<std::int64_t>> Renew(const std::vector<std::int64_t>& leases,
+                                                  std::chrono::milliseconds timeout);
   // Returns the cluster ID, unless two endpoints that respond differ in it.
   absl::StatusOr<std::uint64_t> CheckEndpoints();
   absl::Status CheckHeader(const pb::ResponseHeader& header);

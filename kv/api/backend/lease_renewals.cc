@@ -95,7 +95,9 @@ void LeaseRenewals::OnProposalDone(Batch batch, int attempt,
   const std::optional<v1::LeasesRenewed> renewed =
       TtlsIn(static_cast<const KvResult&>(**result), batch.size());
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    if (renewed) {
+    if (renewed && renewed->ttls(static_cast<int>(i)) < 0) {
+      Renew(batch[i].id, std::move(batch[i].done));  // Deferred by a member that follows etcd.
+    } else if (renewed) {
       std::move(batch[i].done)(renewed->ttls(static_cast<int>(i)));
     } else {
       std::move(batch[i].done)(absl::InternalError("the response to renewals cannot be decoded"));
