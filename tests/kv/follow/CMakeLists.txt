@@ -1,0 +1,4 @@
+cairn_test(kv_follow_test
+  SOURCES follow_commands_test.cc load_keys_test.cc
+  DEPS cairn_follow cairn_memory_store
+  PCH grpc)

@@ -183,7 +183,12 @@ TEST(Command, HeadersAreThoseOfTheGoldenFile) {
        {std::pair("put", CommandKind::kPut), std::pair("delete_range", CommandKind::kDeleteRange),
         std::pair("txn", CommandKind::kTxn), std::pair("compact", CommandKind::kCompact),
         std::pair("publish_member", CommandKind::kPublishMember), std::pair("alarm", CommandKind::kAlarm),
-        std::pair("report_disk", CommandKind::kReportDisk)}) {
+        std::pair("report_disk", CommandKind::kReportDisk),
+        std::pair("follow_state", CommandKind::kFollowState),
+        std::pair("source_changes", CommandKind::kSourceChanges),
+        std::pair("source_part", CommandKind::kSourcePart),
+        std::pair("source_leases", CommandKind::kSourceLeases),
+        std::pair("source_auth", CommandKind::kSourceAuth)}) {
     headers += name;
     headers += ' ';
     const Payload command = EncodeCommand(kind, "body");

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cairn/diagnosis.pb.h"
+#include "cairn/follow.pb.h"
 #include "cairn/members.pb.h"
 #include "cairn/session.pb.h"
 #include "etcd/rpc.pb.h"
@@ -26,6 +27,7 @@ std::set<std::string> DefinedMethods() {
         v3electionpb::CampaignRequest::descriptor()->file(),
         grpc::health::v1::HealthCheckRequest::descriptor()->file(),
         cairn::v1::ReplaceRequest::descriptor()->file(), cairn::v1::DiagnoseRequest::descriptor()->file(),
+        cairn::v1::MigrationRequest::descriptor()->file(),
         cairn::v1::OpenSessionRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       for (int m = 0; m < file->service(s)->method_count(); ++m) {
