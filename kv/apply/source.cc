@@ -8,6 +8,7 @@
 #include "kv/apply/request.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
+#include "kv/model/provisional_lease.h"
 #include "kv/store/schema/auth_rows.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
@@ -48,6 +49,15 @@ absl::Status CopyRecord(Writer& writer, const KeyValueView& record) {
   return previous ? writer.Delete(record.key, *previous) : absl::OkStatus();
 }
 
+void GrantProvisionalLeases(ApplyContext& context, const std::vector<KeyValueView>& records) {
+  const Lease lease{.ttl_seconds = kProvisionalLeaseSeconds,
+                    .deadline = DeadlineAfter(context.time, kProvisionalLeaseSeconds)};
+  for (const KeyValueView& record : records) {
+    if (record.lease != LeaseId{0} && !context.writer.leases().Find(record.lease))
+      context.writer.GrantLease(record.lease, lease);
+  }
+}
+
 // After the cut-over only deadlines change: clients may have revoked or granted leases here.
 void CopyLease(ApplyContext& context, const v1::SourceLeases::Lease& source) {
   Writer& writer = context.writer;
@@ -78,6 +88,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceChanges(ApplyContext& conte
   const std::optional<std::vector<KeyValueView>> records = DecodeSourceRecords(*changes);
   if (!records) return UndecodableSourceCommand(context);
   for (const KeyValueView& record : *records) CAIRN_RETURN_IF_ERROR(CopyRecord(writer, record));
+  if (changes->from_watch()) GrantProvisionalLeases(context, *records);
   writer.AdvanceTo(Revision{changes->through()});
   if (changes->compact() && writer.revision() > writer.compacted()) writer.SetCompacted(writer.revision());
   return FinishResult(context, MessageWriter(context.pin_bytes));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
+#include "kv/auth/errors.h"
 #include "kv/follow/source_auth.h"
 #include "kv/migrate/etcd_auth.h"
 #include "kv/model/errors.h"
@@ -55,10 +56,25 @@ absl::Status AuthMirror::Sync() {
     ++started_rounds_;
   }
   absl::Status status = RetryConflicts([this] { return SyncOnce(); });
+  if (auth::IsDenial(status) || IsError(status, auth::LoginFailed())) EnableAuth().IgnoreError();
   const absl::MutexLock lock(&mu_);
   ++finished_rounds_;
   last_round_ = status;
   return status;
+}
+
+// etcd has enabled auth and rejects this member, whose copy of the keys must not stay open to everybody.
+absl::Status AuthMirror::EnableAuth() {
+  const std::shared_ptr<const auth::State> copy = local_.database().auth();
+  if (copy->enabled) return absl::OkStatus();
+  auth::State next = *copy;
+  next.enabled = true;
+  ++next.revision;
+  return Replace(*copy, next, local_.state().version);
+}
+
+absl::Status AuthMirror::SyncIfCheap() {
+  return has_status_ && local_.database().auth()->enabled ? Sync() : absl::OkStatus();
 }
 
 absl::Status AuthMirror::SyncFully() {

@@ -21,6 +21,8 @@ class AuthMirror {
   absl::Status Sync();
   // Also notices at once that etcd 3.4 has disabled auth.
   absl::Status SyncFully();
+  // For reads: only with auth enabled, and not for etcd 3.4, where it would list every user and role.
+  absl::Status SyncIfCheap();
   // Ensures that the copy gives this user no right that etcd had revoked before this call.
   absl::Status Confirm(const std::string& user);
 
@@ -37,6 +39,7 @@ class AuthMirror {
 
  private:
   absl::Status SyncOnce();
+  absl::Status EnableAuth();
   absl::StatusOr<bool> IsEnabledWithoutStatus(const auth::State& copy, const auth::State& listed);
   absl::Status Replace(const auth::State& copy, const auth::State& next, std::uint64_t version);
 

@@ -6,8 +6,10 @@
 
 namespace cairn::kv::follow {
 
-ChangeBatcher::ChangeBatcher(LocalCluster& local, std::uint64_t load_version, Revision compacted)
-    : window_(local), start_(local.revision()), compacted_(compacted) {
+ChangeBatcher::ChangeBatcher(LocalCluster& local, std::uint64_t load_version,
+                             std::optional<Revision> compacted)
+    : window_(local), start_(local.revision()), compacted_(compacted.value_or(kNeverCompacted)) {
+  batch_.set_from_watch(!compacted);
   batch_.set_after(start_.value());
   batch_.set_load_version(load_version);
 }

@@ -9,9 +9,10 @@ namespace cairn::kv::follow {
 // Turns etcd's records into commands of whole revisions, and proposes them. Unusable after an error.
 class ChangeBatcher {
  public:
-  // Continues at the store's revision. `load_version` is as in v1::SourceChanges. Up to `compacted`, the
-  // records are not etcd's whole history.
-  ChangeBatcher(LocalCluster& local, std::uint64_t load_version, Revision compacted = kNeverCompacted);
+  // Continues at the store's revision. `load_version` is as in v1::SourceChanges. `compacted` is given for a
+  // snapshot: up to it, the records are not etcd's whole history.
+  ChangeBatcher(LocalCluster& local, std::uint64_t load_version,
+                std::optional<Revision> compacted = std::nullopt);
 
   // Ignores records up to proposed(). REQUIRES: revisions do not decrease.
   absl::Status Add(const KeyValueView& record);

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "kv/follow/lease_mirror.h"
+#include "kv/follow/snapshot_keys.h"
 #include "kv/follow/source_snapshot.h"
 #include "kv/model/errors.h"
 #include "kv/telemetry/log/log.h"
@@ -50,6 +52,7 @@ absl::Status ChangeFeed::Run() {
   CAIRN_RETURN_IF_ERROR(local_.Barrier());
   CAIRN_RETURN_IF_ERROR(local_.CheckWritable());
   if (local_.phase() == FollowPhase::kNone) CAIRN_RETURN_IF_ERROR(Begin());
+  CAIRN_RETURN_IF_ERROR(local_.CheckLeads());
   CAIRN_ASSIGN_OR_RETURN(const Revision current, CheckedSourceRevision());
   const bool loads = local_.phase() == FollowPhase::kLoading;
   CAIRN_ASSIGN_OR_RETURN(const auto watch, SourceWatch::Open(source_, loads ? current : local_.revision()));
@@ -60,21 +63,24 @@ absl::Status ChangeFeed::Run() {
 }
 
 absl::Status ChangeFeed::Begin() {
+  CAIRN_RETURN_IF_ERROR(local_.CheckNoOwnData());  // Its other members may not know the command.
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t cluster_id, source_.CheckEndpoints());
   return local_.Enter(FollowPhase::kLoading,
                       {.source_cluster_id = cluster_id, .fence_base = RandomNonZero()});
 }
 
 absl::StatusOr<Revision> ChangeFeed::CheckedSourceRevision() {
-  FollowState state = local_.state();
+  const FollowState state = local_.state();
   const Revision applied = local_.revision();
   CAIRN_ASSIGN_OR_RETURN(const Revision current, source_.CurrentRevision());
   if (current >= applied) return current;
+  return EndDiverged(state, fmt::format("etcd's revision fell from {} to {}", applied, current));
+}
+
+absl::Status ChangeFeed::EndDiverged(FollowState state, std::string_view cause) {
   state.diverged = true;
-  state.failure = fmt::format(
-      "etcd's revision fell from {} to {}, as after a restore: delete cairn's data directories and start "
-      "again",
-      applied, current);
+  state.failure =
+      fmt::format("{}, as after a restore: delete cairn's data directories and start again", cause);
   CAIRN_RETURN_IF_ERROR(local_.Enter(FollowPhase::kLoading, state));
   return absl::DataLossError(state.failure);
 }
@@ -97,6 +103,7 @@ absl::Status ChangeFeed::Load(SourceWatch& watch) {
 
   // The store is now a state that etcd once had, so a failure below needs no other snapshot.
   auth_.Sync().IgnoreError();
+  MirrorLeases(local_, source_, state.version).IgnoreError();
   absl::Status caught_up = ApplySpooled(local_, watch, state.version);
   CAIRN_RETURN_IF_ERROR(local_.Enter(FollowPhase::kFollowing, state));
   return caught_up;
@@ -108,7 +115,13 @@ absl::StatusOr<FollowState> ChangeFeed::LoadOnce(etcd::Snapshot& snapshot, const
   // A new version, so that no command of an earlier try is applied between those of this one.
   CAIRN_RETURN_IF_ERROR(local_.Enter(FollowPhase::kLoading, state));
   ++state.version;
+  const bool was_empty = local_.revision() == kFirstRevision;
   CAIRN_RETURN_IF_ERROR(LoadKeys(local_, state.version, snapshot, progress));
+  if (was_empty) return state;
+  // A restore with --bump-revision looks like a compaction, but changes keys that were not loaded again.
+  CAIRN_ASSIGN_OR_RETURN(const SnapshotKeys keys, SnapshotKeys::Read(snapshot));
+  const absl::Status equal = keys.Compare(local_.database().reader(), progress);
+  CAIRN_RETURN_IF_ERROR(absl::IsFailedPrecondition(equal) ? EndDiverged(state, MessageOf(equal)) : equal);
   return state;
 }
 

@@ -23,6 +23,7 @@ class ChangeFeed {
   absl::Status Reload(const absl::Status& cause);
   // etcd's revision. Ends the migration for good if it is below this store's.
   absl::StatusOr<Revision> CheckedSourceRevision();
+  absl::Status EndDiverged(FollowState state, std::string_view cause);
 
   LocalCluster& local_;
   Source& source_;

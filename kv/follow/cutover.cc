@@ -61,6 +61,8 @@ absl::Status Cutover::Verify(FollowState state) {
   LogStep("comparing this cluster with a snapshot of etcd", "verify", state);
   CAIRN_RETURN_IF_ERROR(auth_.SyncFully());
   const std::uint64_t auth_revision = auth_.source_revision();
+  if (auth_revision == 0 && local_.database().auth()->enabled)
+    node::LogWarning("a password that is changed at etcd 3.4 from now on is not carried over");
   CAIRN_ASSIGN_OR_RETURN(const auth::State users, CompareWithSnapshot(state));
   state.auth_fingerprint = FingerprintOf(users, auth_revision);
   CAIRN_RETURN_IF_ERROR(CopyLeaseTimes(local_, source_, state.version));  // An ID may have been reused.
@@ -99,6 +101,7 @@ absl::Status Cutover::Fence(FollowState state) {
   LogStep("comparing leases and users", "compare", state);
   CAIRN_RETURN_IF_ERROR(MirrorLeases(local_, source_, state.version));
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
+  CAIRN_RETURN_IF_ERROR(CheckFenced(source_, state.final_revision));
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
   node::LogInfo("taking over from etcd",
                 {{"step", "serve"},

@@ -28,12 +28,20 @@ absl::Status RaiseFence(Source& source, const FollowState& state) {
   if (Sabotaged("cutover-without-fence")) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(
       SendAlarm(source, pb::AlarmRequest::ACTIVATE, state.fence_base + state.attempt).status());
-  CAIRN_RETURN_IF_ERROR(CheckNoOtherAlarm(source, state));
+  return CheckNoOtherAlarm(source, state);
+}
+
+absl::Status CheckFenced(Source& source, Revision final_revision) {
+  if (Sabotaged("cutover-without-fence")) return absl::OkStatus();
   // No lease has the ID 0.
   absl::Status write = source.Read(&pb::Lease::Stub::LeaseRevoke, pb::LeaseRevokeRequest()).status();
-  if (IsError(write, errors::Corrupt())) return absl::OkStatus();
-  if (!write.ok() && !IsError(write, errors::LeaseNotFound())) return write;
-  return absl::FailedPreconditionError("etcd accepts writes despite the CORRUPT alarm");
+  if (IsError(write, errors::Corrupt())) {
+    CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
+    if (current == final_revision) return absl::OkStatus();
+  } else if (!write.ok() && !IsError(write, errors::LeaseNotFound())) {
+    return write;
+  }
+  return absl::FailedPreconditionError("etcd accepts writes after it was fenced: was its alarm disarmed?");
 }
 
 absl::Status RemoveCancelledFences(Source& source, const FollowState& state) {

@@ -7,8 +7,10 @@
 // another member ID, so a delayed removal cannot lift the fence of a later attempt.
 namespace cairn::kv::follow {
 
-// Raises the alarm of the current attempt, and checks that etcd rejects a write.
+// Raises the alarm of the current attempt.
 absl::Status RaiseFence(Source& source, const FollowState& state);
+// Checks that etcd rejects a write, and has accepted none after that revision.
+absl::Status CheckFenced(Source& source, Revision final_revision);
 // Removes the alarms of the attempts that were cancelled as of `state`.
 absl::Status RemoveCancelledFences(Source& source, const FollowState& state);
 // FailedPrecondition if etcd has an alarm that this cluster did not raise. Another cluster may have taken

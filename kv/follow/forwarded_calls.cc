@@ -62,8 +62,11 @@ Forwarded ForwardLogin(const ForwardedCall& call) {
     CAIRN_RETURN_IF_ERROR(forwarder.users.Confirm(request.name()));
     return std::make_unique<KvResult>();
   });
-  // An operator must be able to inspect and abort the migration while etcd is down.
-  if (absl::IsUnavailable(result.status()) && request.name() == auth::kRoot) return nullptr;
+  // An operator must be able to inspect and abort the migration while etcd is down or rejects this member.
+  if (!result.ok() && request.name() == auth::kRoot &&
+      (absl::IsUnavailable(result.status()) ||
+       IsError(forwarder.source.Header().status(), auth::LoginFailed())))
+    return nullptr;
   return result;
 }
 
@@ -96,8 +99,29 @@ Forwarded ForwardAuthEnable(const ForwardedCall& call) {
       "cairn could no longer follow etcd: first restart it with --follow-etcd-user");
 }
 
+absl::Status CheckNotOwnUser(const ForwardedCall& call, const std::string& name) {
+  if (name.empty() || name != call.forwarder.source.user()) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(
+      call.forwarder.Authorize(call.sender, [](const auth::Rights& /*rights*/) { return false; }));
+  return absl::FailedPreconditionError(
+      "cairn follows etcd as this user (--follow-etcd-user): change it after the cut-over");
+}
+
+Forwarded ForwardUserDelete(const ForwardedCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto request, ParseRequest<pb::AuthUserDeleteRequest>(call.request));
+  CAIRN_RETURN_IF_ERROR(CheckNotOwnUser(call, request.name()));
+  return ForwardAuthChange<&pb::Auth::Stub::UserDelete>(call);
+}
+
+Forwarded ForwardRoleRevocation(const ForwardedCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto request, ParseRequest<pb::AuthUserRevokeRoleRequest>(call.request));
+  if (request.role() == auth::kRoot) CAIRN_RETURN_IF_ERROR(CheckNotOwnUser(call, request.name()));
+  return ForwardAuthChange<&pb::Auth::Stub::UserRevokeRole>(call);
+}
+
 Forwarded ForwardPasswordChange(const ForwardedCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto request, ParseRequest<pb::AuthUserChangePasswordRequest>(call.request));
+  CAIRN_RETURN_IF_ERROR(CheckNotOwnUser(call, request.name()));
   const std::uint64_t version = call.forwarder.local.state().version;
   Forwarded result = ForwardAuthChange<&pb::Auth::Stub::UserChangePassword>(call);
   if (result.ok() && *result != nullptr && !call.forwarder.users.ForgetPassword(request.name(), version).ok())
@@ -128,10 +152,10 @@ const Route* RouteOf(const api::MethodInfo& method) {
       {"AuthEnable", &ForwardAuthEnable},
       {"AuthDisable", &ForwardAuthChange<&Auth::AuthDisable>},
       {"UserAdd", &ForwardAuthChange<&Auth::UserAdd>},
-      {"UserDelete", &ForwardAuthChange<&Auth::UserDelete>},
+      {"UserDelete", &ForwardUserDelete},
       {"UserChangePassword", &ForwardPasswordChange},
       {"UserGrantRole", &ForwardAuthChange<&Auth::UserGrantRole>},
-      {"UserRevokeRole", &ForwardAuthChange<&Auth::UserRevokeRole>},
+      {"UserRevokeRole", &ForwardRoleRevocation},
       {"RoleAdd", &ForwardAuthChange<&Auth::RoleAdd>},
       {"RoleDelete", &ForwardAuthChange<&Auth::RoleDelete>},
       {"RoleGrantPermission", &ForwardAuthChange<&Auth::RoleGrantPermission>},

@@ -69,6 +69,7 @@ Forwarded Forwarder::Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forw
 absl::Status Forwarder::ErrorForClient(const absl::Status& status) {
   if (absl::IsAborted(status)) return errors::Timeout();
   if (client::EndpointOf(status).empty()) return status;
+  if (IsError(status, errors::NoSpace())) warning_.Log(DescribeError(status));  // No alarm here shows it.
   const bool transport = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
                          absl::IsCancelled(status) || absl::IsInternal(status);
   if (!transport || MessageOf(status).starts_with("etcdserver: ")) return {status.code(), status.message()};
@@ -98,6 +99,7 @@ absl::Status Forwarder::CatchUp(absl::Time deadline) {
   const Revision applied = local.revision();
   CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
   if (current < applied) return errors::FollowConflict();  // cairn has taken over, or etcd was restored.
+  if (current > applied) CAIRN_RETURN_IF_ERROR(local.CheckWritable());
   CAIRN_RETURN_IF_ERROR(local.AwaitRevision(current, deadline));
   return local.phase() == FollowPhase::kLoading ? errors::LoadingFromEtcd() : absl::OkStatus();
 }

@@ -127,6 +127,7 @@ void ForwardingGroup::ConfirmReads(absl::Time deadline) {
   if (status.ok()) {
     const auto catch_up = [&]() -> Forwarded {
       CAIRN_RETURN_IF_ERROR(forwarder_.CatchUp(deadline));
+      CAIRN_RETURN_IF_ERROR(forwarder_.users.SyncIfCheap());
       return nullptr;
     };
     status = forwarder_.Send(Forwarder::Hold::kNever, deadline, catch_up).status();

@@ -7,6 +7,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/follow/source_leases.h"
+#include "kv/model/provisional_lease.h"
 
 namespace cairn::kv::follow {
 namespace {
@@ -46,9 +47,16 @@ absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t ver
   CAIRN_ASSIGN_OR_RETURN(const std::size_t endpoint, source.CurrentEndpoint());
   CAIRN_ASSIGN_OR_RETURN(const auto listed,
                          source.Read(&pb::Lease::Stub::LeaseLeases, pb::LeaseLeasesRequest(), endpoint));
+  const std::shared_ptr<const LeaseTable> table = local.database().leases().leases;
   std::vector<LeaseId> changed;
   for (const pb::LeaseStatus& lease : listed.leases()) {
-    if (gone.erase(LeaseId{lease.id()}) == 0) changed.emplace_back(lease.id());
+    const LeaseId id{lease.id()};
+    if (gone.erase(id) == 0 || table->Find(id).value_or(Lease()).ttl_seconds == kProvisionalLeaseSeconds)
+      changed.push_back(id);
+  }
+  if (!gone.empty() && local.phase() != FollowPhase::kLoading) {  // Their keys are deleted first.
+    CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
+    CAIRN_RETURN_IF_ERROR(local.AwaitRevision(current, absl::Now() + absl::Seconds(5)));
   }
   changed.insert(changed.end(), gone.begin(), gone.end());
   CAIRN_RETURN_IF_ERROR(ProposeLeases(local, version, changed, [&](CopiedLease& lease) {

@@ -87,6 +87,12 @@ absl::Status LocalCluster::CheckWritable() const {
              : absl::OkStatus();
 }
 
+absl::Status LocalCluster::CheckNoOwnData() const {
+  const bool used =
+      revision() != kFirstRevision || database_.auth()->revision > 1 || database_.leases().leases->size() > 0;
+  return used && state().phase == FollowPhase::kNone ? errors::FollowerNotEmpty() : absl::OkStatus();
+}
+
 bool LocalCluster::Sleep(absl::Duration time) {
   const absl::MutexLock lock(&mu_);
   return !mu_.AwaitWithTimeout(absl::Condition(this, &LocalCluster::stopped), time);

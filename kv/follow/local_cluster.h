@@ -40,6 +40,7 @@ class LocalCluster final : public RevisionFeed {
 
   // Fails if an alarm or low disk space stops this cluster from copying keys.
   [[nodiscard]] absl::Status CheckWritable() const;
+  [[nodiscard]] absl::Status CheckNoOwnData() const;
 
   bool Sleep(absl::Duration time);  // False once stopped.
   void Stop();                      // Ends all waits.

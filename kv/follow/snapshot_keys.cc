@@ -49,11 +49,12 @@ absl::Status SnapshotKeys::Compare(Reader& reader, const Progress& progress) con
     const auto found = records_.find(HashOfKey(kv.key));
     if (found != records_.end() && found->second == HashOfRecord(kv))
       return progress("comparing keys", ++equal, records_.size());
-    return absl::DataLossError(fmt::format("the key \"{}\" differs from etcd's at revision {}",
-                                           absl::CHexEscape(std::string(kv.key.substr(0, 200))), revision_));
+    return absl::FailedPreconditionError(fmt::format("the key \"{}\" differs from etcd's at revision {}",
+                                                     absl::CHexEscape(std::string(kv.key.substr(0, 200))),
+                                                     revision_));
   }));
   if (equal == records_.size()) return absl::OkStatus();
-  return absl::DataLossError(
+  return absl::FailedPreconditionError(
       fmt::format("etcd has {} keys at revision {}, and cairn {}", records_.size(), revision_, equal));
 }
 

@@ -18,7 +18,7 @@ class SnapshotKeys {
 
   [[nodiscard]] Revision revision() const { return revision_; }
   [[nodiscard]] bool Contains(std::string_view key) const { return records_.contains(HashOfKey(key)); }
-  // Compares keys, values, revisions, versions and leases. DataLoss names a difference.
+  // Compares keys, values, revisions, versions and leases. FailedPrecondition names a difference.
   absl::Status Compare(Reader& reader, const Progress& progress) const;
 
  private:

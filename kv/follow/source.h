@@ -56,6 +56,7 @@ class Source {
 
   // A client with connections of its own, so that a long stream does not delay calls.
   [[nodiscard]] std::unique_ptr<client::Client> NewClient(std::size_t first) const;
+  [[nodiscard]] const std::string& user() const { return options_.user; }
   [[nodiscard]] bool has_credentials() const { return has_credentials_; }
   [[nodiscard]] Revision highest_seen() const { return Revision{highest_seen_.load()}; }
 

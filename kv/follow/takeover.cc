@@ -46,12 +46,7 @@ class EtcdTakeover final : public Takeover {
     for (std::thread& thread : std::exchange(threads_, {})) thread.join();
   }
 
-  [[nodiscard]] absl::Status CheckUsable() const override {
-    KvDatabase& database = local_.database();
-    const bool used = local_.revision() != kFirstRevision || database.auth()->revision > 1 ||
-                      database.leases().leases->size() > 0;
-    return used && local_.state().phase == FollowPhase::kNone ? errors::FollowerNotEmpty() : absl::OkStatus();
-  }
+  [[nodiscard]] absl::Status CheckUsable() const override { return local_.CheckNoOwnData(); }
 
   [[nodiscard]] std::int64_t lag_revisions() const override {
     return std::max<std::int64_t>(0, source_->highest_seen().value() - local_.revision().value());
@@ -65,7 +60,9 @@ class EtcdTakeover final : public Takeover {
       absl::Duration pause;
       while (local_.Sleep(pause) && local_.phase() != FollowPhase::kComplete) {
         const absl::Time began = absl::Now();
-        const absl::Status status = local_.CheckLeads().ok() ? task() : absl::OkStatus();
+        // Any member begins, since a leader without --follow-etcd would serve an empty store.
+        const bool begins = local_.phase() == FollowPhase::kNone && local_.group().has_leader();
+        const absl::Status status = begins || local_.CheckLeads().ok() ? task() : absl::OkStatus();
         const bool failed = !status.ok() && status != errors::FollowConflict() && !local_.stopped();
         if (failed) Report(status);
         pause = PauseAfter(pace, failed ? status : absl::OkStatus(), absl::Now() - began);
@@ -89,8 +86,9 @@ class EtcdTakeover final : public Takeover {
     const FollowState state = local_.state();
     if (state.phase == FollowPhase::kNone || state.phase > FollowPhase::kVerifying) return absl::OkStatus();
     // The request that raises a fence may arrive after its cut-over was cancelled.
-    CAIRN_RETURN_IF_ERROR(RemoveCancelledFences(*source_, state));
-    return state.phase == FollowPhase::kLoading ? absl::OkStatus() : auth_.Sync();
+    absl::Status status = RemoveCancelledFences(*source_, state);
+    if (state.phase != FollowPhase::kLoading) status.Update(auth_.Sync());
+    return status;
   }
 
   // Ends the tokens of a user whose password was changed at etcd.

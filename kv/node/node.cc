@@ -412,12 +412,11 @@ absl::Status Member::Step(steady_clock::time_point now) {
   member_changes_->PromoteJoiningMembers();
   const kv::FollowPhase phase = database().follow_phase();
   if (takeover_) CAIRN_RETURN_IF_ERROR(takeover_->CheckUsable());
-  if (!kv::EtcdIsAuthority(phase)) {
-    auto_compaction_->Step(now);
-  } else if (!takeover_ && now >= next_follow_warning_) {
+  if (!kv::EtcdIsAuthority(phase)) auto_compaction_->Step(now);
+  if (kv::SuspendsExpiry(phase) && !takeover_ && now >= next_follow_warning_) {
     // Not fatal: the cluster may have taken over in entries that this member has yet to apply.
     next_follow_warning_ = now + std::chrono::seconds(10);
-    LogWarning("the cluster follows etcd, so this member serves no keys: restart it with --follow-etcd");
+    LogWarning("the takeover from etcd is not complete: restart this member with --follow-etcd");
     replica_->TransferLeadership(std::nullopt, [](const absl::Status& /*status*/) {});
   }
   quota_->Step();

@@ -59,6 +59,28 @@ class FollowWithAuth(unittest.TestCase):
             self.old.RoleGrantPermission(name="app", perm={"permType": "READWRITE", **prefix("app")})
             wait_for(lambda: outcome(app.Put, key=b"app/k") == "OK", "the grant")
 
+    def test_a_revocation_at_etcd_stops_reads(self):
+        app = self.follow()
+        self.old.RoleRevokePermission(role="app", **prefix("app"))
+        polled = self.old.Status().version.startswith("3.4")
+        wait_for(lambda: outcome(app.Range, key=b"app/k") == DENIED, "the denial", 30 if polled else 0)
+
+    def test_auth_enabled_at_etcd_closes_a_member_without_a_login(self):
+        self.cairn.extra = follow_flags(self.etcd)
+        self.enterContext(self.cairn)
+        root = enable(self.etcd.nodes[0])
+        wait_for(lambda: outcome(self.anonymous.Range, key=b"k", serializable=True) == NO_USER, "the denial")
+        root.AuthDisable()
+        wait_for(lambda: outcome(self.anonymous.Put, key=b"k") == "OK", "access")
+
+    def test_its_own_login_cannot_lock_out_root(self):
+        self.follow()
+        change = {"name": "root", "password": "second"}
+        self.assertIn("cairn follows etcd as this user", outcome(login(self.node, "root").UserChangePassword, **change))
+        self.old.UserChangePassword(**change)
+        shown = ctl(self.cairn, "migrate", "status", f"--user=root:{password('root')}", program=CAIRNCTL).stdout
+        self.assertIn("must log in with the root role", shown)
+
     def test_auth_enabled_at_etcd_stops_the_next_anonymous_write(self):
         self.enterContext(self.cairn)
         self.anonymous.Put(key=b"k")

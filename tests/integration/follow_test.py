@@ -1,12 +1,13 @@
 """cairn follows a real etcd, forwards to it, and takes over."""
 
 import concurrent.futures
+import shutil
 import unittest
 
 import suite
 from client import Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
-from migration import CAIRNCTL, ETCD, ctl, verify
+from migration import CAIRNCTL, ETCD, ctl, restore, save, verify
 from replace_etcd import cut_over, follow_flags, status
 from rpc import Rpc, outcome
 
@@ -121,6 +122,40 @@ class Follow(unittest.TestCase):
             restart(extra)
             self.cairn.wait_ready()
             self.assertEqual(self.new.Put(key=b"k").header.revision, revision)
+
+    def test_stops_when_etcd_comes_back_with_another_history(self):
+        self.old.Put(key=b"k", value=b"first")
+        self.follow()
+        self.node.kill()
+        source = self.etcd.nodes[0]
+        source.kill()
+        shutil.rmtree(source.data)
+        source.start()
+        old = Rpc(source.client)
+        for key in (b"k", b"a", b"b"):
+            old.Compact(revision=old.Put(key=key, value=b"second").header.revision, physical=True)
+        self.node.start()
+        wait_for(lambda: 'the key "k" differs' in status(self.cairn)["failure"], "the comparison")
+        self.assertIn("has not loaded etcd's data", outcome(Rpc(self.node.client).Range, key=b"k"))
+
+    def test_every_leased_key_in_a_backup_has_its_lease(self):
+        self.follow()
+        lease = self.old.LeaseGrant(TTL=600).ID
+        self.new.Put(key=b"k", lease=lease)
+        with restore(save(self.cairn), Cluster(cairnd_from_environment(), 1)) as restored:
+            self.assertGreater(Rpc(restored.nodes[0].client).LeaseTimeToLive(ID=lease).TTL, 0)
+        cut_over(self.cairn)
+        self.assertEqual(self.new.LeaseTimeToLive(ID=lease).grantedTTL, 600)
+
+    def test_a_leader_without_the_flag_accepts_no_write(self):
+        with Cluster(cairnd_from_environment(), 3) as cairn:
+            leader = cairn.leader()
+            other = next(node for node in cairn.nodes if node is not leader)
+            other.kill()
+            other.extra = follow_flags(self.etcd)
+            other.start()
+            wait_for(lambda: leader.metric("cairn_migration_phase"), "the start of the takeover")
+            self.assertIn("start this member with --follow-etcd", outcome(Rpc(leader.client).Put, key=b"k"))
 
     def test_rejects_a_cluster_that_has_data(self):
         with Cluster(cairnd_from_environment(), 1) as cairn:

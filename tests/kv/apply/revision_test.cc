@@ -162,10 +162,10 @@ TEST_F(Requests, AnUnknownCommandIsFatalAndKeepsEarlierEntries) {
   items[0].done = [&responded](auto) { responded = true; };
   items[1].entry = items[0].entry;
   items[1].entry.id.index = Next(items[0].entry.id.index);
-  items[1].entry.payload = EncodeCommand(static_cast<CommandKind>(99), "x");
+  items[1].entry.payload = EncodeCommand(static_cast<CommandKind>(255), "x");
   const absl::Status status = member_.machine().Apply(items);
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_NE(MessageOf(status).find("kind 99"), std::string_view::npos) << status;
+  EXPECT_NE(MessageOf(status).find("kind 255"), std::string_view::npos) << status;
   EXPECT_TRUE(responded);
   EXPECT_EQ(member_.Get("a").body.count(), 1);
 }

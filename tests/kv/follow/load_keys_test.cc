@@ -106,9 +106,9 @@ TEST(SnapshotKeys, FindsAChangedAndAMissingKey) {
   };
   EXPECT_EQ(compare_after_put("k", "value"), absl::OkStatus());
   EXPECT_EQ(compare_after_put("k", "other"),
-            absl::DataLossError("the key \"k\" differs from etcd's at revision 3"));
+            absl::FailedPreconditionError("the key \"k\" differs from etcd's at revision 3"));
   EXPECT_EQ(compare_after_put("more", "value"),
-            absl::DataLossError("etcd has 2 keys at revision 3, and cairn 1"));
+            absl::FailedPreconditionError("etcd has 2 keys at revision 3, and cairn 1"));
 }
 
 }  // namespace
