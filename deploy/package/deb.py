@@ -14,7 +14,8 @@ DEBIAN = ROOT / "deploy/package/debian"
 def pack(name: str, release: Release, root: pathlib.Path, *options: str) -> pathlib.Path:
     documents = root / "usr/share/doc" / name
     write(documents / "copyright", (DEBIAN / "copyright").read_text(encoding="utf-8"))
-    write(root / "usr/share/lintian/overrides" / name, (DEBIAN / name / "lintian-overrides").read_text(encoding="utf-8"))
+    if (overrides := DEBIAN / name / "lintian-overrides").exists():
+        write(root / "usr/share/lintian/overrides" / name, overrides.read_text(encoding="utf-8"))
     maintainer = f"{os.environ.get('DEBFULLNAME') or 'local build'} <{os.environ.get('DEBEMAIL') or 'nobody@cairn.invalid'}>"
     write(documents / "changelog.gz",
           f"{name} ({release.version}) unstable; urgency=medium\n\n  * See the Git history for the changes.\n\n"
@@ -32,16 +33,13 @@ def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib
     return pack("cairn", release, root)
 
 
-def unit_directory() -> str:
-    """As this release's packages spell it. Under the other spelling, `dpkg -i` would delete our unit along with etcd-server's."""
-    legacy = "/lib/systemd/system" in run("dpkg-query", "--listfiles", "apt").splitlines()
-    return "lib/systemd/system" if legacy else "usr/lib/systemd/system"
-
-
 def build_etcd(release: Release, work: pathlib.Path) -> pathlib.Path:
     root = work / "deb-etcd-root"
     for name, program in ETCD_NAMES.items():
         link(root / "usr/bin" / name, program)
         link(root / f"usr/share/man/man1/{name}.1.gz", f"{program}.1.gz")
-    write(root / unit_directory() / "etcd.service", (ROOT / "deploy/etcd.service").read_text(encoding="utf-8"))
-    return pack("cairn-etcd", release, root, "-D", f"CPACK_DEBIAN_PACKAGE_DEPENDS=adduser, cairn (>= {release.version})")
+    # Sorts before the administrator's drop-ins, so that those take precedence.
+    write(root / "usr/lib/systemd/system/etcd.service.d/00-cairn.conf",
+          (DEBIAN / "cairn-etcd/cairn.conf").read_text(encoding="utf-8"))
+    # With a conflict instead, etcd-server would stay removed but not purged, and a later purge would delete the data.
+    return pack("cairn-etcd", release, root, "-D", f"CPACK_DEBIAN_PACKAGE_DEPENDS=etcd-server, cairn (>= {release.version})")

@@ -175,22 +175,23 @@ class DistTest(unittest.TestCase):
         serve = "systemctl is-enabled etcd; systemctl start etcd; etcdctl get k; etcdctl member list; : </dev/tcp/127.0.0.1/2381"
         state = "systemctl show --value -p ActiveState etcd"
         files, served = shell(kept), shell(serve)
-        for install in ("apt-get install -y", "apt-get install -y --purge", "dpkg -i"):
-            shell(f"{install} /dist/cairn-etcd_*.deb; dpkg --purge etcd-server etcd-client")
+        for install in ("apt-get install -y --purge", "dpkg -i"):
+            shell(f"{install} /dist/cairn-etcd_*.deb")
             self.assertEqual((shell(kept), shell(state)), (files, "inactive\n"), install)
             self.assertEqual(shell(serve), served, install)
-            self.assertEqual(shell("realpath /usr/bin/etcd; stat -c%U /var/lib/etcd/default/* | uniq"), "/usr/bin/cairnd\netcd\n")
             shell("dpkg -i /dist/cairn-etcd_*.deb")
             self.assertEqual(shell(state), "active\n", "an upgrade must not stop the member")
+            for purge in ("apt-get purge -y", "apt-get purge -y cairn-etcd cairn", "dpkg --purge", "dpkg --purge cairn-etcd"):
+                shell(f"! {purge} etcd-server")
+                self.assertEqual((shell(kept), shell(state), shell(serve)), (files, "active\n", served), purge)
+            shell("dpkg -i /opt/*.deb")  # As an upgrade of etcd's packages.
+            self.assertEqual(shell("realpath /usr/bin/etcd; stat -c%U /var/lib/etcd/default/* | uniq"), "/usr/bin/cairnd\netcd\n")
 
             shell("systemctl stop etcd; find /var/lib/etcd/default -mindepth 1 -maxdepth 1 ! -name member -exec rm -r {} +\n"
-                  "cp /opt/*.deb /var/cache/apt/archives\n"
-                  "apt-get install -y --purge -o DPkg::Options::=--force-confold etcd-server etcd-client")
+                  "apt-get purge -y cairn-etcd; test ! -L /usr/bin/etcd")
             self.assertEqual((shell(kept), shell(serve)), (files, served), "back on etcd")
-        shell("dpkg -i /dist/cairn-etcd_*.deb; systemctl start etcd; dpkg --purge etcd-server; dpkg --purge cairn-etcd")
-        self.assertEqual((shell(kept), shell(state)), (files, "inactive\n"))
 
-        shell("deluser etcd; rm -r /var/lib/etcd /etc/default/etcd; dpkg -i /dist/cairn-etcd_*.deb")
+        shell("dpkg --purge etcd-server etcd-client; dpkg -i /dist/cairn-etcd_*.deb /opt/etcd-server*.deb")
         self.assertEqual(shell("systemctl start etcd; etcdctl put k v"), "OK\n", "on a host that had no etcd")
 
 
