@@ -83,8 +83,9 @@ class SnapshotFormatTest(unittest.TestCase):
 
         self.assertTrue(self.save(program=CAIRNCTL).read_bytes().startswith(b"cairnbak"))
         self.assertTrue(is_cairn("grpc-c++/1.51.1"), "as older cairn clients call")
-        self.assertFalse(is_cairn("grpc-c++/1.51.1", timeout=60))
-        self.assertFalse(is_cairn("tool grpc-c++/1.51.1"))
+        self.assertTrue(is_cairn("grpc-c++/1.51.1", timeout=60))
+        self.assertTrue(is_cairn("tool grpc-c++/1.51.1"))
+        self.assertFalse(is_cairn("tool"))
         self.assertFalse(is_cairn("grpc-c++/1.51.1", "etcd"))
         self.assertTrue(is_cairn("tool", "cairn", 60))
         with self.assertRaisesRegex(grpc.RpcError, "must be cairn or etcd"):

@@ -32,13 +32,14 @@ constexpr std::size_t kBlobBytes = 32 << 10;
 // Poll interval while waiting for another backup to end.
 constexpr int kBackupPollMillis = 50;
 
-// cairn's releases that name no format are known by their call: gRPC's default user agent for C++, and no
-// deadline. The JSON gateway's calls look the same, apart from their handoff token.
+// cairn's releases that name no format are known only by their use of gRPC for C++: the caller may set a
+// deadline and prefix the user agent. The JSON gateway's calls look the same, apart from their handoff token.
 bool LooksLikeCairnClient(const grpc::ServerContext& context) {
   const auto& metadata = context.client_metadata();
   const auto agent = metadata.find("user-agent");
-  return agent != metadata.end() && agent->second.starts_with("grpc-c++/") &&
-         context.deadline() == std::chrono::system_clock::time_point::max() &&
+  return agent != metadata.end() &&
+         std::string_view(agent->second.data(), agent->second.size()).find("grpc-c++/") !=
+             std::string_view::npos &&
          !metadata.contains(ResponseHandoff::kMetadataKey);
 }
 
