@@ -43,6 +43,8 @@ struct ChannelOptions {
   // A Client logs in as this user on first use, and again when its token is rejected. Empty: no login.
   std::string user = {};
   std::string password = {};
+  // Sent in place of a login, and never renewed: for example a JWT from another issuer.
+  std::string token = {};
 };
 
 // For callers that create channels themselves. Never null.

@@ -42,7 +42,7 @@ Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& opti
     : endpoints_(std::move(endpoints)),
       health_(endpoints_.size(), first),
       recent_until_(endpoints_.size(), SteadyTime::min()),
-      login_(*this, options.user, options.password) {
+      login_(*this, options.user, options.password, options.token) {
   for (const Endpoint& endpoint : endpoints_) channels_.push_back(MakeChannel(endpoint, options));
 }
 

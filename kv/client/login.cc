@@ -11,8 +11,20 @@
 #include "kv/client/retry.h"
 
 namespace cairn::kv::client {
+namespace {
+
+// gRPC aborts on metadata that is not printable ASCII.
+Login::Result CheckedToken(const std::string& text, const grpc::Status& if_malformed) {
+  if (std::ranges::any_of(text, [](char c) { return c < ' ' || c > '~'; })) return {.status = if_malformed};
+  return {.token = std::make_shared<const std::string>(text)};
+}
+
+}  // namespace
 
 Login::Result Login::Get(std::size_t endpoint, std::chrono::milliseconds timeout) {
+  if (has_fixed_token())
+    return CheckedToken(fixed_token_,
+                        {grpc::StatusCode::INVALID_ARGUMENT, "the auth token is not printable ASCII"});
   if (user_.empty()) return {};
   const auto deadline = std::chrono::system_clock::now() + timeout;
   {
@@ -76,12 +88,8 @@ Login::Result Login::AuthenticateAt(std::size_t endpoint,
       pb::Auth::NewStub(endpoints_.channel(endpoint))->Authenticate(&context, request, &response);
   if (!status.ok() && !status.error_message().ends_with("authentication is not enabled"))
     return {.status = status};
-  // gRPC aborts on metadata that is not printable ASCII.
-  for (const char c : response.token()) {
-    if (c < ' ' || c > '~')
-      return {.status = {grpc::StatusCode::DATA_LOSS, "the server sent a malformed auth token"}};
-  }
-  return {.token = std::make_shared<const std::string>(response.token())};
+  return CheckedToken(response.token(),
+                      {grpc::StatusCode::DATA_LOSS, "the server sent a malformed auth token"});
 }
 
 grpc::Status CallToken::Attach(std::size_t endpoint, std::chrono::milliseconds timeout,
@@ -93,7 +101,7 @@ grpc::Status CallToken::Attach(std::size_t endpoint, std::chrono::milliseconds t
 }
 
 bool CallToken::Refresh() {
-  if (token_ == nullptr) return false;
+  if (token_ == nullptr || login_.has_fixed_token()) return false;
   login_.Invalidate(token_);
   return ++refreshes_ <= kMaxRefreshes;
 }
@@ -101,7 +109,7 @@ bool CallToken::Refresh() {
 bool CallToken::MaybeRefresh(std::string_view error) { return IsStaleToken(error) && Refresh(); }
 
 bool CallToken::IsNewTokenRejected(std::string_view error) const {
-  return token_ != nullptr && IsRejectedToken(error);
+  return token_ != nullptr && !login_.has_fixed_token() && IsRejectedToken(error);
 }
 
 }  // namespace cairn::kv::client

@@ -26,14 +26,19 @@ class Login {
     Token token = nullptr;  // Null on failure, and if the client has no user.
   };
 
-  // `endpoints` must outlive it. With an empty `user` it never logs in.
-  Login(Endpoints& endpoints, std::string user, std::string password)
-      : endpoints_(endpoints), user_(std::move(user)), password_(std::move(password)) {}
+  // `endpoints` must outlive it. With an empty `user` or with a `fixed_token` it never logs in.
+  Login(Endpoints& endpoints, std::string user, std::string password, std::string fixed_token = {})
+      : endpoints_(endpoints),
+        user_(std::move(user)),
+        password_(std::move(password)),
+        fixed_token_(std::move(fixed_token)) {}
 
   // The cached token, or else a new one, for which `endpoint` is tried first.
   Result Get(std::size_t endpoint, std::chrono::milliseconds timeout) ABSL_LOCKS_EXCLUDED(mu_);
   // Does nothing if another caller has already replaced the token.
   void Invalidate(const Token& token) ABSL_LOCKS_EXCLUDED(mu_);
+
+  [[nodiscard]] bool has_fixed_token() const { return !fixed_token_.empty(); }
 
  private:
   Result Authenticate(std::size_t first, std::chrono::system_clock::time_point deadline);
@@ -42,6 +47,7 @@ class Login {
   Endpoints& endpoints_;
   const std::string user_;
   const std::string password_;
+  const std::string fixed_token_;
   absl::Mutex mu_;
   Result last_ ABSL_GUARDED_BY(mu_);
   std::uint64_t finished_ ABSL_GUARDED_BY(mu_) = 0;  // Counts logins, failed ones too.

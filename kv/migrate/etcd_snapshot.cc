@@ -68,6 +68,7 @@ absl::Status Snapshot::CheckDigest(BackupDigest digest) {
 }
 
 absl::Status Snapshot::ReadMetaRow(std::string_view key, std::string_view value) {
+  if (key == kStorageVersionRow) storage_version_ = value;
   if (key == kFinishedCompactionRow || key == kScheduledCompactionRow) {
     const std::optional<RevisionId> id = DecodeRevision(value);
     if (!id) return InvalidRow(kMetaBucket, key);

@@ -35,6 +35,7 @@ class Snapshot {
 
   [[nodiscard]] Revision compacted() const { return compacted_; }
   [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
+  [[nodiscard]] const std::string& storage_version() const { return storage_version_; }  // Empty before 3.6.
   [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
   [[nodiscard]] const Progress& progress() const { return progress_; }
   BackupBytesInput& input() { return *input_; }
@@ -64,6 +65,7 @@ class Snapshot {
   std::optional<BackupLabel> label_;
   Revision compacted_ = kNeverCompacted;
   std::uint64_t consistent_index_ = 0;
+  std::string storage_version_;
 };
 
 // The SHA-256 of the first `bytes` bytes.

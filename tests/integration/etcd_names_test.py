@@ -2,6 +2,7 @@
 
 import json
 import re
+import urllib.request
 
 import isolated
 from cluster import wait_for
@@ -44,10 +45,36 @@ class EtcdNamesTest(isolated.IsolatedTest):
 
     def test_later_output_appears_only_under_etcds_name(self):
         self.serve()
+        self.call("./etcdctl snapshot save s.db")
         for arguments, text in (("member list --hex -w json", '"ID":"8e9e05c52164694d"'),
+                                ("endpoint status -w table", "| PERCENTAGE NOT IN USE |"),
+                                ("endpoint hashkv -w table", "| HASH REVISION |"),
+                                ("snapshot status s.db -w json", ',"version":"'),
                                 ("endpoint status -w fields", '"DBSizeInUse" : ')):
             self.assertIn(text, self.call(f"./etcdctl {arguments}"))
             self.assertNotIn(text, self.call(f"{CAIRNCTL} {arguments}"))
+
+    def test_status_commands_print_what_etcd_36_prints(self):
+        self.serve(ETCD)
+        for line in ("put a 1", "put a 2", "put b 1", "del b", "snapshot save s.db"):
+            self.call(f"{ETCDCTL} {line}")
+        self.assertRegex(self.call("./etcdutl snapshot status s.db"), r"^\w+, 5, 1, \d+ kB, \n$")
+        self.assertRegex(self.call("./etcdctl endpoint hashkv"), r"^\S+, \d+, \d+\n$")
+        self.assertRegex(self.call("./etcdctl endpoint status"),
+                         r"^(\S*, ){4}(\d+ kB, ){2}\d+%, 0 B, true, false, (\d+, ){3}, , false\n$")
+
+    def test_a_token_replaces_the_login(self):
+        self.serve()
+        for line in ("user add root:secret", "user grant-role root root", "auth enable"):
+            self.call(f"./etcdctl {line}")
+        with urllib.request.urlopen("http://127.0.0.1:2379/v3/auth/authenticate", b'{"name":"root","password":"secret"}',
+                                    timeout=60) as response:
+            token = json.load(response)["token"]
+        self.call(f"./etcdctl put k v --auth-jwt-token={token} --user=ignored")
+        self.call("./etcdctl snapshot save s.db", ETCDCTL_AUTH_JWT_TOKEN=token)
+        for bad, message in (("wrong", "invalid auth token"), ("a\x01", "not printable")):
+            for command in ("get k", "watch k"):
+                self.assertIn(message, self.attempt(f"./etcdctl {command} --auth-jwt-token={bad}").stderr)
 
     def test_server_exit_codes(self):
         for flags, code in (("--unknown", 2), ("--election-timeout=400", 1)):

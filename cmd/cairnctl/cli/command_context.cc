@@ -21,7 +21,7 @@ absl::Status CommandContext::Prepare(bool value_only) {
   printer_ = MakePrinter({.format = options_.format,
                           .hex = options_.hex,
                           .value_only = value_only,
-                          .as_etcdctl = options_.has_etcd_name()});
+                          .dialect = options_.has_etcd_name() ? Dialect::kEtcd36 : Dialect::kCairn});
   if (printer_ == nullptr) return BadFeature("unsupported output format");
   return PrepareClient();
 }
@@ -53,8 +53,10 @@ absl::Status CommandContext::PrepareClient() {
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
       kv::client::ParseEndpoints(options_.endpoints, tls_);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
-  CAIRN_ASSIGN_OR_RETURN(credentials_,
-                         ResolveCredentials({options_.user, options_.password}, password_source_));
+  if (options_.token.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(credentials_,
+                           ResolveCredentials({options_.user, options_.password}, password_source_));
+  }
   client_ = std::make_unique<kv::client::Client>(*std::move(endpoints), channel_options());
   return absl::OkStatus();
 }
@@ -71,7 +73,8 @@ kv::client::ChannelOptions CommandContext::channel_options() const {
           .keepalive_time = options_.keepalive_time,
           .keepalive_timeout = options_.keepalive_timeout,
           .user = credentials_.user,
-          .password = credentials_.password};
+          .password = credentials_.password,
+          .token = options_.token};
 }
 
 absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
@@ -81,6 +84,7 @@ absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
   kv::client::ChannelOptions options = channel_options();
   options.user = credentials.user;
   options.password = credentials.password;
+  options.token.clear();
   return options;
 }
 

@@ -32,6 +32,8 @@ void GlobalOptions::AddTo(FlagSet& flags) {
       .Add("discovery-srv-name", &discovery_srv_name, "appended to the SRV service names")
       .Add("insecure-discovery", &insecure_discovery,
            "false: use only discovered TLS endpoints whose certificates name the domain");
+  if (program == node::ProgramName::kEtcdctl)
+    flags.Add("auth-jwt-token", &token, "token to send instead of logging in; overrides --user");
 }
 
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) {

@@ -28,6 +28,7 @@ struct GlobalOptions {
   TlsFlags tls;
   std::string user;
   std::string password;
+  std::string token;
   std::int64_t max_request_bytes = 0;
   std::int64_t max_receive_bytes = 0;
   std::string discovery_srv;

@@ -51,6 +51,7 @@ struct SnapshotStatus {
   std::int64_t revision = 0;
   std::int64_t keys = 0;
   std::uint64_t bytes = 0;
+  std::string storage_version = {};
 };
 
 // Formats responses in one output format, including the final line break. Does no I/O and cannot fail.
@@ -93,21 +94,24 @@ class Printer {
   std::string TxnOp(const pb::ResponseOp& op) const;
 };
 
+// Which columns and fields are printed. cairnctl has those of etcdctl 3.4.
+enum class Dialect : std::uint8_t { kCairn, kEtcd36 };
+
 struct PrinterOptions {
   std::string format = "simple";
-  bool hex = false;         // Simple format only: prints keys and values as \x61\x62.
-  bool value_only = false;  // Simple format only: omits keys.
-  bool as_etcdctl = false;  // Adds what etcdctl prints since 3.5: hexadecimal IDs with `hex`, and more sizes.
+  bool hex = false;                   // Simple format only: prints keys and values as \x61\x62.
+  bool value_only = false;            // Simple format only: omits keys.
+  Dialect dialect = Dialect::kCairn;  // With kEtcd36, `hex` also applies to IDs in fields and JSON.
 };
 
 // Null for an unknown format.
 std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options);
 
 // Defined in printer_FORMAT.cc.
-std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only);
-std::unique_ptr<Printer> MakeFieldsPrinter(bool all_sizes = false);
-std::unique_ptr<Printer> MakeJsonPrinter(bool hex_ids = false);
-std::unique_ptr<Printer> MakeTablePrinter();
+std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only, Dialect dialect = Dialect::kCairn);
+std::unique_ptr<Printer> MakeFieldsPrinter(Dialect dialect = Dialect::kCairn, bool hex_ids = false);
+std::unique_ptr<Printer> MakeJsonPrinter(Dialect dialect = Dialect::kCairn, bool hex_ids = false);
+std::unique_ptr<Printer> MakeTablePrinter(Dialect dialect = Dialect::kCairn);
 std::unique_ptr<Printer> MakeProtobufPrinter();
 
 }  // namespace cairn::ctl

@@ -12,7 +12,7 @@ namespace {
 // Every field on a line of its own: "Name" : value.
 class FieldsPrinter final : public Printer {
  public:
-  explicit FieldsPrinter(bool all_sizes) : all_sizes_(all_sizes) {}
+  FieldsPrinter(Dialect dialect, bool hex_ids) : dialect_(dialect), hex_ids_(hex_ids) {}
 
   std::string Get(const pb::RangeResponse& response) const override {
     return Header(response.header()) + KeyValues(response) + Totals(response);
@@ -70,7 +70,8 @@ class FieldsPrinter final : public Printer {
 
   std::string LeaseList(const pb::LeaseLeasesResponse& response) const override {
     std::string out = Header(response.header());
-    for (const pb::LeaseStatus& lease : response.leases()) out += fmt::format("\"ID\" : {}\n", lease.id());
+    for (const pb::LeaseStatus& lease : response.leases())
+      out += fmt::format("\"ID\" : {}\n", LeaseId(lease.id()));
     return out;
   }
 
@@ -88,7 +89,7 @@ class FieldsPrinter final : public Printer {
   std::string MemberList(const pb::MemberListResponse& response) const override {
     std::string out = Header(response.header());
     for (const pb::Member& member : response.members()) {
-      out += fmt::format("\"ID\" : {}\n\"Name\" : {}\n", member.id(), Quoted(member.name()));
+      out += fmt::format("\"ID\" : {}\n\"Name\" : {}\n", Id(member.id()), Quoted(member.name()));
       for (const std::string& url : member.peerurls()) out += fmt::format("\"PeerURL\" : {}\n", Quoted(url));
       for (const std::string& url : member.clienturls())
         out += fmt::format("\"ClientURL\" : {}\n", Quoted(url));
@@ -109,7 +110,7 @@ class FieldsPrinter final : public Printer {
     // A merged response has no header.
     std::string out = response.has_header() ? Header(response.header()) : "";
     for (const pb::AlarmMember& alarm : response.alarms()) {
-      out += fmt::format("\"MemberID\" : {}\n\"AlarmType\" : {}\n\n", alarm.memberid(),
+      out += fmt::format("\"MemberID\" : {}\n\"AlarmType\" : {}\n\n", Id(alarm.memberid()),
                          pb::AlarmType_Name(alarm.alarm()));
     }
     return out;
@@ -126,16 +127,18 @@ class FieldsPrinter final : public Printer {
         out += fmt::format("\"SupportedClusterVersion\" : {}\n\"ClusterVersion\" : {}\n",
                            versions->supported_cluster_version, versions->cluster_version);
       }
-      out += fmt::format("\"Version\" : {}\n\"DBSize\" : {}\n", Quoted(status.version()), status.dbsize());
-      if (all_sizes_)
-        out += fmt::format("\"DBSizeInUse\" : {}\n\"DBSizeQuota\" : {}\n", status.dbsizeinuse(),
-                           status.dbsizequota());
+      out += fmt::format("\"Version\" : {}\n", Quoted(status.version()));
+      out += Since36("StorageVersion", Quoted(status.storageversion()));
+      out += fmt::format("\"DBSize\" : {}\n", status.dbsize());
+      out += Since36("DBSizeInUse", status.dbsizeinuse()) + Since36("DBSizeQuota", status.dbsizequota());
       out += fmt::format("\"Leader\" : {}\n\"IsLearner\" : {}\n", status.leader(), status.islearner());
       out += fmt::format("\"RaftIndex\" : {}\n\"RaftTerm\" : {}\n\"RaftAppliedIndex\" : {}\n",
                          status.raftindex(), status.raftterm(), status.raftappliedindex());
       out +=
-          fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n\n",
+          fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n",
                       Printable(fmt::to_string(fmt::join(status.errors(), " "))), Quoted(endpoint.endpoint));
+      out += Since36("DowngradeTargetVersion", Quoted(status.downgradeinfo().targetversion()));
+      out += Since36("DowngradeEnabled", status.downgradeinfo().enabled()) + "\n";
     }
     return out;
   }
@@ -154,28 +157,43 @@ class FieldsPrinter final : public Printer {
     std::string out;
     for (const EndpointHash& endpoint : endpoints) {
       out += Header(endpoint.hash.header());
-      out += fmt::format("\"Endpoint\" : {}\n\"Hash\" : {}\n\n", Quoted(endpoint.endpoint),
-                         endpoint.hash.hash());
+      out +=
+          fmt::format("\"Endpoint\" : {}\n\"Hash\" : {}\n", Quoted(endpoint.endpoint), endpoint.hash.hash());
+      out += Since36("HashRevision", endpoint.hash.hash_revision()) + "\n";
     }
     return out;
   }
 
   std::string Snapshot(const SnapshotStatus& snapshot) const override {
     return fmt::format("\"Hash\" : {}\n\"Revision\" : {}\n\"Keys\" : {}\n\"Size\" : {}\n", snapshot.hash,
-                       snapshot.revision, snapshot.keys, snapshot.bytes);
+                       snapshot.revision, snapshot.keys, snapshot.bytes) +
+           Since36("Version", snapshot.storage_version);
   }
 
  private:
-  static std::string Header(const pb::ResponseHeader& header) {
-    return fmt::format("\"ClusterID\" : {}\n\"MemberID\" : {}\n\"Revision\" : {}\n\"RaftTerm\" : {}\n",
-                       header.cluster_id(), header.member_id(), header.revision(), header.raft_term());
+  template <typename Value>
+  std::string Since36(std::string_view name, const Value& value) const {
+    return dialect_ == Dialect::kEtcd36 ? fmt::format("\"{}\" : {}\n", name, value) : "";
   }
 
-  static std::string IdAndTtl(std::int64_t id, std::int64_t ttl) {
-    return fmt::format("\"ID\" : {}\n\"TTL\" : {}\n", id, ttl);
+  std::string Id(std::uint64_t id) const { return hex_ids_ ? fmt::format("{:x}", id) : fmt::to_string(id); }
+  std::string LeaseId(std::int64_t id) const {
+    return hex_ids_ ? fmt::format("{:016x}", id) : fmt::to_string(id);
   }
 
-  static std::string KeyValues(const pb::RangeResponse& response) {
+  std::string Header(const pb::ResponseHeader& header) const {
+    std::string out = fmt::format("\"ClusterID\" : {}\n\"MemberID\" : {}\n", Id(header.cluster_id()),
+                                  Id(header.member_id()));
+    if (header.revision() > 0 || dialect_ == Dialect::kCairn)
+      out += fmt::format("\"Revision\" : {}\n", header.revision());
+    return out + fmt::format("\"RaftTerm\" : {}\n", header.raft_term());
+  }
+
+  std::string IdAndTtl(std::int64_t id, std::int64_t ttl) const {
+    return fmt::format("\"ID\" : {}\n\"TTL\" : {}\n", LeaseId(id), ttl);
+  }
+
+  std::string KeyValues(const pb::RangeResponse& response) const {
     std::string out;
     for (const mvccpb::KeyValue& kv : response.kvs()) out += KeyValue("", kv);
     return out;
@@ -185,23 +203,24 @@ class FieldsPrinter final : public Printer {
     return fmt::format("\"More\" : {}\n\"Count\" : {}\n", response.more(), response.count());
   }
 
-  static std::string KeyValue(std::string_view prefix, const mvccpb::KeyValue& kv) {
+  std::string KeyValue(std::string_view prefix, const mvccpb::KeyValue& kv) const {
     std::string out = fmt::format("\"{}Key\" : {}\n", prefix, Quoted(kv.key()));
     out += fmt::format("\"{}CreateRevision\" : {}\n", prefix, kv.create_revision());
     out += fmt::format("\"{}ModRevision\" : {}\n", prefix, kv.mod_revision());
     out += fmt::format("\"{}Version\" : {}\n", prefix, kv.version());
     out += fmt::format("\"{}Value\" : {}\n", prefix, Quoted(kv.value()));
-    out += fmt::format("\"{}Lease\" : {}\n", prefix, kv.lease());
+    out += fmt::format("\"{}Lease\" : {}\n", prefix, LeaseId(kv.lease()));
     return out;
   }
 
-  const bool all_sizes_;
+  const Dialect dialect_;
+  const bool hex_ids_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeFieldsPrinter(bool all_sizes) {
-  return std::make_unique<FieldsPrinter>(all_sizes);
+std::unique_ptr<Printer> MakeFieldsPrinter(Dialect dialect, bool hex_ids) {
+  return std::make_unique<FieldsPrinter>(dialect, hex_ids);
 }
 
 }  // namespace cairn::ctl

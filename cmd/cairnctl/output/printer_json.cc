@@ -51,7 +51,7 @@ std::string MembersWithHexIds(const pb::MemberListResponse& response) {
 
 class JsonPrinter final : public Printer {
  public:
-  explicit JsonPrinter(bool hex_ids) : hex_ids_(hex_ids) {}
+  JsonPrinter(Dialect dialect, bool hex_ids) : dialect_(dialect), hex_ids_(hex_ids) {}
 
   std::string Get(const pb::RangeResponse& response) const override { return Line(response); }
   std::string Put(const pb::PutResponse& response) const override { return Line(response); }
@@ -131,8 +131,10 @@ class JsonPrinter final : public Printer {
   }
 
   std::string Snapshot(const SnapshotStatus& snapshot) const override {
-    return fmt::format("{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{}}}\n", snapshot.hash,
-                       snapshot.revision, snapshot.keys, snapshot.bytes);
+    const std::string version =
+        dialect_ == Dialect::kEtcd36 ? ",\"version\":" + JsonString(snapshot.storage_version) : "";
+    return fmt::format("{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{}{}}}\n", snapshot.hash,
+                       snapshot.revision, snapshot.keys, snapshot.bytes, version);
   }
 
   std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
@@ -145,11 +147,14 @@ class JsonPrinter final : public Printer {
   }
 
  private:
+  const Dialect dialect_;
   const bool hex_ids_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeJsonPrinter(bool hex_ids) { return std::make_unique<JsonPrinter>(hex_ids); }
+std::unique_ptr<Printer> MakeJsonPrinter(Dialect dialect, bool hex_ids) {
+  return std::make_unique<JsonPrinter>(dialect, hex_ids);
+}
 
 }  // namespace cairn::ctl

@@ -11,7 +11,8 @@ namespace {
 // The default format: keys and values on separate lines.
 class SimplePrinter final : public Printer {
  public:
-  SimplePrinter(bool hex, bool value_only) : hex_(hex), value_only_(value_only) {}
+  SimplePrinter(bool hex, bool value_only, Dialect dialect)
+      : hex_(hex), value_only_(value_only), dialect_(dialect) {}
 
   std::string Get(const pb::RangeResponse& response) const override {
     std::string out;
@@ -108,13 +109,13 @@ class SimplePrinter final : public Printer {
   }
 
   std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
-    return Lines(StatusRows(endpoints));
+    return Lines(StatusRows(endpoints, dialect_));
   }
   std::string Hash(const std::vector<EndpointHash>& endpoints) const override {
-    return Lines(HashRows(endpoints));
+    return Lines(HashRows(endpoints, dialect_));
   }
   std::string Snapshot(const SnapshotStatus& snapshot) const override {
-    return Lines(SnapshotRows(snapshot));
+    return Lines(SnapshotRows(snapshot, dialect_));
   }
 
   std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
@@ -142,12 +143,13 @@ class SimplePrinter final : public Printer {
 
   const bool hex_;
   const bool value_only_;
+  const Dialect dialect_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only) {
-  return std::make_unique<SimplePrinter>(hex, value_only);
+std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only, Dialect dialect) {
+  return std::make_unique<SimplePrinter>(hex, value_only, dialect);
 }
 
 }  // namespace cairn::ctl

@@ -11,6 +11,8 @@ namespace {
 // Prints every response as a table. etcdctl does so only for members, endpoints and snapshots.
 class TablePrinter final : public Printer {
  public:
+  explicit TablePrinter(Dialect dialect) : dialect_(dialect) {}
+
   std::string Get(const pb::RangeResponse& response) const override {
     return DrawTable(KeyValueRows(response.kvs()));
   }
@@ -77,16 +79,16 @@ class TablePrinter final : public Printer {
     return DrawTable(AlarmRows(response));
   }
   std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
-    return DrawTable(StatusRows(endpoints));
+    return DrawTable(StatusRows(endpoints, dialect_));
   }
   std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
     return DrawTable(HealthRows(endpoints));
   }
   std::string Hash(const std::vector<EndpointHash>& endpoints) const override {
-    return DrawTable(HashRows(endpoints));
+    return DrawTable(HashRows(endpoints, dialect_));
   }
   std::string Snapshot(const SnapshotStatus& snapshot) const override {
-    return DrawTable(SnapshotRows(snapshot));
+    return DrawTable(SnapshotRows(snapshot, dialect_));
   }
 
  private:
@@ -98,10 +100,12 @@ class TablePrinter final : public Printer {
   static std::string Draw(std::vector<std::string> header, std::vector<std::string> row) {
     return DrawTable({.header = std::move(header), .rows = {std::move(row)}});
   }
+
+  const Dialect dialect_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeTablePrinter() { return std::make_unique<TablePrinter>(); }
+std::unique_ptr<Printer> MakeTablePrinter(Dialect dialect) { return std::make_unique<TablePrinter>(dialect); }
 
 }  // namespace cairn::ctl

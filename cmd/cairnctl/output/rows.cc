@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
+
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/assert.h"
 
@@ -32,6 +34,76 @@ std::vector<std::string> KeyValueRow(const mvccpb::KeyValue& kv) {
           std::to_string(kv.mod_revision()),
           std::to_string(kv.version()),
           kv.lease() == 0 ? "" : fmt::format("{:016x}", kv.lease())};
+}
+
+std::string SizeCell(std::int64_t bytes) { return HumanBytes(static_cast<std::uint64_t>(bytes)); }
+
+std::string UnusedPercentage(const pb::StatusResponse& status) {
+  if (status.dbsize() <= 0) return "0%";
+  const double used = 100 * static_cast<double>(status.dbsizeinuse()) / static_cast<double>(status.dbsize());
+  return fmt::format("{:.0f}%", 100 - std::floor(used));
+}
+
+struct Column {
+  const char* title;
+  std::string cell;
+  bool shown = true;
+};
+
+std::vector<Column> ColumnsOf(const EndpointStatus& endpoint, bool since_36) {
+  const pb::StatusResponse& status = endpoint.status;
+  const bool has_versions = endpoint.versions.has_value();
+  const CairnVersions versions = endpoint.versions.value_or(CairnVersions());
+  return {{"endpoint", endpoint.endpoint},
+          {"ID", fmt::format("{:x}", status.header().member_id())},
+          {"version", status.version()},
+          {"storage version", status.storageversion(), since_36},
+          {"db size", SizeCell(status.dbsize())},
+          {"in use", SizeCell(status.dbsizeinuse()), since_36},
+          {"percentage not in use", UnusedPercentage(status), since_36},
+          {"quota", SizeCell(status.dbsizequota()), since_36},
+          {"is leader", Bool(status.leader() == status.header().member_id())},
+          {"is learner", Bool(status.islearner())},
+          {"raft term", std::to_string(status.raftterm())},
+          {"raft index", std::to_string(status.raftindex())},
+          {"raft applied index", std::to_string(status.raftappliedindex())},
+          {"errors", JoinAll(status.errors(), ", ")},
+          {"downgrade target version", status.downgradeinfo().targetversion(), since_36},
+          {"downgrade enabled", Bool(status.downgradeinfo().enabled()), since_36},
+          {"cairn version", versions.server, has_versions},
+          {"commit", versions.commit, has_versions},
+          {"supported cluster version", std::to_string(versions.supported_cluster_version), has_versions},
+          {"cluster version", std::to_string(versions.cluster_version), has_versions}};
+}
+
+std::vector<Column> ColumnsOf(const EndpointHash& endpoint, bool since_36) {
+  return {{"endpoint", endpoint.endpoint},
+          {"hash", std::to_string(endpoint.hash.hash())},
+          {"hash revision", std::to_string(endpoint.hash.hash_revision()), since_36}};
+}
+
+std::vector<Column> ColumnsOf(const SnapshotStatus& snapshot, bool since_36) {
+  return {{"hash", fmt::format("{:x}", snapshot.hash)},
+          {"revision", std::to_string(snapshot.revision)},
+          {"total keys", std::to_string(snapshot.keys)},
+          {"total size", HumanBytes(snapshot.bytes)},
+          {"version", snapshot.storage_version, since_36}};
+}
+
+template <typename Item>
+Rows ShownColumns(const std::vector<Item>& items, Dialect dialect) {
+  const bool since_36 = dialect == Dialect::kEtcd36;
+  Rows rows;
+  for (const Column& column : ColumnsOf(items.empty() ? Item() : items.front(), since_36)) {
+    if (column.shown) rows.header.emplace_back(column.title);
+  }
+  for (const Item& item : items) {
+    std::vector<std::string>& row = rows.rows.emplace_back();
+    for (const Column& column : ColumnsOf(item, since_36)) {
+      if (column.shown) row.push_back(column.cell);
+    }
+  }
+  return rows;
 }
 
 }  // namespace
@@ -110,29 +182,8 @@ Rows MemberRows(const pb::MemberListResponse& response) {
   return rows;
 }
 
-Rows StatusRows(const std::vector<EndpointStatus>& endpoints) {
-  Rows rows{.header = {"endpoint", "ID", "version", "db size", "is leader", "is learner", "raft term",
-                       "raft index", "raft applied index", "errors"},
-            .rows = {}};
-  for (const EndpointStatus& endpoint : endpoints) {
-    const pb::StatusResponse& status = endpoint.status;
-    rows.rows.push_back({endpoint.endpoint, fmt::format("{:x}", status.header().member_id()),
-                         status.version(), HumanBytes(static_cast<std::uint64_t>(status.dbsize())),
-                         Bool(status.leader() == status.header().member_id()), Bool(status.islearner()),
-                         std::to_string(status.raftterm()), std::to_string(status.raftindex()),
-                         std::to_string(status.raftappliedindex()), JoinAll(status.errors(), ", ")});
-    if (const std::optional<CairnVersions>& versions = endpoint.versions) {
-      std::vector<std::string>& row = rows.rows.back();
-      row.insert(row.end(),
-                 {versions->server, versions->commit, std::to_string(versions->supported_cluster_version),
-                  std::to_string(versions->cluster_version)});
-    }
-  }
-  if (!endpoints.empty() && endpoints.front().versions.has_value()) {
-    rows.header.insert(rows.header.end(),
-                       {"cairn version", "commit", "supported cluster version", "cluster version"});
-  }
-  return rows;
+Rows StatusRows(const std::vector<EndpointStatus>& endpoints, Dialect dialect) {
+  return ShownColumns(endpoints, dialect);
 }
 
 Rows HealthRows(const std::vector<EndpointHealth>& endpoints) {
@@ -143,18 +194,12 @@ Rows HealthRows(const std::vector<EndpointHealth>& endpoints) {
   return rows;
 }
 
-Rows HashRows(const std::vector<EndpointHash>& endpoints) {
-  Rows rows{.header = {"endpoint", "hash"}, .rows = {}};
-  for (const EndpointHash& endpoint : endpoints) {
-    rows.rows.push_back({endpoint.endpoint, std::to_string(endpoint.hash.hash())});
-  }
-  return rows;
+Rows HashRows(const std::vector<EndpointHash>& endpoints, Dialect dialect) {
+  return ShownColumns(endpoints, dialect);
 }
 
-Rows SnapshotRows(const SnapshotStatus& snapshot) {
-  return {.header = {"hash", "revision", "total keys", "total size"},
-          .rows = {{fmt::format("{:x}", snapshot.hash), std::to_string(snapshot.revision),
-                    std::to_string(snapshot.keys), HumanBytes(snapshot.bytes)}}};
+Rows SnapshotRows(const SnapshotStatus& snapshot, Dialect dialect) {
+  return ShownColumns(std::vector{snapshot}, dialect);
 }
 
 }  // namespace cairn::ctl

@@ -18,10 +18,10 @@ Rows EventRows(const pb::WatchResponse& response);
 Rows LeaseTimeRows(const LeaseTime& time);
 Rows AlarmRows(const pb::AlarmResponse& response);
 Rows MemberRows(const pb::MemberListResponse& response);
-Rows StatusRows(const std::vector<EndpointStatus>& endpoints);
+Rows StatusRows(const std::vector<EndpointStatus>& endpoints, Dialect dialect);
 Rows HealthRows(const std::vector<EndpointHealth>& endpoints);
-Rows HashRows(const std::vector<EndpointHash>& endpoints);
-Rows SnapshotRows(const SnapshotStatus& snapshot);
+Rows HashRows(const std::vector<EndpointHash>& endpoints, Dialect dialect);
+Rows SnapshotRows(const SnapshotStatus& snapshot, Dialect dialect);
 
 // Extracts the member list from a membership response. REQUIRES: it has the fields `header` and `members`.
 pb::MemberListResponse MembersOf(const google::protobuf::Message& response);

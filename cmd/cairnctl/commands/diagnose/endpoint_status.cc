@@ -16,7 +16,7 @@ constexpr Usage kEndpointStatusUsage = {
     .details =
         "Simple output has per endpoint: endpoint, ID, version, db size, is leader, is learner, raft term, "
         "raft index,\n"
-        "raft applied index, errors.",
+        "raft applied index, errors. Under the name etcdctl, the columns are those of etcdctl 3.6.",
     .examples =
         "cairnctl endpoint status --cluster -w table   all members\n"
         "cairnctl endpoint status --endpoints 127.0.0.1:2379,127.0.0.1:22379",

@@ -1,5 +1,8 @@
+#include <unordered_set>
+
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/backup/backup_reader.h"
 #include "kv/migrate/etcd_source.h"
 #include "raft/base/status.h"
@@ -15,21 +18,45 @@ constexpr Usage kSnapshotStatusUsage = {
         "Simple output has hash, revision, total keys, total size. All of the file is read and compared "
         "with\n"
         "its checksums. The hash is that of the file: two backups of the same state need not have the same\n"
-        "one. For a snapshot or data directory made by etcd, the figures are those of etcdctl 3.4 and 3.5.",
+        "one. For a snapshot or data directory made by etcd, the figures are those of etcdctl 3.4 and 3.5.\n"
+        "Under the names etcdctl and etcdutl, figures and columns are those of etcdutl 3.6.",
     .examples = "cairnctl snapshot status backup.db -w table",
 };
 
-absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::string& path) {
-  if (kv::etcd::IsSource(path)) {
-    CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                           kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
-    CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
-    const auto& label = source.label();
-    return SnapshotStatus{.hash = summary.hash,
-                          .revision = summary.revision.value(),
-                          .keys = label ? label->keys : summary.rows,
-                          .bytes = label ? source.input().size() : summary.bytes};
+// As etcdutl 3.6 does, this counts the placeholder of --bump-revision too.
+absl::StatusOr<std::int64_t> CountLiveKeys(kv::etcd::Snapshot& source) {
+  std::unordered_set<std::string> live;
+  CAIRN_RETURN_IF_ERROR(
+      source.file().Scan(kv::etcd::kKeyBucket, [&](std::string_view key, std::string_view value) {
+        const std::optional<kv::etcd::Change> change = kv::etcd::DecodeChange(key, value);
+        if (!change) return source.InvalidRow(kv::etcd::kKeyBucket, key);
+        const auto entry = live.insert(std::string(change->kv.key)).first;
+        if (change->deletion) live.erase(entry);
+        return absl::OkStatus();
+      }));
+  return std::ssize(live);
+}
+
+absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
+                         kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
+  CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
+  SnapshotStatus status{.hash = summary.hash,
+                        .revision = summary.revision.value(),
+                        .keys = summary.rows,
+                        .bytes = summary.bytes,
+                        .storage_version = Printable(source.storage_version())};
+  if (context.options().has_etcd_name()) {
+    CAIRN_ASSIGN_OR_RETURN(status.keys, CountLiveKeys(source));
+  } else if (const auto& label = source.label()) {
+    status.keys = label->keys;
+    status.bytes = source.input().size();
   }
+  return status;
+}
+
+absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::string& path) {
+  if (kv::etcd::IsSource(path)) return ExamineEtcdFormat(context, path);
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::BackupReader> backup,
                          kv::BackupReader::Open(std::move(input), kv::BackupDigest::kOptional));
