@@ -87,6 +87,8 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"force-new-cluster", kSwitch, "", "",
      "after quorum is lost for good: keep the data and remove all other members"},
     {"self-repair", kSwitch, "true|false", "true", "Repair a damaged store or log from the other members."},
+    {"previous-etcd-version", kText, "3.X.Y", "unknown",
+     "the etcd release that last ran on --data-dir; needed only if the conversion asks for it"},
 
     // Taking over from a running etcd.
     {"follow-etcd", kText, "URLS", "none",

@@ -100,6 +100,7 @@ void ApplyRestartFlags(const FlagValues& flags, Settings& settings) {
       TextsOf(UrlsOf(flags, kAdvertisePeer, "").value_or(settings.listen_peer_urls));
   std::ranges::sort(settings.advertise_peer_urls);
   settings.force_new_cluster = flags.Switch("force-new-cluster");
+  settings.previous_etcd_version = flags.Text("previous-etcd-version", "");
 }
 
 absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {

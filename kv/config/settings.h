@@ -76,6 +76,7 @@ struct Settings {
   bool joins = false;  // --initial-cluster-state existing: this member was added to a running cluster.
   bool force_new_cluster = false;
   bool self_repair = true;
+  std::string previous_etcd_version;  // Empty if unknown. Only a conversion reads it.
 
   std::chrono::milliseconds heartbeat_interval{50};
   std::chrono::milliseconds election_timeout{300};

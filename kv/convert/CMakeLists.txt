@@ -1,6 +1,6 @@
 # Separate, so that its tests do not link the servers.
 cairn_library(cairn_convert_core
-  SOURCES agreement.cc etcd_access.cc etcd_log.cc etcd_members.cc etcd_request.cc replay.cc
+  SOURCES agreement.cc etcd_access.cc etcd_log.cc etcd_members.cc etcd_release.cc etcd_request.cc replay.cc
   DEPS cairn_apply cairn_login cairn_migrate cairn_proto_repair nlohmann_json::nlohmann_json
   PCH grpc)
 cairn_library(cairn_convert

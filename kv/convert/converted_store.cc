@@ -39,20 +39,18 @@ absl::StatusOr<kv::schema::State> ReadStateRow(const ConvertedStore& store) {
   return kv::schema::DecodeState(row);
 }
 
-absl::StatusOr<AccessRules> AccessRulesOf(kv::etcd::Snapshot& database) {
+absl::StatusOr<AccessRules> AccessRulesOf(kv::etcd::Snapshot& database, const Settings& settings) {
   CAIRN_ASSIGN_OR_RETURN(const kv::auth::State auth, kv::etcd::ReadAuthBuckets(database));
-  AccessRules rules{.auth_revision = auth.revision};
-  CAIRN_RETURN_IF_ERROR(
-      database.file().Scan(kv::etcd::kMetaBucket, [&](std::string_view row, std::string_view value) {
-        if (row == kv::etcd::kStorageVersionRow) rules.checks_whole_txn = value >= "3.7";
-        return absl::OkStatus();
-      }));
-  return rules;
+  CAIRN_ASSIGN_OR_RETURN(const PossibleChecks checks,
+                         ChecksOfRelease(settings.previous_etcd_version, database.storage_version()));
+  return AccessRules{.auth_revision = auth.revision, .checks = checks};
 }
 
 }  // namespace
 
-absl::Status ConvertedStore::Build(EtcdFiles& etcd, int bcrypt_cost, const kv::Progress& progress) const {
+absl::Status ConvertedStore::Build(EtcdFiles& etcd, const Settings& settings,
+                                   const kv::Progress& progress) const {
+  CAIRN_ASSIGN_OR_RETURN(const AccessRules rules, AccessRulesOf(etcd.database, settings));
   LogInfo("importing etcd's database",
           {{"step", "import"}, {"bytes", fmt::to_string(etcd.database.file().bytes())}});
   CAIRN_RETURN_IF_ERROR(
@@ -62,9 +60,10 @@ absl::Status ConvertedStore::Build(EtcdFiles& etcd, int bcrypt_cost, const kv::P
   const std::uint64_t imported = etcd.database.consistent_index();
   const std::uint64_t entries = std::max(etcd.log.last().index, imported) - imported;
   LogInfo("applying the rest of etcd's log", {{"step", "replay"}, {"entries", fmt::to_string(entries)}});
-  CAIRN_ASSIGN_OR_RETURN(const AccessRules rules, AccessRulesOf(etcd.database));
   CAIRN_ASSIGN_OR_RETURN(const auto database, kv::KvDatabase::Open(directory, options, {}));
-  Replay replay(*database, rules, bcrypt_cost);
+  Replay replay(*database, {.rules = rules,
+                            .bcrypt_cost = settings.auth.bcrypt_cost,
+                            .election_timeout = settings.election_timeout});
   CAIRN_RETURN_IF_ERROR(etcd.database.file().Scan(
       "alarm", [&](std::string_view row, std::string_view /*value*/) { return replay.RaiseAlarm(row); }));
   CAIRN_RETURN_IF_ERROR(etcd.log.ScanAfter(imported, [&](const EtcdLog::Entry& entry) -> absl::Status {

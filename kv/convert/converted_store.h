@@ -5,6 +5,7 @@
 #include <string>
 
 #include "kv/apply/database.h"
+#include "kv/config/settings.h"
 #include "kv/convert/inspect.h"
 
 namespace cairn::node::convert {
@@ -12,7 +13,7 @@ namespace cairn::node::convert {
 // A store in `directory` that comes from etcd's files. Each call opens and closes it, and is durable on OK.
 struct ConvertedStore {
   // Imports the database and replays the rest of the log. REQUIRES: there is no store.
-  absl::Status Build(EtcdFiles& etcd, int bcrypt_cost, const kv::Progress& progress) const;
+  absl::Status Build(EtcdFiles& etcd, const Settings& settings, const kv::Progress& progress) const;
 
   // FailedPrecondition: it does not come from etcd's files.
   [[nodiscard]] absl::StatusOr<kv::v1::StoreOrigin> ReadOrigin() const;

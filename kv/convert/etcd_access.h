@@ -5,19 +5,19 @@
 #include <cstdint>
 
 #include "kv/apply/database.h"
+#include "kv/convert/etcd_release.h"
 #include "kv/convert/etcd_request.h"
 
 namespace cairn::node::convert {
 
 struct AccessRules {
   std::uint64_t auth_revision = 0;  // etcd's current one.
-  // Whether nested transactions, and the leases and previous values of a transaction's puts, are checked.
-  // Before 3.7 that depends on the patch release, which etcd does not record.
-  bool checks_whole_txn = false;
+  PossibleChecks checks = {};
 };
 
 // Whether etcd's applier would permit `request` in the state of `database`. Unlike cairn's, it rejects key
 // operations from an older auth revision, and does not check compactions, alarms and lease grants.
+// For a transaction it includes NOSPACE. FailedPrecondition: the possible releases disagree.
 absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules,
                                  kv::KvDatabase& database);
 

@@ -10,9 +10,10 @@
 
 namespace cairn::node::convert {
 
-absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments) {
+absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_limit) {
   using kv::etcd::WalReader;
   EtcdLog log;
+  log.snapshot_limit_ = snapshot_limit;
   WalReader reader;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const auto torn_end =
@@ -48,7 +49,7 @@ bool EtcdLog::Add(std::size_t segment, const kv::etcd::WalReader::Record& record
       commit_ = fields.numbers[3];
       break;
     case kv::etcd::kSnapshotRecord:
-      pending_snapshots_.push_back(located(fields.numbers[1]));
+      if (fields.numbers[1] < snapshot_limit_) pending_snapshots_.push_back(located(fields.numbers[1]));
       break;
     default:
       return record.type == kv::etcd::kCrcRecord;

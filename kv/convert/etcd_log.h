@@ -18,6 +18,8 @@ class EtcdLog {
   struct Position {
     std::uint64_t term = 0;
     std::uint64_t index = 0;
+
+    bool operator==(const Position&) const = default;
   };
   struct Entry {
     std::uint64_t index = 0;
@@ -26,8 +28,9 @@ class EtcdLog {
   };
   using Segments = std::vector<std::unique_ptr<kv::BackupBytesInput>>;
 
-  // `segments` are in order. Only the last may have a torn end.
-  static absl::StatusOr<EtcdLog> Read(Segments segments);
+  // `segments` are in order. Only the last may have a torn end. Snapshots from index `snapshot_limit` on are
+  // ignored.
+  static absl::StatusOr<EtcdLog> Read(Segments segments, std::uint64_t snapshot_limit = UINT64_MAX);
 
   [[nodiscard]] std::uint64_t cluster() const { return cluster_; }
   [[nodiscard]] std::uint64_t member() const { return member_; }
@@ -57,6 +60,7 @@ class EtcdLog {
   std::uint64_t member_ = 0;
   std::uint64_t term_ = 0;
   std::uint64_t commit_ = 0;
+  std::uint64_t snapshot_limit_ = 0;
   Position snapshot_;
   std::vector<Location> pending_snapshots_;  // Above the commit index.
   std::deque<Location> entries_;             // Ascending.

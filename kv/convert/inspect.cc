@@ -16,7 +16,8 @@
 namespace cairn::node::convert {
 namespace {
 
-absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory) {
+absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory,
+                                         std::uint64_t snapshot_limit = UINT64_MAX) {
   std::set<std::string> paths;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
@@ -30,7 +31,7 @@ absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory) {
   for (const std::string& path : paths) {
     CAIRN_ASSIGN_OR_RETURN(segments.emplace_back(), kv::OpenBackupFile(path));
   }
-  return EtcdLog::Read(std::move(segments));
+  return EtcdLog::Read(std::move(segments), snapshot_limit);
 }
 
 // A snapshot from the leader waits in INDEX.snap.db until etcd applies it.
@@ -57,13 +58,30 @@ absl::StatusOr<std::set<std::string>> AcceptedMembers(kv::etcd::Snapshot& databa
   return ids;
 }
 
-absl::Status RebuildMembers(const std::string& directory, std::size_t max_learners, EtcdFiles& etcd) {
+absl::StatusOr<EtcdMembers> ReadSnapFile(const std::string& directory, EtcdLog::Position snapshot) {
   EtcdMembers members;
-  if (const EtcdLog::Position snapshot = etcd.log.snapshot(); snapshot.index != 0) {
-    const std::string path = fmt::format("{}/{:016x}-{:016x}.snap", directory, snapshot.term, snapshot.index);
-    CAIRN_ASSIGN_OR_RETURN(const std::string file, files::ReadAll(path));
-    CAIRN_RETURN_IF_ERROR(Annotate(members.LoadSnapshot(file), path));
+  if (snapshot.index == 0) return members;
+  const std::string path = fmt::format("{}/{:016x}-{:016x}.snap", directory, snapshot.term, snapshot.index);
+  CAIRN_ASSIGN_OR_RETURN(const std::string file, files::ReadAll(path));
+  CAIRN_RETURN_IF_ERROR(Annotate(members.LoadSnapshot(file), path));
+  return members;
+}
+
+// As etcd does, passes over missing and damaged .snap files while the log reaches back far enough.
+// `log` then starts at the snapshot whose members are returned.
+absl::StatusOr<EtcdMembers> ReadNewestSnapFile(const std::string& directory, const std::string& wal_directory,
+                                               EtcdLog& log) {
+  while (true) {
+    absl::StatusOr<EtcdMembers> members = ReadSnapFile(directory, log.snapshot());
+    if (members.ok()) return members;
+    absl::StatusOr<EtcdLog> longer = ReadWalDirectory(wal_directory, log.snapshot().index);
+    if (!longer.ok() || longer->last() != log.last()) return members;
+    LogWarning("using an earlier snapshot of etcd", {{"reason", std::string(MessageOf(members.status()))}});
+    log = *std::move(longer);
   }
+}
+
+absl::Status RebuildMembers(EtcdMembers members, std::size_t max_learners, EtcdFiles& etcd) {
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> accepted, AcceptedMembers(etcd.database));
   std::optional<kv::Members> previous;
   CAIRN_RETURN_IF_ERROR(etcd.log.ScanAfter(0, [&](const EtcdLog::Entry& entry) {
@@ -90,8 +108,9 @@ absl::StatusOr<EtcdFiles> EtcdFiles::Inspect(const std::string& data_directory,
   CAIRN_ASSIGN_OR_RETURN(EtcdLog wal, ReadWalDirectory(wal_directory));
   CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot opened,
                          OpenDatabaseAt(snapshots, wal.snapshot().index, progress));
+  CAIRN_ASSIGN_OR_RETURN(EtcdMembers initial, ReadNewestSnapFile(snapshots, wal_directory, wal));
   EtcdFiles etcd{.log = std::move(wal), .database = std::move(opened)};
-  CAIRN_RETURN_IF_ERROR(RebuildMembers(snapshots, max_learners, etcd));
+  CAIRN_RETURN_IF_ERROR(RebuildMembers(std::move(initial), max_learners, etcd));
   return etcd;
 }
 

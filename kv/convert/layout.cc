@@ -3,6 +3,7 @@
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "kv/datadir/checksummed_file.h"
@@ -25,6 +26,14 @@ constexpr std::string_view kAcceptedPrefix = "accepted-";
 bool PathExists(const std::string& path) {
   std::error_code error;
   return std::filesystem::exists(path, error);
+}
+
+// Also after a conversion, when etcd's segments may have been deleted.
+bool IsEtcdWalDirectory(const std::string& path) {
+  std::error_code error;
+  return PathExists(path + "/cairn") ||
+         std::any_of(std::filesystem::directory_iterator(path, error), {},
+                     [](const auto& entry) { return entry.path().extension() == ".wal"; });
 }
 
 std::string CanonicalDirectory(const std::string& path) {
@@ -67,7 +76,8 @@ absl::Status ReadFields(const std::string& directory, const std::string& name,
 
 Layout::Layout(const Settings& settings)
     : data_(settings.data_directory), etcd_wal_(data_ + "/member/wal"), log_(settings.log_directory) {
-  if (!has_own_wal_directory() || PathExists(log_ + "/identity")) return;
+  // etcd's --wal-dir may equal cairn's default.
+  if (PathExists(log_ + "/identity") || (!has_own_wal_directory() && !IsEtcdWalDirectory(log_))) return;
   etcd_wal_ = log_;
   // The operator will delete `member`.
   const bool in_member = CanonicalDirectory(etcd_wal_).starts_with(CanonicalDirectory(data_ + "/member"));
@@ -110,6 +120,12 @@ absl::Status Layout::CheckNoRemains() const {
                                    : !HasChosenStore() && !LockedDirectory::HasContent(log_) &&
                                          !LockedDirectory::HasContent(work());
   if (clean) return absl::OkStatus();
+  // They may be the operator's own, such as etcd's --log-outputs, so do not advise deleting them.
+  if (!IsTakenOver() && !PathExists(log_ + "/identity") && !PathExists(work())) {
+    return absl::FailedPreconditionError(
+        fmt::format("cairnd needs the directory {}, which is not empty; move its files elsewhere",
+                    HasChosenStore() ? chosen_store() : log_));
+  }
   return absl::FailedPreconditionError(
       fmt::format("{} or {} has files of an earlier conversion, but there is no identity file; bring back "
                   "the whole directory, or {}",

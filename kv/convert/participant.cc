@@ -90,7 +90,7 @@ absl::Status Participant::Propose(const Peers::Poll& poll) {
   std::uint64_t term = state_.term();
   for (const State& peer : poll.converting) term = std::max(term, peer.term());
   const ConvertedStore store = StoreIn(deps_.layout.new_store());
-  CAIRN_RETURN_IF_ERROR(store.Build(deps_.etcd, deps_.settings.auth.bcrypt_cost, deps_.progress));
+  CAIRN_RETURN_IF_ERROR(store.Build(deps_.etcd, deps_.settings, deps_.progress));
   CAIRN_RETURN_IF_ERROR(
       store.WriteApplied({.term = raft::Term{term}, .index = raft::Index{origin.applied_index()}}));
   CAIRN_RETURN_IF_ERROR(store.WriteOrigin(origin));

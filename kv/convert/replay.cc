@@ -78,10 +78,13 @@ absl::StatusOr<AuthChange> AuthChangeOf(const EtcdRequest& request, int bcrypt_c
 }
 
 // etcd raises a TTL to its minimum only when it applies the grant.
-std::string GrantWithMinimumTtl(std::string_view request) {
+std::string GrantWithMinimumTtl(std::string_view request, std::chrono::milliseconds election_timeout) {
+  // etcd's default timeout gives 2 s. cairn's is shorter.
+  const std::int64_t minimum =
+      std::max<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(election_timeout * 3 / 2).count(), 2);
   const kv::etcd::LowFields fields(request);
   etcdserverpb::LeaseGrantRequest grant;
-  grant.set_ttl(std::max<std::int64_t>(static_cast<std::int64_t>(fields.numbers[1]), 2));
+  grant.set_ttl(std::max<std::int64_t>(static_cast<std::int64_t>(fields.numbers[1]), minimum));
   grant.set_id(static_cast<std::int64_t>(fields.numbers[2]));
   return grant.SerializeAsString();
 }
@@ -94,22 +97,28 @@ std::string RenewalOfCheckpoints(std::string_view request) {
   return renewal.SerializeAsString();
 }
 
+std::string EncodedAlarm(etcdserverpb::AlarmRequest::AlarmAction action, std::uint64_t member,
+                         etcdserverpb::AlarmType type) {
+  etcdserverpb::AlarmRequest request;
+  request.set_action(action);
+  request.set_memberid(member);
+  request.set_alarm(type);
+  return request.SerializeAsString();
+}
+
 }  // namespace
 
 absl::Status Replay::RaiseAlarm(std::string_view row) {
   etcdserverpb::AlarmMember alarm;
   if (!alarm.ParseFromString(std::string(row)))
     return absl::DataLossError("an alarm in etcd's database is malformed");
-  etcdserverpb::AlarmRequest request;
-  request.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  request.set_memberid(alarm.memberid());
-  request.set_alarm(alarm.alarm());
-  return RunAsRoot(kv::CommandKind::kAlarm, request.SerializeAsString());
+  return RunAsRoot(kv::CommandKind::kAlarm,
+                   EncodedAlarm(etcdserverpb::AlarmRequest::ACTIVATE, alarm.memberid(), alarm.alarm()));
 }
 
 absl::Status Replay::Apply(std::string_view entry) {
   CAIRN_ASSIGN_OR_RETURN(const EtcdRequest request, EtcdRequest::Decode(entry));
-  CAIRN_ASSIGN_OR_RETURN(const bool permitted, EtcdPermits(request, rules_, database_));
+  CAIRN_ASSIGN_OR_RETURN(const bool permitted, EtcdPermits(request, options_.rules, database_));
   if (!permitted) return absl::OkStatus();
   switch (request.kind) {
     case RequestKind::kNoEffect:
@@ -121,7 +130,7 @@ absl::Status Replay::Apply(std::string_view entry) {
     case RequestKind::kDeleteRange:
       return RunAsRoot(kv::CommandKind::kDeleteRange, request.body);
     case RequestKind::kTxn:
-      return RunAsRoot(kv::CommandKind::kTxn, request.body);
+      return RunTxn(request.body);
     case RequestKind::kCompact:
       return RunAsRoot(kv::CommandKind::kCompact, request.body);
     case RequestKind::kAlarm:
@@ -129,7 +138,8 @@ absl::Status Replay::Apply(std::string_view entry) {
     case RequestKind::kLeaseRevoke:
       return RunAsRoot(kv::CommandKind::kLeaseRevoke, request.body);
     case RequestKind::kLeaseGrant:
-      return RunAsRoot(kv::CommandKind::kLeaseGrant, GrantWithMinimumTtl(request.body));
+      return RunAsRoot(kv::CommandKind::kLeaseGrant,
+                       GrantWithMinimumTtl(request.body, options_.election_timeout));
     case RequestKind::kLeaseCheckpoint:
       return RunAsRoot(kv::CommandKind::kLeaseRenew, RenewalOfCheckpoints(request.body));
     default:
@@ -138,7 +148,7 @@ absl::Status Replay::Apply(std::string_view entry) {
 }
 
 absl::Status Replay::ChangeAuth(const EtcdRequest& request) {
-  CAIRN_ASSIGN_OR_RETURN(const AuthChange change, AuthChangeOf(request, bcrypt_cost_));
+  CAIRN_ASSIGN_OR_RETURN(const AuthChange change, AuthChangeOf(request, options_.bcrypt_cost));
   const bool adds = change.kind() == AuthChange::ADD_USER || change.kind() == AuthChange::ADD_ROLE;
   if (adds && change.user().size() + change.role().size() > kv::auth::kMaxNameBytes)
     return absl::FailedPreconditionError(
@@ -150,8 +160,25 @@ absl::Status Replay::ChangeAuth(const EtcdRequest& request) {
   }
   const std::uint64_t before = database_.auth()->revision;
   CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kAuthChange, change.SerializeAsString()));
-  rules_.auth_revision += database_.auth()->revision - before;
+  options_.rules.auth_revision += database_.auth()->revision - before;
   return absl::OkStatus();
+}
+
+// EtcdPermits() has applied etcd's rule for NOSPACE. cairn's is stricter, so that alarm is disarmed
+// meanwhile.
+absl::Status Replay::RunTxn(std::string_view body) {
+  const auto raised = database_.alarms()->raised;
+  const auto change_alarms = [&](etcdserverpb::AlarmRequest::AlarmAction action) -> absl::Status {
+    for (const auto& alarm : raised) {
+      if (alarm.type != kv::AlarmType::kNoSpace) continue;
+      CAIRN_RETURN_IF_ERROR(
+          RunAsRoot(kv::CommandKind::kAlarm, EncodedAlarm(action, alarm.member, etcdserverpb::NOSPACE)));
+    }
+    return absl::OkStatus();
+  };
+  CAIRN_RETURN_IF_ERROR(change_alarms(etcdserverpb::AlarmRequest::DEACTIVATE));
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kTxn, body));
+  return change_alarms(etcdserverpb::AlarmRequest::ACTIVATE);
 }
 
 absl::Status Replay::RunAsRoot(kv::CommandKind kind, std::string_view body) {

@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <chrono>
 #include <string_view>
 
 #include "kv/convert/etcd_access.h"
@@ -13,8 +14,13 @@ namespace cairn::node::convert {
 // would reject changes nothing and is no error.
 class Replay {
  public:
-  Replay(kv::KvDatabase& database, const AccessRules& rules, int bcrypt_cost)
-      : database_(database), rules_(rules), bcrypt_cost_(bcrypt_cost) {}
+  struct Options {
+    AccessRules rules;
+    int bcrypt_cost = 0;
+    std::chrono::milliseconds election_timeout{0};
+  };
+
+  Replay(kv::KvDatabase& database, const Options& options) : database_(database), options_(options) {}
 
   // `row` is a key of etcd's alarm bucket.
   absl::Status RaiseAlarm(std::string_view row);
@@ -22,11 +28,11 @@ class Replay {
 
  private:
   absl::Status ChangeAuth(const EtcdRequest& request);
+  absl::Status RunTxn(std::string_view body);
   absl::Status RunAsRoot(kv::CommandKind kind, std::string_view body);
 
   kv::KvDatabase& database_;
-  AccessRules rules_;
-  const int bcrypt_cost_;
+  Options options_;
 };
 
 }  // namespace cairn::node::convert

@@ -1,4 +1,5 @@
 #include "kv/convert/etcd_members.h"
+#include "kv/convert/etcd_release.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 #include "tests/kv/convert/etcd_messages.h"
@@ -29,7 +30,8 @@ bool RunEtcdRecovery(std::string_view bytes) {
   const bool recovered =
       RecoverEtcdLog(bytes, members) || members.LoadSnapshot(convert::SnapFile(bytes)).ok();
   CAIRN_ASSERT(!recovered || members.ToMembers().config.IsValid(), "the configuration is invalid");
-  return recovered || convert::ReadLog({bytes}).ok();
+  return recovered || convert::ReadLog({bytes}).ok() ||
+         (!bytes.empty() && convert::ChecksOfRelease(bytes, "").ok());
 }
 
 std::vector<std::string> EtcdRecoverySeeds() {
@@ -42,8 +44,8 @@ std::vector<std::string> EtcdRecoverySeeds() {
       Nested(2, Field(1, 1) + Field(3, 1) + Nested(4, convert::ConfChange(0, 1, R"({"peerURLs":["u"]})"))) +
       Nested(2, Field(3, 2) + Nested(4, publish)) +
       Nested(2, Field(3, 3) + Nested(4, Nested(1301, Field(1, 1) + Nested(2, Nested(1, "n")))));
-  return {log, log + Nested(5, Field(1, 2)) + Nested(3, Field(3, 2)), std::string(convert::kV2Store),
-          kv::test::WalBuilder().Record(1, Field(1, 1)).Entry(1, 4).bytes()};
+  return {"v3.5.16", log, log + Nested(5, Field(1, 2)) + Nested(3, Field(3, 2)),
+          std::string(convert::kV2Store), kv::test::WalBuilder().Record(1, Field(1, 1)).Entry(1, 4).bytes()};
 }
 
 }  // namespace

@@ -7,6 +7,8 @@ import socket
 import subprocess
 import unittest
 import unittest.mock
+import urllib.error
+import urllib.request
 
 import suite
 from cluster import cairnd_from_environment
@@ -46,6 +48,16 @@ def everything(node):
             on(node, ROOT, "get", "a", "--rev=2", code=1))
 
 
+def post(node, path, body, token=""):
+    request = urllib.request.Request(f"http://{node.client}/v3/{path}", json.dumps(body).encode(),
+                                     {"Authorization": token} if token else {})
+    try:
+        with urllib.request.urlopen(request, timeout=60) as response:
+            return json.load(response)
+    except urllib.error.HTTPError as error:
+        return json.load(error)
+
+
 class SwapTest(unittest.TestCase):
     def test_the_log_beyond_the_database_gives_the_results_of_etcd(self):
         with etcd_cluster(1, "--max-txn-ops=200", "--max-request-bytes=3000000") as cluster:
@@ -65,6 +77,48 @@ class SwapTest(unittest.TestCase):
             start(node)
             self.assertTrue(everything(node) == before)
             self.assertGreater(json.loads(on(node, ROOT, "get", "a", "-w", "json"))["header"]["raft_term"], term)
+
+    def test_transactions_whose_result_depends_on_the_release(self):
+        nested = {"success": [{"request_txn": {"success": [{"request_put": {"key": "aw=="}}]}}]}
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            stop(node)
+            database = node.data / "member/snap/db"
+            early = database.read_bytes()
+            start(node, program=ETCD)
+            self.assertIn("alarms", post(node, "maintenance/alarm", {"action": 1, "memberID": 1, "alarm": 1}))
+            post(node, "kv/txn", nested)
+            for command in ["alarm disarm", "user add root:secret", "user grant-role root root", "user add app:x", "auth enable"]:
+                on(node, *command.split())
+            post(node, "kv/txn", nested, post(node, "auth/authenticate", {"name": "app", "password": "x"})["token"])
+            before = contents(node, ROOT)
+            kill(node)
+            database.write_bytes(early)
+            self.assertIn("start again with --previous-etcd-version", rejection(node))
+            node.extra = ["--previous-etcd-version", run(ETCD, "--version").stdout.split()[2]]
+            start(node)
+            self.assertEqual(contents(node, ROOT), before)
+
+    def test_damaged_and_missing_snap_files_are_passed_over(self):
+        with etcd_cluster(1, "--snapshot-count=3") as cluster:
+            node, = cluster.nodes
+            for i in range(12):
+                on(node, "put", "k", i)
+            before = contents(node), members(node)
+            stop(node)
+            *_, missing, damaged = sorted(node.data.glob("member/snap/*.snap"))
+            missing.unlink()
+            damaged.write_bytes(b"")
+            start(node)
+            self.assertEqual((contents(node), members(node)), before)
+
+    def test_the_operator_is_not_told_to_delete_foreign_files(self):
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            kill(node)
+            (node.data / "log").mkdir()
+            (node.data / "log/etcd.log").write_text("output")
+            self.assertIn("move its files elsewhere", rejection(node))
 
     def test_etcd_is_kept_out_until_the_operator_goes_back(self):
         with etcd_cluster(1) as cluster:
@@ -95,14 +149,21 @@ class SwapTest(unittest.TestCase):
 
     def test_a_wal_directory_and_deleting_the_files_of_etcd(self):
         cluster = etcd_cluster(1)
+        self.swap_with_wal_directory(cluster, cluster.directory / "wal")
+
+    def test_a_wal_directory_with_the_name_of_cairns_log(self):
+        cluster = etcd_cluster(1)
+        self.swap_with_wal_directory(cluster, cluster.nodes[0].data / "log")
+
+    def swap_with_wal_directory(self, cluster, wal):
         node, = cluster.nodes
-        wal = cluster.directory / "wal"
         node.extra = [f"--wal-dir={wal}"]
         with cluster:
             on(node, "put", "k", "etcd")
             kill(node)
-            with unittest.mock.patch.object(node, "extra", []):
-                self.assertIn("give the --wal-dir", rejection(node))
+            if wal.parent != node.data:
+                with unittest.mock.patch.object(node, "extra", []):
+                    self.assertIn("give the --wal-dir", rejection(node))
             start(node)
             on(node, "put", "l", "cairn")
             before = contents(node)

@@ -29,10 +29,19 @@ class Replays : public testing::Test {
     Apply(Kind::kAuthEnable, "");
   }
 
+  absl::StatusOr<bool> Permits(const std::string& txn, std::string_view release,
+                               std::string_view storage_version = "") {
+    return EtcdPermits({.kind = Kind::kTxn, .body = txn, .user = "guest"},
+                       {.checks = ChecksOfRelease(release, storage_version).value()}, *database_);
+  }
+
   const std::string put_ = Nested(1, "k");
+  const std::string flat_ = Nested(2, Nested(2, put_));
+  const std::string nested_ = Nested(2, Nested(4, flat_));
   kv::test::TempDirectory directory_;
   std::unique_ptr<kv::KvDatabase> database_ = kv::KvDatabase::Open(directory_.path(), {}, {}).value();
-  Replay replay_{*database_, {.auth_revision = 1}, 4};
+  Replay replay_{*database_,
+                 {.rules = {.auth_revision = 1, .checks = {.most = TxnChecks::kTopLevel}}, .bcrypt_cost = 4}};
 };
 
 TEST_F(Replays, AnOldAuthRevisionRejectsKeyOperationsOnly) {
@@ -54,13 +63,35 @@ TEST_F(Replays, GrantsAndCompactionsNeedNoUser) {
 
 TEST_F(Replays, NestedTransactionsAreCheckedByVersion) {
   EnableAuth();
-  const std::string flat = Nested(2, Nested(2, put_));
-  const std::string nested = Nested(2, Nested(4, flat));
-  EXPECT_FALSE(Apply(Kind::kTxn, flat, "guest", 4));
-  EXPECT_TRUE(Apply(Kind::kTxn, nested, "guest", 4));
-  EXPECT_FALSE(EtcdPermits({.kind = Kind::kTxn, .body = nested, .user = "guest"}, {.checks_whole_txn = true},
-                           *database_)
-                   .value());
+  EXPECT_FALSE(Permits(flat_, "").value());
+  EXPECT_TRUE(absl::IsFailedPrecondition(Permits(nested_, "", "3.6.0").status()));
+  EXPECT_FALSE(Permits(nested_, "", "3.7.0").value());
+  for (const char* release : {"3.4.41", "3.5.27", "v3.6.8"}) EXPECT_TRUE(Permits(nested_, release).value());
+  for (const char* release : {"3.4.42", "3.5.28", "3.6.9"}) EXPECT_FALSE(Permits(nested_, release).value());
+}
+
+TEST_F(Replays, PutOptionsAreCheckedByVersion) {
+  Apply(Kind::kRoleAdd, Nested(1, "writer"));
+  Apply(Kind::kRoleGrantPermission, Nested(1, "writer") + Nested(2, Field(1, 1) + Nested(2, "k")));
+  EnableAuth();
+  Apply(Kind::kUserGrantRole, Nested(1, "guest") + Nested(2, "writer"), "root");
+  const std::string with_previous = Nested(2, Nested(4, Nested(2, Nested(2, put_ + Field(4, 1)))));
+  EXPECT_TRUE(Permits(nested_, "").value());
+  EXPECT_TRUE(Permits(with_previous, "3.5.29").value());
+  EXPECT_FALSE(Permits(with_previous, "3.5.30").value());
+}
+
+TEST_F(Replays, NestedPutsPassNoSpaceByVersion) {
+  ASSERT_EQ(replay_.RaiseAlarm(Field(1, 5) + Field(2, 1)), absl::OkStatus());
+  EXPECT_TRUE(Apply(Kind::kTxn, nested_));
+  EXPECT_FALSE(Apply(Kind::kTxn, flat_));
+  EXPECT_TRUE(Permits(nested_, "3.7.0").value());
+  EXPECT_FALSE(Permits(nested_, "3.7.1").value());
+}
+
+TEST(EtcdReleases, NeedAKnownSeriesAndAPatchNumber) {
+  for (const char* release : {"v", "3.5", "3.5.", "3.5.x", "3.5.-1", "3.3.1", "3.5.99999999999"})
+    EXPECT_TRUE(absl::IsInvalidArgument(ChecksOfRelease(release, "").status())) << release;
 }
 
 TEST_F(Replays, AnAlarmRejectsPutsUntilItIsDisarmed) {
@@ -68,6 +99,12 @@ TEST_F(Replays, AnAlarmRejectsPutsUntilItIsDisarmed) {
   EXPECT_FALSE(Apply(Kind::kPut, put_));
   Apply(Kind::kAlarm, Field(1, 2) + Field(2, 5) + Field(3, 1));
   EXPECT_TRUE(Apply(Kind::kPut, put_));
+}
+
+TEST_F(Replays, TheMinimumTtlFollowsTheElectionTimeout) {
+  Replay slow(*database_, {.rules = {}, .election_timeout = std::chrono::seconds(5)});
+  ASSERT_EQ(slow.Apply(Nested(8, Field(1, 3) + Field(2, 7))), absl::OkStatus());
+  EXPECT_EQ(database_->leases().leases->Find(kv::LeaseId{7}).value_or(kv::Lease()).ttl_seconds, 8);
 }
 
 TEST_F(Replays, AnUnknownRequestIsAnError) {
