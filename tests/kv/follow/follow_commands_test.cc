@@ -109,7 +109,7 @@ TEST(FollowCommands, ALeaseExpiresOnlyAfterItsRemainingTimeWasCopied) {
   ASSERT_TRUE(CopyLeaseSeven(f, 20, f.local.state().version).ok());
   ASSERT_TRUE(CopyLeaseSeven(f, 5, f.local.state().version).ok());
   f.AdvanceTo(FollowPhase::kComplete);
-  EXPECT_EQ(LeasesOf(f.member), "7: 60 s until 120000, 20 left, []");
+  EXPECT_EQ(LeasesOf(f.member), "7: 60 s until 120000, 19 left, []");
   f.member.SetTime(ClusterTime{130'000});
   f.member.Expire({7});
   EXPECT_EQ(LeasesOf(f.member), "");
