@@ -66,10 +66,11 @@ absl::Status ConvertedStore::Build(EtcdFiles& etcd, const Settings& settings,
                             .election_timeout = settings.election_timeout});
   CAIRN_RETURN_IF_ERROR(etcd.database.file().Scan(
       "alarm", [&](std::string_view row, std::string_view /*value*/) { return replay.RaiseAlarm(row); }));
-  CAIRN_RETURN_IF_ERROR(etcd.log.ScanAfter(imported, [&](const EtcdLog::Entry& entry) -> absl::Status {
+  const auto apply = [&](const EtcdLog::Entry& entry) -> absl::Status {
     CAIRN_RETURN_IF_ERROR(progress("replaying", entry.index - imported, entries));
     return entry.changes_members ? absl::OkStatus() : replay.Apply(entry.data);
-  }));
+  };
+  CAIRN_RETURN_IF_ERROR(etcd.log.ScanAfter(imported, apply));
   if (!database->alarms()->raised.empty()) LogWarning("etcd's alarms stay raised; see 'cairnctl alarm list'");
   return database->Close();
 }

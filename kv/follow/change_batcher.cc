@@ -56,11 +56,12 @@ absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Sna
     Reader& reader = local.database().reader();
     const std::uint64_t keys = reader.sizes().keys;
     std::uint64_t seen = 0;
-    CAIRN_RETURN_IF_ERROR(ScanKeys(reader, start, [&](const KeyValueView& kv) {
+    const auto delete_if_gone = [&](const KeyValueView& kv) {
       CAIRN_RETURN_IF_ERROR(progress("finding deleted keys", ++seen, keys));
       return live.Contains(kv.key) ? absl::OkStatus()
                                    : batcher.Add({.key = kv.key, .value = {}, .mod = Next(start)});
-    }));
+    };
+    CAIRN_RETURN_IF_ERROR(ScanKeys(reader, start, delete_if_gone));
   }
   CAIRN_ASSIGN_OR_RETURN(const Revision last, snapshot.ScanChanges([&](const etcd::Change& change) {
     return batcher.Add(change.kv);

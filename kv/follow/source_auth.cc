@@ -79,7 +79,7 @@ absl::StatusOr<auth::State> ListUsersAndRoles(Source& source) {
 }
 
 absl::StatusOr<bool> ProbeAuthEnabled(Source& source) {
-  const absl::Status login = source.Read(&pb::Auth::Stub::Authenticate, pb::AuthenticateRequest()).status();
+  absl::Status login = source.Read(&pb::Auth::Stub::Authenticate, pb::AuthenticateRequest()).status();
   if (IsError(login, auth::NotEnabled())) return false;
   if (login.ok() || IsError(login, auth::LoginFailed())) return true;
   return login;
