@@ -10,7 +10,7 @@
 
 #include "cairn/repair.grpc.pb.h"
 #include "kv/convert/agreement.h"
-#include "kv/convert/conversion.h"
+#include "kv/convert/environment.h"
 #include "kv/datadir/identity.h"
 #include "kv/integrity/repair/open_snapshots.h"
 
