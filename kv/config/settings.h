@@ -38,6 +38,13 @@ struct BackupSettings {
   std::size_t retention = 24;
 };
 
+struct ArchiveSettings {
+  std::string url;
+  std::string key_file;  // Empty: not encrypted.
+  std::chrono::milliseconds retention = std::chrono::hours(168);
+  std::chrono::milliseconds base_interval = std::chrono::hours(24);  // --backup-interval, if it is set.
+};
+
 // The etcd cluster of --follow-etcd.
 struct FollowSettings {
   std::vector<std::string> endpoints;
@@ -94,6 +101,7 @@ struct Settings {
 
   std::optional<std::uint64_t> memory_limit;  // In bytes. Unset: the cgroup's limit. 0: unlimited.
   std::optional<BackupSettings> backup;
+  std::optional<ArchiveSettings> archive;
   std::optional<FollowSettings> follow;
 
   kv::trace::Options trace;

@@ -5,6 +5,7 @@ This package has the server cairnd, the client cairnctl, the load generator
 cairn-bench and the fault-injection tool cairn-torture.")
 set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "bash-completion, iproute2")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
 include(${CMAKE_CURRENT_LIST_DIR}/../common.cmake)
