@@ -1,0 +1,39 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "kv/model/revision.h"
+
+namespace cairn::kv {
+
+// Milliseconds since the Unix epoch.
+using WallTime = Strong<struct WallTimeTag, std::int64_t>;
+inline constexpr WallTime kUnknownTime{0};
+inline constexpr WallTime kMaxWallTime{253'402'300'799'999};  // The end of the year 9999.
+
+// When and by whom a revision was written. The default is a revision of which nothing is known.
+struct Stamp {
+  WallTime time = kUnknownTime;
+  std::string user = {};  // Empty without authentication.
+  bool lease_expiry = false;
+
+  friend bool operator==(const Stamp&, const Stamp&) = default;
+};
+
+// The revisions from `first` to `last`, inclusive, which share a stamp.
+struct StampRun {
+  Revision first;
+  Revision last;
+  Stamp stamp;
+
+  friend bool operator==(const StampRun&, const StampRun&) = default;
+};
+
+// Reads the system clock. Not for the state machine.
+WallTime WallTimeNow();
+
+// RFC 3339 in UTC with milliseconds, or "unknown".
+std::string FormatWallTime(WallTime time);
+
+}  // namespace cairn::kv
