@@ -15,6 +15,7 @@ cairn_proto_library(cairn_proto_follow MESSAGES cairn/follow.proto STUBS cairn/f
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_command MESSAGES cairn/command.proto)
 cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_archive MESSAGES cairn/archive.proto)
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
 cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
   STUBS cairn/raft_wire.proto cairn/snapshot.proto)

@@ -8,6 +8,7 @@
 
 #include "kv/model/key_value.h"
 #include "kv/store/background_write.h"
+#include "kv/store/observer.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
@@ -43,6 +44,7 @@ absl::StatusOr<bool> Compactor::Step() {
   if (!progress_) {
     const Revision target{compacted_.load()};
     if (target <= done()) return false;
+    if (options_.observer != nullptr) options_.observer->BeforeRemoval(kv_, target);
     // Includes the previous compact revision, whose tombstones were kept for watchers.
     next_ = {.main = std::max(done(), Revision{0}), .sub = 0};
     progress_ = schema::Compaction{.done = done(), .target = target, .next = next_};

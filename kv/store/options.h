@@ -10,6 +10,8 @@
 
 namespace cairn::kv {
 
+class StoreObserver;
+
 // Store configuration. The defaults suit a machine with two cores and a few GiB of memory.
 struct StoreOptions {
   std::size_t block_cache_bytes = 64 << 20;      // Shared by all column families.
@@ -43,6 +45,7 @@ struct StoreOptions {
   std::function<void(const absl::Status& damage)> on_damage = {};
   // Optional. Called with each RocksDB warning or error. Any thread; must not block.
   std::function<void(std::string_view warning)> on_warning = {};
+  StoreObserver* observer = nullptr;  // Optional. Must outlive the store.
 
   std::size_t pin_bytes = 16 << 10;  // Responses reference values from this size and copy smaller ones.
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/store/count/key_change_log.h"
+#include "kv/store/observer.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/lease_rows.h"
@@ -43,7 +44,9 @@ Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
       alarms_(generation_->alarms()),
       auth_(generation_->auth()),
       follow_(generation_->follow()),
-      digest_parts_(generation_->digest_parts()) {}
+      digest_parts_(generation_->digest_parts()) {
+  if (StoreObserver* observer = generation_->options().observer) observer->OnGeneration(generation_);
+}
 
 absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId lease,
                          const std::optional<VersionInfo>& previous) {
@@ -109,6 +112,8 @@ void Writer::Detach(LeaseId lease, std::string_view key) {
 }
 
 void Writer::GrantLease(LeaseId id, const Lease& lease) {
+  if (StoreObserver* observer = generation_->options().observer)
+    observer->OnLease(*this, id, lease.ttl_seconds);
   generation_->leases().Add(id, lease);
   sum_added_ += HashOf(id, lease);
   batch_->Put(Family::kLease, schema::LeaseRow(id), schema::EncodeLease(lease));
@@ -128,6 +133,7 @@ void Writer::RemoveLease(LeaseId id) {
   const std::optional<Lease> lease = leases().Find(id);
   CAIRN_ASSERT(lease.has_value(), "no lease {} to end", id);
   sum_added_ -= HashOf(id, *lease);
+  if (StoreObserver* observer = generation_->options().observer) observer->OnLease(*this, id, 0);
   generation_->leases().Remove(id);
   batch_->Delete(Family::kLease, schema::LeaseRow(id));
 }
@@ -275,12 +281,14 @@ void Writer::SetAlarms(Alarms alarms) {
 }
 
 void Writer::RaiseClusterVersion(ClusterVersion version) {
+  if (StoreObserver* observer = generation_->options().observer) observer->OnClusterVersion(*this, version);
   schema::PutClusterVersion(version, *batch_);
   digest_parts_.cluster_version = version;
 }
 
 void Writer::SetAuth(auth::State state) {
   CAIRN_ASSERT(cluster_version() >= kClusterVersionWithAuth, "cluster version {}", cluster_version());
+  if (StoreObserver* observer = generation_->options().observer) observer->OnAuth(*this, state);
   const std::uint64_t difference = schema::PutAuth(*auth_, state, *batch_);
   if (!Sabotaged("digest-leaves-out-auth")) digest_parts_.auth += difference;
   auth_ = std::make_shared<const auth::State>(std::move(state));

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "kv/migrate/progress.h"
+#include "kv/model/key_value.h"
+#include "kv/model/moment.h"
+#include "kv/model/range.h"
+#include "kv/objects/object_store.h"
+
+namespace cairn::kv::archive {
+
+// Reads keys and changes from one history of an archive, as it was at Open(). OutOfRange names what the
+// archive holds. An error of a callback ends the call and is returned. Not thread-safe.
+class ArchiveReader {
+ public:
+  struct Options {
+    std::string history = {};      // An ID that `archive status` shows. Needed only if several match.
+    std::uint64_t cluster_id = 0;  // Without `history`, this cluster's history is preferred.
+    Progress progress = IgnoreProgress;
+  };
+  using KeyVisitor = absl::FunctionRef<absl::Status(const KeyValueView&)>;
+  // A deletion has version 0.
+  using ChangeVisitor = absl::FunctionRef<absl::Status(const KeyValueView&, const Stamp&)>;
+
+  static absl::StatusOr<std::unique_ptr<ArchiveReader>> Open(std::unique_ptr<ObjectStore> objects,
+                                                             Options options);
+  virtual ~ArchiveReader() = default;
+
+  // The newest span without a gap. Earlier ones can be read too.
+  [[nodiscard]] virtual Revision first_revision() const = 0;
+  [[nodiscard]] virtual Revision last_revision() const = 0;
+
+  virtual absl::StatusOr<Revision> Resolve(const Moment& moment, WallTime now) = 0;
+
+  // Visits the keys in key order. It unpacks a base backup into the temporary directory.
+  virtual absl::Status ForEachKey(const KeyRange& range, Revision at, KeyVisitor visit) = 0;
+
+  // Visits the changes above `after` up to `through`, oldest first. No gap may lie between the two.
+  virtual absl::Status ForEachChange(const KeyRange& range, Revision after, Revision through,
+                                     ChangeVisitor visit) = 0;
+};
+
+}  // namespace cairn::kv::archive
