@@ -11,6 +11,7 @@
 
 #include "kv/backup/backup_name.h"
 #include "kv/backup/backup_reader.h"
+#include "kv/objects/staged_file.h"
 
 namespace cairn::kv {
 
@@ -22,7 +23,7 @@ class BackupDirectory {
     std::string path;
     std::string prefix;  // File name prefix of this member; no other file is touched.
     std::size_t retention = 1;
-    std::uint64_t keep_free_bytes = 0;  // Raised to 512 MiB, or to half of a file system below 1 GiB.
+    std::uint64_t keep_free_bytes = 0;  // See StagedFile.
   };
 
   struct Published {
@@ -30,15 +31,16 @@ class BackupDirectory {
     absl::Status pruned;
   };
 
-  explicit BackupDirectory(Options options) : options_(std::move(options)) {}
+  explicit BackupDirectory(Options options)
+      : options_(std::move(options)), partial_(PartialPath(), options_.keep_free_bytes) {}
 
   // Oldest first.
   [[nodiscard]] absl::StatusOr<std::vector<BackupName>> List() const;
 
   // The steps of a backup, in order.
   absl::Status Create();
-  absl::Status Expect(std::uint64_t bytes);
-  absl::Status Append(std::string_view bytes);
+  absl::Status Expect(std::uint64_t bytes) { return partial_.Expect(bytes); }
+  absl::Status Append(std::string_view bytes) { return partial_.Append(bytes); }
   absl::StatusOr<bool> VerifyNext();  // True when the whole file has been read back.
   // Renames the backup and deletes older ones. A single step, because no step runs after a timeout.
   absl::StatusOr<Published> Publish(absl::Time taken);
@@ -54,12 +56,10 @@ class BackupDirectory {
   [[nodiscard]] std::string UnsyncedPath() const {
     return options_.path + "/" + options_.prefix + "unsynced.db";
   }
-  absl::Status CheckSpace() const;
   absl::Status Prune();
 
   const Options options_;
-  std::uint64_t remaining_ = 0;
-  std::uint64_t unsynced_ = 0;
+  StagedFile partial_;
   std::unique_ptr<BackupReader> reader_;
 };
 

@@ -17,7 +17,8 @@ constexpr absl::Duration kFirstBackupRetry = absl::Seconds(10);
 
 BackupSchedule::BackupSchedule(Options options)
     : options_(std::move(options)),
-      destination_(options_.directory, options_.io_timeout),
+      directory_(std::make_shared<BackupDirectory>(options_.directory)),
+      calls_(options_.directory.path, options_.io_timeout),
       stats_{.interval = options_.interval},
       thread_([this] { Run(); }) {}
 
@@ -32,7 +33,7 @@ void BackupSchedule::Begin() {
 }
 
 void BackupSchedule::Cancel() {
-  destination_.Cancel();
+  calls_.Cancel();
   const absl::MutexLock lock(&mu_);
   begun_ = true;
   cancelled_ = true;
@@ -50,8 +51,9 @@ absl::Status BackupSchedule::Pause(absl::Duration time) {
 
 // The schedule continues across restarts: a crash loop must not replace all older backups.
 absl::Duration BackupSchedule::AwaitBegin() {
-  destination_.Call(&BackupDirectory::Discard).IgnoreError();  // The first backup reports what is wrong.
-  const auto names = destination_.Call(&BackupDirectory::List);
+  calls_.Call(&BackupDirectory::Discard, directory_)
+      .IgnoreError();  // The first backup reports what is wrong.
+  const auto names = calls_.Call(&BackupDirectory::List, directory_);
   const bool found = names.ok() && !names->empty() && names->back().time <= absl::Now();
   const absl::MutexLock lock(&mu_);
   if (found) stats_.last_success = names->back().time;
@@ -65,7 +67,8 @@ void BackupSchedule::Run() {
   for (absl::Duration wait = AwaitBegin(); Pause(wait).ok();) {
     const auto began = std::chrono::steady_clock::now();
     const auto backup = TakeBackup();
-    if (!backup.ok()) destination_.Call(&BackupDirectory::Discard).IgnoreError();  // Create() repeats it.
+    if (!backup.ok())
+      calls_.Call(&BackupDirectory::Discard, directory_).IgnoreError();  // Create() repeats it.
     if (!Pause().ok()) return;
     const absl::Status error =
         backup.ok() ? Annotate(backup->pruned, "saved " + backup->path) : backup.status();
@@ -84,14 +87,14 @@ void BackupSchedule::Run() {
 }
 
 absl::StatusOr<BackupDirectory::Published> BackupSchedule::TakeBackup() {
-  CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Create));
+  CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Create, directory_));
   const absl::Time taken = absl::Now();
   CAIRN_RETURN_IF_ERROR(CopyStore());
   for (bool verified = false; !verified;) {
     CAIRN_RETURN_IF_ERROR(Pause());
-    CAIRN_ASSIGN_OR_RETURN(verified, destination_.Call(&BackupDirectory::VerifyNext));
+    CAIRN_ASSIGN_OR_RETURN(verified, calls_.Call(&BackupDirectory::VerifyNext, directory_));
   }
-  CAIRN_ASSIGN_OR_RETURN(auto published, destination_.Call(&BackupDirectory::Publish, taken));
+  CAIRN_ASSIGN_OR_RETURN(auto published, calls_.Call(&BackupDirectory::Publish, directory_, taken));
   const absl::MutexLock lock(&mu_);
   stats_.last_success = taken;
   return published;
@@ -100,14 +103,14 @@ absl::StatusOr<BackupDirectory::Published> BackupSchedule::TakeBackup() {
 absl::Status BackupSchedule::CopyStore() {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, options_.make_image());
   CAIRN_ASSIGN_OR_RETURN(const auto source, BackupSource::Open(std::move(image), options_.origin));
-  CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Expect, source->bytes() + Sha256::kBytes));
+  CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Expect, directory_, source->bytes() + Sha256::kBytes));
   while (true) {
     CAIRN_RETURN_IF_ERROR(Pause());
     CAIRN_ASSIGN_OR_RETURN(std::string piece, source->Next());
     if (piece.empty()) break;
-    CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Append, std::move(piece)));
+    CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Append, directory_, std::move(piece)));
   }
-  return destination_.Call(&BackupDirectory::Append, source->Digest());
+  return calls_.Call(&BackupDirectory::Append, directory_, source->Digest());
 }
 
 }  // namespace cairn::kv

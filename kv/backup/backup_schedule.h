@@ -10,8 +10,9 @@
 #include <string>
 #include <thread>
 
-#include "kv/backup/backup_destination.h"
+#include "kv/backup/backup_directory.h"
 #include "kv/backup/backup_source.h"
+#include "kv/objects/timed_calls.h"
 
 namespace cairn::kv {
 
@@ -54,7 +55,8 @@ class BackupSchedule {
   absl::Status CopyStore();
 
   const Options options_;
-  BackupDestination destination_;
+  const std::shared_ptr<BackupDirectory> directory_;  // A hung call keeps it alive.
+  TimedCalls calls_;
   mutable absl::Mutex mu_;
   bool begun_ ABSL_GUARDED_BY(mu_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;

@@ -26,7 +26,7 @@ class ObjectWriter {
 class ObjectReader {
  public:
   virtual ~ObjectReader() = default;
-  // Returns the next piece, of 8 MiB at most. It is empty only at the end.
+  // Returns the next piece, of a few MiB at most. It is empty only at the end.
   virtual absl::StatusOr<std::string> Next() = 0;
 };
 
@@ -37,7 +37,7 @@ struct ObjectInfo {
 
 struct ObjectPage {
   std::vector<ObjectInfo> objects;  // In byte order of their names.
-  bool more = false;                // If set, `objects` is not empty.
+  bool more = false;                // There may be more. If set, `objects` is not empty.
 };
 
 // Named byte strings in a directory or a bucket. A name is a relative path whose parts do not start with a
@@ -93,7 +93,7 @@ class ObjectStore {
 
 struct ObjectStoreOptions {
   std::string url;                             // s3://BUCKET/PREFIX, file:///PATH, or a path.
-  std::string key_file;                        // Empty: objects are not encrypted.
+  std::string key_file = {};                   // Empty: objects are not encrypted.
   absl::Duration timeout = absl::Seconds(30);  // The longest time without progress.
   std::uint64_t keep_free_bytes = 0;           // Raised to 512 MiB, or to half of a file system below 1 GiB.
 };

@@ -46,13 +46,16 @@ cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE
 cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})
 cairn_fuzz_target(etcd_recovery kEtcdRecovery SOURCES etcd_recovery.cc DEPS cairn_convert_core)
 cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})
+cairn_fuzz_target(object_settings kObjectSettings SOURCES objects.cc DEPS cairn_objects)
+cairn_fuzz_target(aws_responses kAwsResponses SOURCES objects.cc DEPS cairn_objects)
+cairn_fuzz_target(encrypted_object kEncryptedObject SOURCES objects.cc DEPS cairn_objects)
 cairn_fuzz_target(jwt_claims kJwtClaims SOURCES jwt_claims.cc DEPS cairn_login)
 cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_jepsen_history)
 cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
 
 cairn_test(fuzz_smoke_test
   SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stored_bytes.cc
-          etcd_files.cc etcd_recovery.cc jwt_claims.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
+          etcd_files.cc etcd_recovery.cc jwt_claims.cc objects.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
   DEPS cairn_api cairn_backup cairn_convert_core cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
-       ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
+       cairn_objects ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
   PCH grpc)

@@ -67,7 +67,8 @@ TEST_P(FuzzSmoke, SurvivesSeedsAndMutations) {
 INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                          ::testing::Values(&kLogRecords, &kPeerMessages, &kSnapshotChunks, &kFirstBytes,
                                            &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText,
-                                           &kEtcdDatabase, &kEtcdRecovery, &kEtcdWal, &kJwtClaims),
+                                           &kEtcdDatabase, &kEtcdRecovery, &kEtcdWal, &kJwtClaims,
+                                           &kObjectSettings, &kAwsResponses, &kEncryptedObject),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

@@ -1,6 +1,7 @@
 add_subdirectory(model)
 add_subdirectory(lease)
 add_subdirectory(auth)
+add_subdirectory(objects)
 add_subdirectory(store)
 add_subdirectory(apply)
 add_subdirectory(integrity)

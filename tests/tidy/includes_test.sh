@@ -27,7 +27,7 @@ rules() {
   rule "raft/log" '"raft/(transport|replica)/' "the log is driven by the replica"
   rule "raft" '"(kv|cmd|tests)/' "raft replicates opaque bytes"
   rule "kv" '"(cmd|tests)/' "kv is a library"
-  rule "$(echo kv/{auth,backup,convert,follow,integrity,lease,membership,migrate,model,space,telemetry,tls,watch})" '"kv/node/' "kv/node only assembles"
+  rule "$(echo kv/{auth,backup,convert,follow,integrity,lease,membership,migrate,model,objects,space,telemetry,tls,watch})" '"kv/node/' "kv/node only assembles"
   rule "cmd" '"tests/' "programs do not need tests"
   local above=server folder
   for folder in admin gateway peer services rpc backend access protocol async http net; do

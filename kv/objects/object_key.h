@@ -1,0 +1,20 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <array>
+#include <string>
+#include <string_view>
+
+namespace cairn::kv {
+
+struct ObjectKey {
+  std::array<unsigned char, 32> secret = {};
+  std::string id;  // Eight bytes that tell keys apart and reveal nothing of them.
+};
+
+// Accepts 32 or more random bytes: raw, in hex or in base64. The same bytes give the same key in each form.
+absl::StatusOr<ObjectKey> ParseObjectKey(std::string_view bytes);
+absl::StatusOr<ObjectKey> ReadObjectKey(const std::string& path);
+
+}  // namespace cairn::kv

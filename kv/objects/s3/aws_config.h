@@ -1,0 +1,40 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace cairn::kv::s3 {
+
+using Strings = std::map<std::string, std::string>;
+
+// Empty if `name` is missing.
+std::string ValueOf(const Strings& values, const std::string& name);
+
+// Parses AWS's config or credentials file into its sections. A nested setting is named like
+// "s3.endpoint_url". Errors have the line's number, but not its text.
+absl::StatusOr<std::map<std::string, Strings>> ParseAwsFile(std::string_view bytes);
+
+// HOME and the AWS_* variables of this process.
+Strings AwsEnvironment();
+
+struct AwsConfig {
+  // Reads the files that `environment` selects.
+  static absl::StatusOr<AwsConfig> Load(const Strings& environment);
+
+  [[nodiscard]] std::string Variable(const std::string& name) const { return ValueOf(environment, name); }
+  // For "ca_bundle": AWS_CA_BUNDLE, or else the profile's ca_bundle.
+  [[nodiscard]] std::string Setting(const std::string& name) const;
+  [[nodiscard]] bool Enabled(const std::string& name) const;
+  // Expands a leading "~/".
+  [[nodiscard]] std::string Path(const std::string& path) const;
+
+  Strings environment;
+  Strings profile = {};  // From both files, and from its `services` section.
+  std::string profile_name = "default";
+  std::string files = {};  // For messages.
+};
+
+}  // namespace cairn::kv::s3

@@ -1,0 +1,109 @@
+#include "kv/objects/s3/s3_client.h"
+
+#include <absl/strings/escaping.h>
+#include <absl/strings/numbers.h>
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <array>
+#include <random>
+
+#include "kv/objects/s3/aws_endpoint.h"
+#include "kv/objects/s3/aws_responses.h"
+
+namespace cairn::kv::s3 {
+namespace {
+
+// Empty if OpenSSL lacks the algorithm, as it does MD5 in FIPS mode.
+std::string DigestOf(std::string_view bytes, const EVP_MD* algorithm) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
+  unsigned size = 0;
+  if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr) != 1)
+    ERR_clear_error();
+  return {digest.begin(), digest.begin() + size};
+}
+
+void AddBodyHeaders(Request& request) {
+  request.headers["x-amz-content-sha256"] = absl::BytesToHexString(DigestOf(request.body, EVP_sha256()));
+  // libcurl's default type is that of a form.
+  if (request.method == "PUT" || request.method == "POST")
+    request.headers.emplace("content-type", "application/octet-stream");
+  if (request.method != "PUT") return;
+  // A bucket with Object Lock requires it.
+  if (const std::string md5 = DigestOf(request.body, EVP_md5()); !md5.empty())
+    request.headers["content-md5"] = absl::Base64Escape(md5);
+}
+
+absl::StatusOr<int> MaxAttempts(const AwsConfig& config) {
+  const std::string text = config.Setting("max_attempts");
+  int attempts = 5;
+  if (text.empty() || (absl::SimpleAtoi(text, &attempts) && attempts > 0)) return attempts;
+  return absl::InvalidArgumentError("AWS_MAX_ATTEMPTS or max_attempts must be a number above 0");
+}
+
+absl::Duration Backoff(int attempt) {
+  std::random_device random;
+  return std::min(absl::Milliseconds(100 << std::min(attempt, 8)), absl::Seconds(20)) *
+         std::uniform_real_distribution()(random);
+}
+
+}  // namespace
+
+absl::StatusOr<HttpResponse> S3Client::Send(Request request) {
+  AddBodyHeaders(request);
+  absl::StatusOr<HttpResponse> response = SendWithRetries(request);
+  if (response.ok()) return response;
+  const std::string url = fmt::format("s3://{}/{}{}", bucket_, request.key, ValueOf(request.query, "prefix"));
+  if (absl::IsNotFound(response.status())) return absl::NotFoundError(url + " is missing");
+  return Annotate(response.status(),
+                  fmt::format("cannot {} {}", request.key.empty() ? "list" : request.method, url));
+}
+
+absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
+  for (int attempt = 1;; ++attempt) {
+    CAIRN_ASSIGN_OR_RETURN(const AwsConfig config, AwsConfig::Load(environment_));
+    CAIRN_ASSIGN_OR_RETURN(const int attempts, MaxAttempts(config));
+    const std::string region = Region(config);
+    absl::StatusOr<HttpResponse> response = Attempt(request, config, region);
+    if (!response.ok() && Region(config) != region) response = Attempt(request, config, Region(config));
+    // A timeout is slow to repeat, and delays the report of an outage.
+    const bool transient = absl::IsUnavailable(response.status()) ||
+                           (absl::IsDeadlineExceeded(response.status()) && attempt == 1);
+    if (!transient || attempt >= attempts || !http_.Sleep(Backoff(attempt))) return response;
+  }
+}
+
+absl::StatusOr<HttpResponse> S3Client::Attempt(const Request& request, const AwsConfig& config,
+                                               const std::string& region) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string bucket_url, BucketUrl(config, bucket_, region));
+  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, credentials_.Get(config));
+  HttpRequest http{.method = request.method,
+                   .url = bucket_url + "/" + UriEncode(request.key, /*keep_slashes=*/true),
+                   .headers = request.headers,
+                   .body = request.body,
+                   .ca_file = config.Path(config.Setting("ca_bundle")),
+                   .signer = &credentials,
+                   .region = region};
+  if (!request.query.empty()) http.url += "?" + CanonicalQuery(request.query);
+  if (!credentials.token.empty()) http.headers["x-amz-security-token"] = credentials.token;
+  CAIRN_ASSIGN_OR_RETURN(HttpResponse response, http_.Send(http));
+  const std::optional<AwsError> error = ErrorIn(response, request.root);
+  if (!error && request.method == "PUT" && !response.headers.contains("etag"))
+    return absl::UnavailableError("the response has no ETag; is this the right endpoint?");
+  if (!error) return response;
+  if (error->status == 400 || error->status == 403) credentials_.Invalidate();
+  if (error->status <= 400 && !error->region.empty() && BucketUrl(config, bucket_, error->region).ok()) {
+    const absl::MutexLock lock(&mu_);
+    bucket_region_ = error->region;
+  }
+  return error->ToStatus(credentials.token);
+}
+
+std::string S3Client::Region(const AwsConfig& config) {
+  const absl::MutexLock lock(&mu_);
+  return bucket_region_.empty() ? ConfiguredRegion(config) : bucket_region_;
+}
+
+}  // namespace cairn::kv::s3
