@@ -116,8 +116,14 @@ constexpr auto kTable = std::to_array<FlagSpec>({
 
     // Backups.
     {"backup-dir", kText, "DIR", "none", "write verified backups to this directory on a schedule"},
-    {"backup-interval", kDuration, "DURATION", "1h", "time between scheduled backups, 1s at least"},
+    {"backup-interval", kDuration, "DURATION", "1h; 24h for the archive",
+     "time between scheduled backups and between the archive's base backups, 1s at least"},
     {"backup-retention", kNumber, "N", "24", "number of its own backups that this member keeps"},
+    {"archive", kText, "URL", "none",
+     "archive every change to s3://BUCKET/PREFIX or file:///PATH, the same for all members"},
+    {"archive-retention", kDuration, "DURATION", "168h", "how far back the archive can restore"},
+    {"archive-key-file", kText, "FILE", "none",
+     "encrypt the archive with this key, as from `openssl rand -hex 32`"},
 
     // Limits.
     {"memory-limit", kText, "SIZE", "the cgroup's limit",

@@ -16,6 +16,7 @@
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
+#include "kv/objects/object_url.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -257,24 +258,51 @@ bool IsInDirectory(const std::string& path, const std::string& directory) {
   return normal(path).starts_with(normal(directory));
 }
 
+absl::Status CheckOutsideOfData(std::string_view flag, const std::string& path, const Settings& settings) {
+  for (const std::string& own : {settings.data_directory, settings.log_directory}) {
+    if (IsInDirectory(path, own))
+      return InvalidSetting("--{} must be outside of {}, which has to be emptied for a restore", flag, own);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ApplyAtLeastOneSecond(const FlagValues& flags, std::string_view flag, milliseconds& value) {
+  value = milliseconds(flags.Milliseconds(flag, value.count()));
+  if (value >= std::chrono::seconds(1)) return absl::OkStatus();
+  return InvalidSetting("--{} is {}; it must be at least 1s", flag, flags.Text(flag, ""));
+}
+
+absl::Status ApplyArchiveFlags(const FlagValues& flags, Settings& settings) {
+  if (!flags.Has("archive")) {
+    for (const std::string_view flag : {"archive-retention", "archive-key-file"}) {
+      if (flags.Has(flag)) return InvalidSetting("--{} needs --archive", flag);
+    }
+    return absl::OkStatus();
+  }
+  ArchiveSettings archive{.url = flags.Text("archive", ""), .key_file = flags.Text("archive-key-file", "")};
+  const absl::StatusOr<kv::ObjectUrl> url = kv::ParseObjectUrl(archive.url);
+  if (!url.ok()) return Annotate(url.status(), "--archive");
+  if (url->bucket.empty()) CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive", url->path, settings));
+  if (!archive.key_file.empty())
+    CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive-key-file", archive.key_file, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "archive-retention", archive.retention));
+  CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "backup-interval", archive.base_interval));
+  settings.archive = std::move(archive);
+  return absl::OkStatus();
+}
+
 absl::Status ApplyBackupFlags(const FlagValues& flags, Settings& settings) {
   if (!flags.Has("backup-dir")) {
-    for (const std::string_view flag : {"backup-interval", "backup-retention"}) {
-      if (flags.Has(flag)) return InvalidSetting("--{} needs --backup-dir", flag);
-    }
+    if (flags.Has("backup-interval") && !flags.Has("archive"))
+      return InvalidSetting("--backup-interval needs --backup-dir or --archive");
+    if (flags.Has("backup-retention")) return InvalidSetting("--backup-retention needs --backup-dir");
     return absl::OkStatus();
   }
   BackupSettings backup{.directory = flags.Text("backup-dir", "")};
   if (backup.directory.find("://") != std::string::npos)
-    return InvalidSetting("--backup-dir must be a directory, not a URL");
-  for (const std::string& own : {settings.data_directory, settings.log_directory}) {
-    if (IsInDirectory(backup.directory, own))
-      return InvalidSetting("--backup-dir must be outside of {}, which has to be emptied for a restore", own);
-  }
-  backup.interval = milliseconds(flags.Milliseconds("backup-interval", backup.interval.count()));
-  if (backup.interval < std::chrono::seconds(1))
-    return InvalidSetting("--backup-interval is {}; it must be at least 1s",
-                          flags.Text("backup-interval", ""));
+    return InvalidSetting("--backup-dir must be a directory, not a URL; --archive takes one");
+  CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("backup-dir", backup.directory, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "backup-interval", backup.interval));
   const std::int64_t retention =
       flags.Number("backup-retention", static_cast<std::int64_t>(backup.retention));
   if (retention < 1) return InvalidSetting("--backup-retention is {}; it must be at least 1", retention);
@@ -354,6 +382,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyDiskFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyMemoryLimit(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyBackupFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyArchiveFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyRetentionFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyFollowFlags(flags, settings));
   ApplyTracingFlags(flags, settings);

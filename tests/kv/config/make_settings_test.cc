@@ -161,6 +161,23 @@ TEST(Settings, BackupsNeedADirectoryOutsideOfTheData) {
   EXPECT_THAT(SettingsError({"--backup-dir=w", "--wal-dir=w"}), HasSubstr("outside of w"));
 }
 
+TEST(Settings, ReadsArchiveFlags) {
+  EXPECT_FALSE(Make({})->archive.has_value());
+  const auto settings =
+      Make({"--archive=s3://b/p", "--archive-retention=2h", "--archive-key-file=k", "--backup-interval=5m"});
+  ASSERT_TRUE(settings.ok());
+  EXPECT_FALSE(settings->backup.has_value());
+  EXPECT_EQ(settings->archive->key_file, "k");
+  EXPECT_EQ(settings->archive->retention, std::chrono::hours(2));
+  EXPECT_EQ(settings->archive->base_interval, std::chrono::minutes(5));
+  EXPECT_THAT(SettingsError({"--archive-key-file=k"}), HasSubstr("needs --archive"));
+  EXPECT_THAT(SettingsError({"--archive=a", "--archive-retention=0"}), HasSubstr("at least 1s"));
+  EXPECT_THAT(SettingsError({"--archive=file:///d/a", "--data-dir=/d"}), HasSubstr("outside of /d"));
+  EXPECT_THAT(SettingsError({"--archive=a", "--archive-key-file=d/k", "--data-dir=d"}),
+              HasSubstr("outside of d"));
+  EXPECT_THAT(SettingsError({"--archive=gs://b"}), HasSubstr("--archive: the destination must be"));
+}
+
 TEST(Settings, DefaultsToASingleMember) {
   const auto settings = Make({});
 
