@@ -71,6 +71,12 @@ CommandHandler FindHandler(CommandKind kind) {
   return nullptr;
 }
 
+Stamp StampOfCommand(const ApplyContext& context, const Command& command) {
+  if (command.kind == CommandKind::kLeaseExpire)
+    return {.time = ClockReadingOf(command), .lease_expiry = true};
+  return {.time = ClockReadingOf(command), .user = context.principal.user};
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command) {
@@ -98,6 +104,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context,
   if (absl::Status rejected = CheckAlarms(context.writer, command.kind); !rejected.ok()) {
     return RejectedResult(context, std::move(rejected));
   }
+  context.writer.SetStamp(StampOfCommand(context, command));
   return apply(context, command.body);
 }
 

@@ -79,7 +79,7 @@ Forwarded ForwardingGroup::Write(const UserCommand& request, absl::Time deadline
     if (!compacts) CAIRN_RETURN_IF_ERROR(local_.CheckWritable());
     CAIRN_RETURN_IF_ERROR(forwarder_.Authorize(request.principal, allows));
     if (compacts) CAIRN_RETURN_IF_ERROR(forwarder_.CatchUp(deadline));  // Or it could force a new load.
-    return SendCommand(forwarder_.source, request.command);
+    return SendCommand(forwarder_.source, WithoutClockReading(request.command));
   });
   if (!result.ok() || *result == nullptr) return result;
   // As with any member, the client's next read or watch here sees its write.

@@ -80,7 +80,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     // The entry may leave leases with many keys for the next one.
     const bool more = !due.none();
     group_.Propose(
-        EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString()),
+        EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString(), options_.wall_clock()),
         [self = shared_from_this(), more](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
           self->OnProposalDone(result.ok() && more);
         });

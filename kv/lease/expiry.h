@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "kv/lease/lease_state.h"
+#include "kv/model/stamp.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv {
@@ -16,6 +17,7 @@ struct LeaseExpiryOptions {
   std::chrono::milliseconds election_timeout{300};
   // The maximum number of leases, and of sessions, per entry. Other requests run between entries.
   std::size_t leases_per_entry = 256;
+  WallClock wall_clock = NoWallClock;  // For the times of revisions.
 };
 
 // Proposes the expiry of leases and sessions whose deadline has passed; ApplyLeaseExpire() removes them. In

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "kv/model/stamp.h"
 #include "raft/base/payload.h"
 
 namespace cairn::kv {
@@ -51,7 +52,18 @@ struct Command {
 };
 
 // Encodes a two-byte header and the body. This is the only copy on the proposal path.
-Payload EncodeCommand(CommandKind kind, std::string_view body);
+Payload EncodeCommand(CommandKind kind, std::string_view body, WallTime now = kUnknownTime);
+
+// A command that can write a revision ends with its proposer's clock reading. That is a protobuf field of the
+// innermost body, which older members skip.
+inline constexpr std::size_t kClockReadingBytes = 13;
+// 0 if a command of this kind has no reading, or `now` is unknown.
+std::size_t ClockReadingSize(CommandKind kind, WallTime now);
+void AppendClockReading(std::string& out, CommandKind kind, WallTime now);
+// kUnknownTime if there is none. Does not look into envelopes.
+WallTime ClockReadingOf(const Command& command);
+// REQUIRES: this member encoded `command` with a reading, since a client's value can end like one.
+Command WithoutClockReading(Command command);
 
 // Appends only the header, for building envelopes.
 void AppendCommandHeader(std::string& out, CommandKind kind);

@@ -7,9 +7,10 @@
 
 namespace cairn::kv {
 
-Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request) {
+Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request,
+                        WallTime now) {
   std::string bytes;
-  bytes.reserve(2 + kSessionOverhead + request.size());
+  bytes.reserve(2 + kSessionOverhead + request.size() + kClockReadingBytes);
   AppendCommandHeader(bytes, CommandKind::kInSession);
   wire::AppendVarint(bytes, static_cast<std::uint64_t>(position.session.value()));
   wire::AppendVarint(bytes, position.sequence);
@@ -17,6 +18,7 @@ Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::
   wire::AppendVarint(bytes, position.in_order ? 1 : 0);
   AppendCommandHeader(bytes, kind);
   bytes.append(request);
+  AppendClockReading(bytes, kind, now);
   return Payload::FromString(std::move(bytes));
 }
 

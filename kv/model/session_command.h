@@ -24,7 +24,8 @@ struct SessionSequence {
 inline constexpr std::size_t kSessionOverhead = 2 + 1 + 3 * 10;
 
 // Encodes a kInSession envelope: four varints, then the inner command. Copies the request once.
-Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request);
+Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request,
+                        WallTime now = kUnknownTime);
 
 struct SessionCommand {
   SessionSequence position;

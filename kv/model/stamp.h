@@ -30,6 +30,8 @@ struct StampRun {
   friend bool operator==(const StampRun&, const StampRun&) = default;
 };
 
+using WallClock = WallTime (*)();
+inline WallTime NoWallClock() { return kUnknownTime; }
 // Reads the system clock. Not for the state machine.
 WallTime WallTimeNow();
 

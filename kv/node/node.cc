@@ -365,7 +365,7 @@ absl::Status Member::StartServers() {
 
   lease_expiry_ = std::make_unique<kv::LeaseExpiry>(
       *replica_, [this] { return database().leases(); },
-      kv::LeaseExpiryOptions{.election_timeout = settings_.election_timeout});
+      kv::LeaseExpiryOptions{.election_timeout = settings_.election_timeout, .wall_clock = kv::WallTimeNow});
   auto_compaction_ = std::make_unique<kv::AutoCompaction>(
       *as_root_, [this] { return database().reader().current_revision(); }, settings_.retention,
       clock_->Now());

@@ -72,6 +72,7 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources
   options.gateway = settings.gateway;
   options.build_version = CAIRN_VERSION;
   options.build_commit = CAIRN_COMMIT;
+  options.wall_clock = kv::WallTimeNow;
   options.max_request_bytes = settings.max_request_bytes;
   options.max_txn_ops = settings.max_txn_ops;
   options.quota_bytes = settings.quota_bytes;

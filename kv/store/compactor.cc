@@ -9,6 +9,7 @@
 #include "kv/model/key_value.h"
 #include "kv/store/background_write.h"
 #include "kv/store/observer.h"
+#include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
@@ -158,6 +159,7 @@ absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
       CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv_, *batch));
     }
   }
+  CAIRN_RETURN_IF_ERROR(schema::DeleteStampRows(kv_, stamps_from_, finished ? progress_->target : next.main));
   progress_->next = next;
   if (finished) progress_->done = progress_->target;
   batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(*progress_));

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "kv/model/revision.h"
@@ -70,6 +71,7 @@ class Compactor {
   RevisionId next_{};                           // Scan position within the window.
   std::vector<WindowRecord> window_;            // Records of the window so far, ascending.
   std::vector<RevisionId> dead_before_;         // Dead records that precede the window.
+  std::string stamps_from_;                     // The stamp rows below this key are deleted.
 };
 
 }  // namespace cairn::kv

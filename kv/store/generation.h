@@ -28,6 +28,7 @@
 #include "kv/store/record_cache.h"
 #include "kv/store/schema/schema.h"
 #include "kv/store/schema/stored_responses.h"
+#include "kv/store/stamps/stamp_rows.h"
 
 namespace cairn::kv {
 
@@ -59,6 +60,7 @@ class Generation {
   LeaseTable& leases() { return leases_; }
   SessionTable& sessions() { return sessions_; }
   StoredResponses& responses() { return responses_; }
+  schema::StampRow& open_stamps() { return open_stamps_; }  // Applier only.
   [[nodiscard]] const StoreOptions& options() const { return options_; }
 
   // The published state. Thread-safe.
@@ -122,6 +124,7 @@ class Generation {
   LeaseTable leases_;
   SessionTable sessions_;
   StoredResponses responses_{sessions_, options_.response_journal_bytes};
+  schema::StampRow open_stamps_;
   DigestRing digests_;
   Members genesis_;  // Constant once open.
   std::atomic<std::int64_t> current_{kFirstRevision.value()};

@@ -23,6 +23,8 @@ namespace {
 
 // Per-row overhead, so that many small changes also count towards the limit.
 constexpr std::size_t kRowBytes = 32;
+// The index lists versions newest first, so each read repeats the lookups of those it has not reached.
+constexpr std::size_t kMaxIndexedChanges = 4096;
 
 // Calls `take(id, change, kv)` for each change from `from` to the end of revision `to`, until it returns
 // false.
@@ -69,19 +71,58 @@ absl::StatusOr<bool> IsLiveAtCompactRevision(const View& view, std::string_view 
   return live && live->id == id;
 }
 
-}  // namespace
+Revision LastToRead(const View& view, const HistoryLimits& limits) {
+  return std::min(view.current(), limits.last.value_or(view.current()));
+}
 
-absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, const KeyRange* range,
-                                           const HistoryLimits& limits) {
-  if (from.main < view.compacted()) return errors::Compacted();
-  HistoryChunk chunk{.next = {.main = Next(view.current())}};
+// The changes of `key`, oldest first, or nullopt if there are too many.
+absl::StatusOr<std::optional<std::vector<VersionInfo>>> IndexedChanges(const View& view, std::string_view key,
+                                                                       RevisionId from, Revision last) {
+  std::vector<VersionInfo> changes;
+  for (RevisionId at = schema::EndOf(last); at >= from;) {
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> change, view.LastChange(key, at));
+    if (!change || change->id < from) break;
+    if (changes.size() == kMaxIndexedChanges) return std::nullopt;
+    changes.push_back(*change);
+    at = change->id;
+    at = at.sub > 0 ? RevisionId{.main = at.main, .sub = at.sub - 1} : schema::EndOf(Previous(at.main));
+  }
+  std::ranges::reverse(changes);
+  return changes;
+}
+
+absl::StatusOr<HistoryChunk> ReadIndexedChanges(const View& view, std::span<const VersionInfo> changes,
+                                                const HistoryLimits& limits) {
+  HistoryChunk chunk{.next = {.main = Next(LastToRead(view, limits))}};
+  std::shared_ptr<RevisionEvents> open;
+  std::size_t bytes = 0;
+  for (const VersionInfo& change : changes) {
+    if (open == nullptr || open->revision != change.id.main) {
+      if (bytes > limits.bytes) {
+        chunk.next = {.main = change.id.main};
+        break;
+      }
+      open = std::make_shared<RevisionEvents>(RevisionEvents{.revision = change.id.main, .events = {}});
+      chunk.revisions.push_back(open);
+    }
+    CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view.RecordOf(change));
+    open->events.push_back(MakeEvent(change.id, record.change()));
+    bytes += kRowBytes + record.bytes().size();
+  }
+  return chunk;
+}
+
+absl::StatusOr<HistoryChunk> ScanHistory(const View& view, RevisionId from, const KeyRange* range,
+                                         const HistoryLimits& limits) {
+  const Revision last = LastToRead(view, limits);
+  HistoryChunk chunk{.next = {.main = Next(last)}};
   std::shared_ptr<RevisionEvents> open;  // The last of `chunk.revisions`, still growing.
   std::optional<Revision> revision;      // The revision being scanned.
   std::size_t revisions = 0;
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;
   CAIRN_RETURN_IF_ERROR(ForEachChange(
-      view, from, view.current(),
+      view, from, last,
       [&](RevisionId id, const schema::Change& change, const KeyValueView& kv) -> absl::StatusOr<bool> {
         if (revision != id.main) {
           if (revision && (revisions >= limits.revisions || bytes >= limits.bytes)) {
@@ -107,6 +148,19 @@ absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, co
       }));
   if (chunk.next.sub != 0) CAIRN_PROBE("history_read_ends_inside_a_revision");
   return chunk;
+}
+
+}  // namespace
+
+absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, const KeyRange* range,
+                                           const HistoryLimits& limits) {
+  if (from.main < view.compacted()) return errors::Compacted();
+  if (limits.last && range != nullptr && range->IsSingle()) {
+    CAIRN_ASSIGN_OR_RETURN(const auto changes,
+                           IndexedChanges(view, range->begin, from, LastToRead(view, limits)));
+    if (changes) return ReadIndexedChanges(view, *changes, limits);
+  }
+  return ScanHistory(view, from, range, limits);
 }
 
 absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {

@@ -17,7 +17,7 @@
 // two implementations, kv/store/rocksdb/rocks_kv.h and tests/kv/store/memory/memory_kv.h.
 namespace cairn::kv {
 
-enum class Family : std::uint8_t { kRevisions, kIndex, kLease, kAuth, kSession, kMeta, kVersions };
+enum class Family : std::uint8_t { kRevisions, kIndex, kLease, kStamps, kSession, kMeta, kVersions };
 inline constexpr std::size_t kFamilies = 7;
 
 class WriteBatch {

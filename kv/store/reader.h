@@ -17,6 +17,7 @@
 #include "kv/model/event.h"
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
+#include "kv/model/stamp.h"
 #include "kv/store/key_budget.h"
 #include "kv/store/response/response_memory.h"
 #include "proto/etcd/rpc_fwd.h"
@@ -84,6 +85,9 @@ struct HistoryLimits {
   std::size_t bytes = 0;      // Checked between revisions.
   // Ends the read inside a revision that exceeds this size, after at least one change.
   std::size_t revision_bytes = std::numeric_limits<std::size_t>::max();
+  // Ends the read after this revision. With it, a single key with few changes is read from the index, and
+  // only `bytes` of that key count.
+  std::optional<Revision> last = std::nullopt;
 };
 
 // Changes from the history, oldest first. The first and last revisions may be partial.
@@ -127,6 +131,11 @@ class Reader {
   // Compacted() if `from` is below the compact revision.
   virtual absl::StatusOr<HistoryChunk> ReadHistory(RevisionId from, const KeyRange* range,
                                                    const HistoryLimits& limits) = 0;
+
+  // Returns the stamps of the revisions from `first` to `last`, ascending. Compacted revisions and those
+  // without a stamp are in no run. Known times never decrease, but one may become unknown later (StampClock).
+  virtual absl::StatusOr<std::vector<StampRun>> ReadStamps(Revision first, Revision last,
+                                                           std::size_t max_runs) = 0;
 
   // Returns the prev_kv of a watch event: the record of `replaced` or, if `revision` itself wrote that, the
   // key's record before `revision`. Nullopt if there is none or it was compacted.

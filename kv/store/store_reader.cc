@@ -11,6 +11,7 @@
 #include "kv/store/compare.h"
 #include "kv/store/history.h"
 #include "kv/store/range/range_query.h"
+#include "kv/store/stamps/read_stamps.h"
 #include "kv/store/view.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
@@ -102,6 +103,12 @@ absl::StatusOr<HistoryChunk> StoreReader::ReadHistory(RevisionId from, const Key
                                                       const HistoryLimits& limits) {
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
   return ReadHistoryOf(view, from, range, limits);
+}
+
+absl::StatusOr<std::vector<StampRun>> StoreReader::ReadStamps(Revision first, Revision last,
+                                                              std::size_t max_runs) {
+  CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
+  return ReadStampsOf(view, first, last, max_runs);
 }
 
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {

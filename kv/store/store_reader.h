@@ -26,6 +26,8 @@ class StoreReader final : public Reader {
                                               const ReadLimits& limits) override;
   absl::StatusOr<HistoryChunk> ReadHistory(RevisionId from, const KeyRange* range,
                                            const HistoryLimits& limits) override;
+  absl::StatusOr<std::vector<StampRun>> ReadStamps(Revision first, Revision last,
+                                                   std::size_t max_runs) override;
   absl::StatusOr<std::optional<Payload>> RecordBefore(Revision revision, RevisionId replaced) override;
   absl::StatusOr<Hash> HashKv(Revision revision) override;
   absl::StatusOr<std::optional<LeaseStatus>> FindLease(LeaseId id, LeaseKeys keys,

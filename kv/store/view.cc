@@ -44,6 +44,12 @@ View View::ForWriter(std::shared_ptr<Generation> generation, const std::vector<E
 }
 
 absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, RevisionId at) const {
+  absl::StatusOr<std::optional<VersionInfo>> found = LastChange(key, at);
+  if (found.ok() && *found && (*found)->deletion) found->reset();
+  return found;
+}
+
+absl::StatusOr<std::optional<VersionInfo>> View::LastChange(std::string_view key, RevisionId at) const {
   // Each table's versions are newer than those in the following tables and on disk.
   std::optional<VersionInfo> found;
   for (const auto& table : tables_->unwritten) {
@@ -51,10 +57,8 @@ absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, Re
     if (found) break;
   }
   if (!found && tables_->hot_keys != nullptr) found = tables_->hot_keys->Newest(key, at);
-  if (!found) {
-    CAIRN_ASSIGN_OR_RETURN(found, LookupInFamily(key, at));
-  }
-  return found && found->deletion ? std::nullopt : found;
+  if (!found) return LookupInFamily(key, at);
+  return found;
 }
 
 absl::StatusOr<std::optional<VersionInfo>> View::LookupInFamily(std::string_view key, RevisionId at) const {

@@ -70,6 +70,9 @@ class View {
 
   // Returns the newest version of `key` at or below `at`, or nullopt if the key did not exist then.
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Lookup(std::string_view key, RevisionId at) const;
+  // The same, but a deletion counts as a version.
+  [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> LastChange(std::string_view key,
+                                                                      RevisionId at) const;
 
   // Speeds up the next lookups and inserts of a few dozen keys. Errors are left for Lookup() to report. Not
   // thread-safe.

@@ -332,6 +332,15 @@ void Writer::EndRevision() {
   state_.revision = Next(state_.revision);
   complete_.push_back(std::move(open_->events));
   open_.reset();
+  StampRevision();
+}
+
+void Writer::StampRevision() {
+  if (stamp_ == Stamp{}) return;
+  schema::StampRow& row = generation_->open_stamps();
+  if (!std::exchange(reading_counted_, true)) stamp_.time = row.clock.Advance(state_.revision, stamp_.time);
+  schema::AppendStamp(row, state_.revision, stamp_, *batch_);
+  stamps_changed_ = true;
 }
 
 void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
@@ -339,6 +348,7 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
   CAIRN_ASSERT(time >= state_.time, "cluster time fell from {} to {} at entry {}", state_.time, time,
                id.index);
   EndRevision();
+  stamp_ = {};
   state_.applied = id;
   state_.time = time;
   state_.live_keys += std::exchange(live_keys_added_, 0);
@@ -349,6 +359,8 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
 
 absl::Status Writer::WriteBatchOut() {
   generation_->responses().PutInto(*batch_);
+  if (std::exchange(stamps_changed_, false))
+    batch_->Put(Family::kStamps, schema::kOpenStampRow, schema::EncodeStampRow(generation_->open_stamps()));
   schema::State stored = state_;
   if (open_ && Sabotaged("save-applied-index-before-the-changes"))
     stored.applied.index = Next(stored.applied.index);

@@ -122,6 +122,12 @@ class Writer {
   // Deletes the stored pieces and returns the first `count`, joined. REQUIRES: between_entries().
   absl::StatusOr<std::string> TakeCommandParts(std::uint32_t count);
 
+  // Stamps the revisions that end from now to the end of the entry. The time is a reading for StampClock.
+  void SetStamp(Stamp stamp) {
+    stamp_ = std::move(stamp);
+    reading_counted_ = false;
+  }
+
   // The entry's next change starts a new revision. No SplitIfLarge() may follow.
   void EndRevision();
 
@@ -160,6 +166,7 @@ class Writer {
   std::uint64_t AppendChange(std::string_view key, std::string value, std::size_t head,
                              const VersionInfo& info, const std::optional<VersionInfo>& previous);
   [[nodiscard]] absl::StatusOr<std::uint64_t> HashOfRecord(const VersionInfo& info) const;
+  void StampRevision();
   absl::Status WriteBatchOut();
   // Makes the complete, written entries visible.
   void Publish();
@@ -178,6 +185,10 @@ class Writer {
   std::shared_ptr<const auth::State> auth_;
   FollowState follow_;
   DigestParts digest_parts_;
+
+  Stamp stamp_;
+  bool reading_counted_ = false;  // An entry counts as one reading, however many revisions it writes.
+  bool stamps_changed_ = false;   // Since the last batch was written.
 
   std::optional<OpenRequest> open_;                 // Nullopt until the request changes a key.
   std::int64_t live_keys_added_ = 0;                // By the current request.

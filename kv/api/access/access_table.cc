@@ -68,6 +68,8 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Members/Replace", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Version", kNothing},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kRoot},
+    {kClientRpc, "/cairn.v1.History/Resolve", kUser},
+    {kClientRpc, "/cairn.v1.History/Changes", kPermission},
     {kClientRpc, "/cairn.v1.Migration/Status", kRoot},
     {kClientRpc, "/cairn.v1.Migration/Cutover", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Migration/Abort", kRoot, kAudited},

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
+#include "kv/model/stamp.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/transport/peer_url.h"
 
@@ -104,6 +105,8 @@ struct ApiOptions {
   int pollers = 0;  // Threads that serve gRPC; 0: half of the processors, at least one.
   int readers = 0;  // Threads for long reads; 0: half of the processors, at least two.
   std::size_t tls_threads = 1;
+
+  WallClock wall_clock = NoWallClock;  // For the times of revisions.
 };
 
 }  // namespace cairn::kv

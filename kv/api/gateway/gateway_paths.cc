@@ -44,6 +44,8 @@ constexpr auto kGatewayRoutes = std::to_array<GatewayRoute>({
     {"maintenance/downgrade", services::kMaintenance, "Downgrade"},
     {"cairn/diagnose", services::kDiagnosis, "Diagnose"},
     {"cairn/slow-requests", services::kDiagnosis, "SlowRequests"},
+    {"cairn/history/resolve", services::kHistory, "Resolve"},
+    {"cairn/history/changes", services::kHistory, "Changes"},
     {"auth/enable", services::kAuth, "AuthEnable"},
     {"auth/disable", services::kAuth, "AuthDisable"},
     {"auth/status", services::kAuth, "AuthStatus"},

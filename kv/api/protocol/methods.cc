@@ -99,6 +99,8 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kMigration, .name = "Status", .urgent = true},
     {.service = services::kMigration, .name = "Cutover", .urgent = true},
     {.service = services::kMigration, .name = "Abort", .urgent = true},
+    {.service = services::kHistory, .name = "Resolve", .reads = true},
+    {.service = services::kHistory, .name = "Changes", .reads = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 
@@ -108,7 +110,8 @@ std::string MethodInfo::Path() const { return "/" + std::string(service) + "/" +
 
 bool MethodInfo::UsesKeys() const {
   return service == services::kKv || service == "etcdserverpb.Watch" || service == services::kLease ||
-         service == services::kLock || service == services::kElection || service == services::kSession;
+         service == services::kLock || service == services::kElection || service == services::kSession ||
+         service == services::kHistory;
 }
 
 const std::array<MethodInfo, kMethods>& Methods() { return kTable; }

@@ -25,6 +25,7 @@ inline constexpr std::string_view kIntegrity = "cairn.v1.Integrity";
 inline constexpr std::string_view kSession = "cairn.v1.Session";
 inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 inline constexpr std::string_view kMigration = "cairn.v1.Migration";
+inline constexpr std::string_view kHistory = "cairn.v1.History";
 }  // namespace services
 
 // One RPC of the client port.
@@ -45,7 +46,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 63;
+inline constexpr std::size_t kMethods = 65;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

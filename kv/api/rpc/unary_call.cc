@@ -59,19 +59,22 @@ Task UnaryCall::Serve(Handler handler, const grpc::ByteBuffer& request) {
 
 Awaitable UnaryCall::Propose(CommandKind kind, std::optional<std::string_view> body, ProposeAs sender) {
   const std::string_view bytes = body.value_or(request_bytes());
-  if (sender == ProposeAs::kServer) return raft_.Propose(backend().access.AsRoot(EncodeCommand(kind, bytes)));
-  Payload command = CommandOf(kind, bytes);
+  const WallTime now = backend().options.wall_clock();
+  if (sender == ProposeAs::kServer)
+    return raft_.Propose(backend().access.AsRoot(EncodeCommand(kind, bytes, now)));
+  Payload command = CommandOf(kind, bytes, now);
   if (!body) {  // Otherwise a waiting write would be in memory three times.
     telemetry_.SaveFirstKey();
     FreeRequest();
   }
-  if (command.size() > MaxCommandBytes()) return waiter_.Fail(errors::RequestTooLarge());
+  if (command.size() - ClockReadingSize(kind, now) > MaxCommandBytes())
+    return waiter_.Fail(errors::RequestTooLarge());
   state_.proposed_as_caller = true;
   return raft_.Propose(backend().access.AsUser(caller().principal, std::move(command)));
 }
 
-Payload UnaryCall::CommandOf(CommandKind kind, std::string_view body) const {
-  return in_session() ? EncodeInSession(state_.session, kind, body) : EncodeCommand(kind, body);
+Payload UnaryCall::CommandOf(CommandKind kind, std::string_view body, WallTime now) const {
+  return in_session() ? EncodeInSession(state_.session, kind, body, now) : EncodeCommand(kind, body, now);
 }
 
 std::size_t UnaryCall::MaxCommandBytes() const {
@@ -81,7 +84,7 @@ std::size_t UnaryCall::MaxCommandBytes() const {
 bool UnaryCall::IsTooLargeToPropose() const {
   // The envelope has the same size for every kind and body, and is far smaller than half the limit.
   return state_.request_size >= state_.backend.options.max_request_bytes / 2 &&
-         CommandOf(CommandKind::kPut, {}).size() + state_.request_size > MaxCommandBytes();
+         CommandOf(CommandKind::kPut, {}, kUnknownTime).size() + state_.request_size > MaxCommandBytes();
 }
 
 Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job) {

@@ -93,7 +93,7 @@ class UnaryCall {
  private:
   Task Run(Handler handler, const grpc::ByteBuffer& request);
   Task Serve(Handler handler, const grpc::ByteBuffer& request);
-  [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view body) const;
+  [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view body, WallTime now) const;
   [[nodiscard]] std::size_t MaxCommandBytes() const;
   void FreeRequest();
 

@@ -13,6 +13,7 @@
 #include "kv/api/services/diagnostics.h"
 #include "kv/api/services/downgrade.h"
 #include "kv/api/services/health_service.h"
+#include "kv/api/services/history_service.h"
 #include "kv/api/services/kv_service.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/maintenance_service.h"
@@ -54,6 +55,8 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"cairn.v1.Integrity", "Digest", &ServeDigest},
     {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},
     {"cairn.v1.Diagnosis", "SlowRequests", &ServeSlowRequests},
+    {"cairn.v1.History", "Resolve", &ServeResolve},
+    {"cairn.v1.History", "Changes", &ServeChanges},
     {"cairn.v1.Migration", "Status", &ServeMigration},
     {"cairn.v1.Migration", "Cutover", &ServeMigration},
     {"cairn.v1.Migration", "Abort", &ServeMigration},

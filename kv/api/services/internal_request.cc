@@ -41,16 +41,19 @@ Task AwaitInner(UnaryCall& call, Awaitable proposal) {
 
 void InternalRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
   Backend& backend = call_.backend();
-  Payload command = EncodeCommand(kind, request.SerializeAsString());
-  if (command.size() > backend.options.max_request_bytes) return next(errors::RequestTooLarge());
+  const WallTime now = backend.options.wall_clock();
+  Payload command = EncodeCommand(kind, request.SerializeAsString(), now);
+  if (command.size() - ClockReadingSize(kind, now) > backend.options.max_request_bytes)
+    return next(errors::RequestTooLarge());
   Submit(call_.leader_limit(), backend.access.AsUser(call_.caller().principal, std::move(command)),
          std::move(next));
 }
 
 void InternalRequest::ProposeAsRoot(CommandKind kind, const google::protobuf::MessageLite& request,
                                     Next next) {
+  Payload command = EncodeCommand(kind, request.SerializeAsString(), call_.backend().options.wall_clock());
   Submit({.deadline = call_.leader_limit().deadline, .wait = call_.leader_limit().wait},
-         call_.backend().access.AsRoot(EncodeCommand(kind, request.SerializeAsString())), std::move(next));
+         call_.backend().access.AsRoot(std::move(command)), std::move(next));
 }
 
 void InternalRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {

@@ -32,6 +32,7 @@ namespace {
 
 // `versions` uses the default column family. All formats thus have the same column families, and an old
 // binary can open the store far enough to report the format mismatch.
+// Family::kStamps is `auth`, which earlier releases open but never use. They would reject a new name.
 constexpr std::array<const char*, kFamilies> kNames = {"revisions", "index", "lease",  "auth",
                                                        "session",   "meta",  "default"};
 

@@ -46,6 +46,10 @@ class FakeStore final : public Reader {
   Revision compacted_revision() const override;
   absl::StatusOr<HistoryChunk> ReadHistory(RevisionId from, const KeyRange* range,
                                            const HistoryLimits& limits) override;
+  absl::StatusOr<std::vector<StampRun>> ReadStamps(Revision /*first*/, Revision /*last*/,
+                                                   std::size_t /*max_runs*/) override {
+    return std::vector<StampRun>();
+  }
   absl::StatusOr<std::optional<Payload>> RecordBefore(Revision revision, RevisionId replaced) override;
 
   absl::StatusOr<EncodedResponse> Range(const etcdserverpb::RangeRequest&, const ReadLimits&) override;

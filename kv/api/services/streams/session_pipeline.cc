@@ -191,8 +191,9 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
     RaiseIfFull(backend, call_.caller(), op);
     call_.poller().raft().Propose(
-        backend.access.AsUser(call_.caller().principal,
-                              EncodeInSession(position, encoded->kind, encoded->request)),
+        backend.access.AsUser(
+            call_.caller().principal,
+            EncodeInSession(position, encoded->kind, encoded->request, backend.options.wall_clock())),
         Add({.bytes = bytes, .field = encoded->field, .began = began}));
     return absl::OkStatus();
   }

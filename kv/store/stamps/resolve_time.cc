@@ -1,0 +1,107 @@
+#include "kv/store/stamps/resolve_time.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "kv/store/stamps/stamp_clock.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+constexpr std::size_t kRunsPerProbe = 128;
+
+class MomentResolver {
+ public:
+  MomentResolver(Reader& reader, WallTime now)
+      : reader_(reader),
+        now_(now),
+        oldest_(std::max(reader.compacted_revision(), kFirstRevision)),
+        current_(reader.current_revision()) {}
+
+  [[nodiscard]] absl::StatusOr<Revision> Resolve(Revision revision) const {
+    if (revision < oldest_) return Outside(fmt::format("revision {} has been compacted", revision));
+    if (revision > current_) return Outside(fmt::format("revision {} is in the future", revision));
+    return revision;
+  }
+
+  [[nodiscard]] absl::StatusOr<Revision> Resolve(WallTime time) const {
+    const std::string text = FormatWallTime(time);
+    if (IsFuture(time))
+      return Outside(
+          fmt::format("{} is in the future: the member's clock reads {}", text, FormatWallTime(now_)));
+    CAIRN_ASSIGN_OR_RETURN(const Neighbours around, Around(time));
+    const Revision last = around.after ? Previous(around.after->first) : current_;
+    if (around.before && around.before->last == last) return last;
+    if (!around.before && last <= oldest_ && around.after)
+      return Outside(fmt::format("{} is before the oldest change that is kept", text));
+    return Outside(fmt::format(
+        "the revision at {} is not known, because revisions {} to {} have no time: give a revision", text,
+        around.before ? Next(around.before->last) : oldest_, last));
+  }
+
+ private:
+  // The last run at or before a time, and the first after it.
+  struct Neighbours {
+    std::optional<StampRun> before;
+    std::optional<StampRun> after;
+  };
+
+  [[nodiscard]] bool IsFuture(WallTime time) const { return time.value() > now_.value() + kClockToleranceMs; }
+
+  // Skips times in the future too: they come from a bad clock, and have not been withdrawn yet.
+  [[nodiscard]] absl::StatusOr<std::optional<StampRun>> FirstWithTime(Revision first, Revision last) const {
+    while (true) {
+      CAIRN_ASSIGN_OR_RETURN(const std::vector<StampRun> runs,
+                             reader_.ReadStamps(first, last, kRunsPerProbe));
+      for (const StampRun& run : runs) {
+        if (run.stamp.time != kUnknownTime && !IsFuture(run.stamp.time)) return run;
+      }
+      if (runs.size() < kRunsPerProbe) return std::nullopt;
+      first = Next(runs.back().last);
+    }
+  }
+
+  [[nodiscard]] absl::StatusOr<Neighbours> Around(WallTime time) const {
+    Neighbours around;
+    for (Revision low = oldest_, high = current_; low <= high;) {
+      const Revision middle{low.value() + (high.value() - low.value()) / 2};
+      CAIRN_ASSIGN_OR_RETURN(const std::optional<StampRun> run, FirstWithTime(middle, high));
+      if (run && run->stamp.time <= time) {
+        around.before = run;
+        low = Next(run->last);
+      } else {
+        if (run) around.after = run;
+        high = Previous(middle);
+      }
+    }
+    return around;
+  }
+
+  [[nodiscard]] absl::Status Outside(std::string_view cause) const {
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<StampRun> first, FirstWithTime(oldest_, current_));
+    const std::string times = first ? fmt::format("with times from {} (revision {}) on",
+                                                  FormatWallTime(first->stamp.time), first->first)
+                                    : "without times";
+    return absl::OutOfRangeError(
+        fmt::format("{}; the cluster keeps revisions {} to {}, {}", cause, oldest_, current_, times));
+  }
+
+  Reader& reader_;
+  const WallTime now_;
+  const Revision oldest_;
+  const Revision current_;
+};
+
+}  // namespace
+
+absl::StatusOr<Revision> ResolveMoment(Reader& reader, const Moment& moment, WallTime now) {
+  if (moment == Moment(std::chrono::milliseconds(0))) return reader.current_revision();
+  const MomentResolver resolver(reader, now);
+  if (const auto* revision = std::get_if<Revision>(&moment)) return resolver.Resolve(*revision);
+  return resolver.Resolve(TimeOfMoment(moment, now));
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include "kv/model/moment.h"
+#include "kv/store/reader.h"
+
+namespace cairn::kv {
+
+// Returns the revision that was current at `moment`. OutOfRange names the cause and the span that is kept. A
+// time next to a revision without a known time is an error, never an estimate.
+absl::StatusOr<Revision> ResolveMoment(Reader& reader, const Moment& moment, WallTime now);
+
+}  // namespace cairn::kv
