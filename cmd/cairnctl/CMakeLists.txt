@@ -5,6 +5,11 @@ cairn_library(cairnctl_parts
           commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/kv/compaction.cc
           commands/diagnose/defrag.cc commands/kv/del.cc commands/lease/elect.cc commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc
           commands/diagnose/endpoint_status.cc commands/kv/get.cc commands/lease/lease_grant.cc commands/lease/lease_keep_alive.cc
+          commands/history/archive_timeline.cc commands/history/change_report.cc commands/history/cluster_timeline.cc
+          commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc
+          commands/history/history.cc commands/history/key_selection.cc commands/history/known_leases.cc
+          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc
+          commands/history/undo_writer.cc
           commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
           commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc
           commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc commands/member/move_leader.cc
@@ -23,6 +28,6 @@ cairn_library(cairnctl_parts
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
           cli/etcd_names.cc commands/snapshot/hashkv.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
-       cairn_config cairn_proto_follow cairn_jepsen_cluster
+       cairn_config cairn_proto_follow cairn_proto_history cairn_jepsen_cluster
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

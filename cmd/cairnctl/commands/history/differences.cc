@@ -1,0 +1,75 @@
+#include "cmd/cairnctl/commands/history/differences.h"
+
+#include <optional>
+
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+mvccpb::KeyValue AbsentKey(const std::string& key) {
+  mvccpb::KeyValue kv;
+  kv.set_key(key);
+  return kv;
+}
+
+class SpoolJoin {
+ public:
+  SpoolJoin(const DifferenceSpool& spool, JoinVisitor visit) : spool_(spool), visit_(visit) {}
+
+  absl::Status Take(const mvccpb::KeyValue& kv) {
+    CAIRN_RETURN_IF_ERROR(VisitSpooledBelow(kv.key()));
+    if (!next_ || next_->before.key() != kv.key()) return visit_({.before = AbsentKey(kv.key())}, kv);
+    CAIRN_RETURN_IF_ERROR(visit_(*next_, kv));
+    return Advance();
+  }
+
+  absl::Status VisitSpooledBelow(std::optional<std::string_view> limit) {
+    while (next_ && (!limit || next_->before.key() < *limit)) {
+      CAIRN_RETURN_IF_ERROR(visit_(*next_, AbsentKey(next_->before.key())));
+      CAIRN_RETURN_IF_ERROR(Advance());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Advance() {
+    next_.reset();
+    if (offset_ == spool_.end()) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(next_, spool_.Read(offset_));
+    return absl::OkStatus();
+  }
+
+ private:
+  const DifferenceSpool& spool_;
+  const JoinVisitor visit_;
+  std::uint64_t offset_ = 0;
+  std::optional<KeyDifference> next_;
+};
+
+}  // namespace
+
+bool HaveSameContent(const mvccpb::KeyValue& a, const mvccpb::KeyValue& b) {
+  return IsLive(a) == IsLive(b) && a.lease() == b.lease() && a.value() == b.value();
+}
+
+absl::Status JoinWithKeys(const DifferenceSpool& spool, const KeySelection& keys, TimelinePoint point,
+                          JoinVisitor visit) {
+  SpoolJoin join(spool, visit);
+  CAIRN_RETURN_IF_ERROR(join.Advance());
+  const auto take = [&join](const mvccpb::KeyValue& kv) { return join.Take(kv); };
+  CAIRN_RETURN_IF_ERROR(point.timeline->ForEachKey(keys, point.revision, take));
+  return join.VisitSpooledBelow(std::nullopt);
+}
+
+absl::Status ForEachDifference(const KeySelection& keys, TimelinePoint before, TimelinePoint after,
+                               absl::FunctionRef<absl::Status(const KeyDifference&)> visit) {
+  DifferenceSpool spool;
+  const auto keep = [&spool](const mvccpb::KeyValue& kv) { return spool.Append({.before = kv}); };
+  CAIRN_RETURN_IF_ERROR(before.timeline->ForEachKey(keys, before.revision, keep));
+  return JoinWithKeys(spool, keys, after, [visit](const KeyDifference& spooled, const mvccpb::KeyValue& kv) {
+    return HaveSameContent(spooled.before, kv) ? absl::OkStatus()
+                                               : visit({.before = spooled.before, .after = kv});
+  });
+}
+
+}  // namespace cairn::ctl

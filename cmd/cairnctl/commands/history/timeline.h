@@ -1,0 +1,41 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include "cmd/cairnctl/commands/history/key_selection.h"
+#include "etcd/kv.pb.h"
+#include "kv/model/moment.h"
+
+namespace cairn::ctl {
+
+// A deleted or absent key has version 0.
+inline bool IsLive(const mvccpb::KeyValue& kv) { return kv.version() != 0; }
+
+// The past of a key space. An error of a visitor ends the call and is returned.
+class Timeline {
+ public:
+  using KeyVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&)>;
+  using ChangeVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&, const kv::Stamp&)>;
+
+  virtual ~Timeline() = default;
+
+  // The span that could be read when the timeline was opened.
+  [[nodiscard]] virtual kv::Revision oldest() const = 0;
+  [[nodiscard]] virtual kv::Revision newest() const = 0;
+
+  virtual absl::StatusOr<kv::Revision> Resolve(const kv::Moment& moment) = 0;
+  // In key order.
+  virtual absl::Status ForEachKey(const KeySelection& keys, kv::Revision at, KeyVisitor visit) = 0;
+  // Oldest first. An `after` of 0 stands for all changes that are kept.
+  virtual absl::Status ForEachChange(const KeySelection& keys, kv::Revision after, kv::Revision through,
+                                     ChangeVisitor visit) = 0;
+};
+
+// One revision of a timeline.
+struct TimelinePoint {
+  Timeline* timeline;
+  kv::Revision revision;
+};
+
+}  // namespace cairn::ctl

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/history/change_report.h"
+#include "cmd/cairnctl/commands/history/cluster_timeline.h"
+
+namespace cairn::ctl {
+
+// The flags and timelines that history, diff and undo share.
+class TimelineCommand : public Command {
+ public:
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final;
+
+ protected:
+  struct Query {
+    KeySelection keys;
+    std::optional<kv::Moment> from = std::nullopt;
+    std::optional<kv::Moment> to = std::nullopt;
+  };
+  struct Timelines {
+    std::unique_ptr<ClusterTimeline> cluster;  // Null if the archive suffices.
+    std::unique_ptr<Timeline> archive;         // Null without --archive.
+
+    [[nodiscard]] Timeline& past() const { return archive != nullptr ? *archive : *cluster; }
+    [[nodiscard]] TimelinePoint now() const { return {cluster.get(), cluster->newest()}; }
+    [[nodiscard]] absl::StatusOr<TimelinePoint> At(const kv::Moment& moment) const;
+  };
+
+  void AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help);
+  [[nodiscard]] absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, bool needs_cluster) const;
+  virtual absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) = 0;
+
+ private:
+  [[nodiscard]] absl::StatusOr<Query> QueryOf(const std::vector<std::string>& arguments) const;
+  [[nodiscard]] absl::StatusOr<std::optional<kv::Moment>> MomentOf(std::string_view flag,
+                                                                   const std::string& text) const;
+
+  const FlagSet* flags_ = nullptr;
+  SelectionFlags selection_;
+  std::string from_;
+  std::string to_;
+  bool full_values_ = false;
+};
+
+}  // namespace cairn::ctl

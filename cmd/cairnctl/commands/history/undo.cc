@@ -1,0 +1,194 @@
+#include <absl/strings/ascii.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cmd/cairnctl/cli/line_reader.h"
+#include "cmd/cairnctl/commands/history/known_leases.h"
+#include "cmd/cairnctl/commands/history/timeline_command.h"
+#include "cmd/cairnctl/commands/history/undo_writer.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kUndoUsage = {
+    .path = "undo",
+    .arguments = "<key> [range_end]",
+    .summary = "Takes keys back to an earlier moment, by writing new revisions",
+    .details =
+        "Shows the keys to create (+), delete (-), change (~) and skip (!), and asks before it writes.\n"
+        "Skips keys whose lease has ended. Never overwrites a key that changed after the plan was made;\n"
+        "the exit code is then 1. A moment is a revision, an RFC 3339 time, or a duration before now.",
+    .examples =
+        "cairnctl undo /app/ --prefix --to 10m\n"
+        "cairnctl undo /app/ --prefix --from 1201 --to 1200    only the changes of revision 1201\n"
+        "cairnctl undo --kubernetes-namespace shop --to 2m --dry-run\n"
+        "cairnctl undo /app/ --prefix --to 2d --archive s3://bucket/prod --yes",
+};
+
+using UndoState = UndoPlan::State;
+
+constexpr std::int64_t kUndoStepsShown = 50;
+
+absl::Status ListPendingSteps(const UndoPlan& plan, std::int64_t limit, ChangeReport& report) {
+  std::int64_t pending = 0;
+  for (const UndoPlan::Step& step : plan.steps) {
+    if (step.state != UndoState::kPending || ++pending > limit) continue;
+    CAIRN_ASSIGN_OR_RETURN(const KeyDifference write, plan.WriteOf(step));
+    CAIRN_RETURN_IF_ERROR(report.Difference(write));
+  }
+  if (pending > limit) report.Line(fmt::format("... and {} more; --dry-run lists all", pending - limit));
+  return absl::OkStatus();
+}
+
+absl::Status ReportSkippedStep(UndoState state, const mvccpb::KeyValue& wanted, ChangeReport& report) {
+  if (state == UndoState::kChanged) return report.Skipped(wanted.key(), "changed", "it has changed since");
+  if (state == UndoState::kLeaseEnded)
+    return report.Skipped(wanted.key(), "lease_ended",
+                          fmt::format("its lease {:x} has ended", wanted.lease()));
+  return report.Skipped(wanted.key(), "too_large", "a transaction with it exceeds --max-request-bytes");
+}
+
+// Lists the skipped steps that are not yet `listed`.
+absl::Status ListSkippedSteps(const UndoPlan& plan, std::vector<bool>& listed, ChangeReport& report) {
+  listed.resize(plan.steps.size());
+  for (std::size_t i = 0; i < plan.steps.size(); ++i) {
+    const UndoPlan::Step& step = plan.steps[i];
+    if (listed[i] || step.state == UndoState::kPending || step.state == UndoState::kWritten) continue;
+    listed[i] = true;
+    CAIRN_ASSIGN_OR_RETURN(const KeyDifference write, plan.WriteOf(step));
+    CAIRN_RETURN_IF_ERROR(ReportSkippedStep(step.state, write.after, report));
+  }
+  return absl::OkStatus();
+}
+
+std::string UndoSummary(const UndoPlan& plan, const UndoPoints& points) {
+  const auto count = [&plan](bool exists, bool existed) {
+    return std::ranges::count_if(plan.steps, [=](const UndoPlan::Step& step) {
+      return step.state == UndoState::kPending && step.exists == exists && (step.created != 0) == existed;
+    });
+  };
+  return fmt::format("From revision {} back to {}: {} to create, {} to change, {} to delete, {} skipped.",
+                     points.from.revision, points.to.revision, count(false, true), count(true, true),
+                     count(true, false), std::ssize(plan.steps) - plan.Count(UndoState::kPending));
+}
+
+absl::Status ConfirmUndo(CommandContext& context) {
+  context.Err("Write these changes? [y/N] ");
+  const std::optional<std::string> line = LineReader(stdin).Next();
+  if (!line) {
+    context.Err("\n");
+    return absl::CancelledError(
+        "nothing was written, because the input has ended; --yes writes without asking");
+  }
+  const std::string reply = absl::AsciiStrToLower(absl::StripAsciiWhitespace(*line));
+  return reply == "y" || reply == "yes" ? absl::OkStatus() : absl::CancelledError("nothing was written");
+}
+
+class UndoCommand final : public TimelineCommand {
+ public:
+  const Usage& usage() const override { return kUndoUsage; }
+  void AddFlags(FlagSet& flags) override {
+    AddTimelineFlags(flags, "keep the changes after this moment; default: now",
+                     "the moment to go back to; required");
+    flags.Add("dry-run", &dry_run_, "list the whole plan and write nothing")
+        .Add("yes", &yes_, "write without asking");
+  }
+
+ private:
+  absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
+    if (!query.to)
+      return BadArguments("undo needs --to: a revision, an RFC 3339 time, or a duration such as 10m");
+    if (report.json() && !yes_ && !dry_run_)
+      return BadArguments("with -w json, undo needs --yes or --dry-run");
+    CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/true));
+    CAIRN_ASSIGN_OR_RETURN(const UndoPoints points, PointsOf(query, timelines));
+    KnownLeases leases(context);
+    CAIRN_ASSIGN_OR_RETURN(plan_,
+                           PlanUndo(query.keys, points, [&](std::int64_t id) { return leases.Exists(id); }));
+    CAIRN_RETURN_IF_ERROR(ShowPlan(points, report));
+    const v1::ResolveResponse& member = timelines.cluster->present();
+    UndoWriter writer(context, plan_,
+                      {.operations = member.max_txn_ops(), .bytes = member.max_request_bytes()});
+    absl::Status status = dry_run_ ? absl::OkStatus() : Write(context, points, writer);
+    status.Update(ShowResult(writer.written(), timelines.archive != nullptr, report));
+    const std::int64_t left = plan_.Count(UndoState::kChanged) + plan_.Count(UndoState::kTooLarge);
+    if (!status.ok() || dry_run_ || left == 0) return status;
+    return absl::AbortedError(fmt::format("{} of {} keys could not be taken back", left, plan_.steps.size()));
+  }
+
+  static absl::StatusOr<UndoPoints> PointsOf(const Query& query, const Timelines& timelines) {
+    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint to, timelines.At(*query.to));
+    UndoPoints points{.to = to, .from = timelines.now(), .now = timelines.now()};
+    if (!query.from) return points;
+    // The cluster is asked first, because the archive lags or may be that of another cluster.
+    const absl::StatusOr<kv::Revision> from = timelines.cluster->Resolve(*query.from);
+    if (from.ok()) {
+      points.from.revision = *from;
+    } else if (timelines.archive != nullptr && absl::IsOutOfRange(from.status())) {
+      CAIRN_ASSIGN_OR_RETURN(points.from, timelines.At(*query.from));
+    } else {
+      return from.status();
+    }
+    if (points.from.timeline == to.timeline && points.from.revision < to.revision) {
+      return BadArguments(
+          fmt::format("undo goes back in time, but --from (revision {}) is before --to (revision {})",
+                      points.from.revision, to.revision));
+    }
+    return points;
+  }
+
+  absl::Status ShowPlan(const UndoPoints& points, ChangeReport& report) {
+    report.Field("from", points.from.revision.value());
+    report.Field("to", points.to.revision.value());
+    report.BeginList("plan");
+    CAIRN_RETURN_IF_ERROR(
+        ListPendingSteps(plan_, dry_run_ || report.json() ? INT64_MAX : kUndoStepsShown, report));
+    report.BeginList("skipped");
+    CAIRN_RETURN_IF_ERROR(ListSkippedSteps(plan_, listed_, report));
+    report.Line(UndoSummary(plan_, points));
+    return report.Flush();
+  }
+
+  absl::Status Write(CommandContext& context, const UndoPoints& points, UndoWriter& writer) const {
+    if (plan_.Count(UndoState::kPending) == 0) return absl::OkStatus();
+    const std::string resume =
+        fmt::format("repeat the command with --from {} --to {}", points.from.revision, points.to.revision);
+    CAIRN_ASSIGN_OR_RETURN(const bool atomic, writer.FitsOneTransaction());
+    if (!atomic)
+      context.Err(fmt::format("This takes several transactions. If it is interrupted, {}\n", resume));
+    if (!yes_) CAIRN_RETURN_IF_ERROR(ConfirmUndo(context));
+    absl::Status status = writer.Write();
+    if (!status.ok() && plan_.Count(UndoState::kPending) > 0)
+      context.Err(fmt::format("To write the remaining keys, {}\n", resume));
+    return status;
+  }
+
+  absl::Status ShowResult(const UndoWriter::Written& written, bool archive, ChangeReport& report) {
+    CAIRN_RETURN_IF_ERROR(ListSkippedSteps(plan_, listed_, report));
+    const std::int64_t keys = plan_.Count(UndoState::kWritten);
+    report.Field("written", keys);
+    report.Field("transactions", written.transactions);
+    report.Field("first_revision", written.first_revision);
+    report.Field("last_revision", written.last_revision);
+    if (keys > 0) {
+      report.Line(fmt::format(
+          "Wrote {} key{} in {} transaction{}. To undo this, repeat the command {}with --from {} --to {}",
+          keys, keys == 1 ? "" : "s", written.transactions, written.transactions == 1 ? "" : "s",
+          archive ? "without --archive and " : "", written.last_revision, written.first_revision - 1));
+    }
+    return report.Finish();
+  }
+
+  bool dry_run_ = false;
+  bool yes_ = false;
+  UndoPlan plan_;
+  std::vector<bool> listed_;  // The skipped steps that the report has named.
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewUndoCommand() { return std::make_unique<UndoCommand>(); }
+
+}  // namespace cairn::ctl
