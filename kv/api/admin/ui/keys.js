@@ -45,6 +45,16 @@ function keyItem(key, label, selected) {
   return make("li", {}, make("button", attributes, ...displayBytes(key, KEY_BYTES_SHOWN)), make("span", {class: "note"}, label));
 }
 
+// When and by whom `key` was changed at `revision`.
+async function stampNote(key, revision) {
+  const request = {key, first_revision: revision, last_revision: revision, keys_only: true, serializable: true};
+  const {changes, error} = await call("cairn/history/changes", request).catch((failure) => ({error: failure.message}));
+  if (error && !/compacted/.test(error)) return note(error);
+  const {unix_ms, user, lease_expiry} = changes?.[0] ?? {};
+  return make("p", {class: "note stamp"}, unix_ms ? timeText(unix_ms) : "Time unknown", lease_expiry ? ", by lease expiry" : "",
+    ...(user ? [", by ", ...displayBytes(user, KEY_BYTES_SHOWN)] : []));
+}
+
 // Appends the versions at `revision` and before, back to the key's creation. Revision 0 is the current one.
 async function appendVersions(list, key, revision) {
   try {
@@ -52,7 +62,7 @@ async function appendVersions(list, key, revision) {
       const kv = (await readRange({key, revision: String(revision)})).kvs?.[0];
       if (!kv) return list.append(note("The key does not exist."));
       list.append(note(`Version ${kv.version}, revision ${kv.mod_revision}${kv.lease ? `, lease ${hexId(kv.lease)}` : ""}`),
-        make("pre", {class: "bytes"}, ...displayBytes(kv.value, VALUE_BYTES_SHOWN)));
+        await stampNote(key, kv.mod_revision), make("pre", {class: "bytes"}, ...displayBytes(kv.value, VALUE_BYTES_SHOWN)));
       if (kv.version === "1") return;
       revision = BigInt(kv.mod_revision) - 1n;
     }
@@ -112,7 +122,9 @@ class KeyBrowser {
     this.#show();
     const list = make("div", {}, make("p", {class: "bytes"}, ...displayBytes(key, VALUE_BYTES_SHOWN)));
     const last = this.#changes.find(({kv}) => kv.key === key);
-    if (last?.type === "DELETE") list.append(note(`Deleted at revision ${last.kv.mod_revision}`));
+    if (last?.type === "DELETE") {
+      list.append(note(`Deleted at revision ${last.kv.mod_revision}`), await stampNote(key, last.kv.mod_revision));
+    }
     await appendVersions(list, key, last?.type === "DELETE" ? BigInt(last.kv.mod_revision) - 1n : 0n);
     if (this.#closed || this.#selected !== key) return;
     byId("history").replaceChildren(list);

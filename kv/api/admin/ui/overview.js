@@ -78,5 +78,6 @@ function showOverview({header, members, merged_findings: findings = []}) {
   showFigures(members, own, leader);
   update(byId("findings"), findings.map(findingCard));
   update(byId("members"), members.map((report) => memberRow(report, leader)));
+  showRecovery(members);
   showCharts(members);
 }
