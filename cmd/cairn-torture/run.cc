@@ -91,6 +91,13 @@ int Run(int argc, char** argv) {
       ->delimiter(',');
   app.add_flag("--namespaces", options.namespaces,
                "a network namespace for each node instead of proxies between them (needs root)");
+  app.add_flag("--archive", options.archive,
+               "write an archive, and compare restores from it with the cluster's states")
+      ->excludes("--endpoints");
+  app.add_option("--restores", options.restores, "how many revisions to restore")
+      ->check(CLI::Range(2, 200))
+      ->needs("--archive")
+      ->capture_default_str();
   AddCredentialFlags(app, options);
   AddServerFlags(app, options);
   app.get_option("--secure")->excludes("--endpoints");

@@ -21,11 +21,9 @@
 namespace cairn::torture {
 namespace {
 
-// The default server: the system's etcd, or the cairnd next to this program.
-std::string ServerOf(const std::string& target) {
-  if (target == "etcd") return "/usr/bin/etcd";
+std::string NextToThisProgram(const char* name) {
   std::error_code error;
-  return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "cairnd").string();
+  return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / name).string();
 }
 
 std::string_view InCapitals(jepsen::RunVerdict verdict) {
@@ -41,7 +39,9 @@ std::string_view InCapitals(jepsen::RunVerdict verdict) {
 }
 
 void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
-  if (options.server.empty()) options.server = ServerOf(options.target);
+  if (options.server.empty())
+    options.server = options.target == "etcd" ? "/usr/bin/etcd" : NextToThisProgram("cairnd");
+  options.cairnctl = NextToThisProgram("cairnctl");
   if (options.folder.empty()) {
     const std::time_t now = std::time(nullptr);
     std::tm local{};
@@ -64,6 +64,10 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
 int RunAndPrint(const jepsen::RunOptions& options) {
   if (options.endpoints.empty() && access(options.server.c_str(), X_OK) != 0) {
     fmt::print(stderr, "Error: {} cannot be run; --server names another\n", options.server);
+    return kUndecided;
+  }
+  if (options.archive && (options.target != "cairn" || access(options.cairnctl.c_str(), X_OK) != 0)) {
+    fmt::print(stderr, "Error: --archive needs --target cairn and {}\n", options.cairnctl);
     return kUndecided;
   }
   jepsen::InterruptOnSignals();

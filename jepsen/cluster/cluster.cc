@@ -42,6 +42,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     cluster->links_ = cluster->proxies_.get();
   }
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(3 * options.nodes));
+  if (options.archive)
+    CAIRN_RETURN_IF_ERROR(cluster->archive_.emplace(options.directory + "/archive").Create());
   std::string members;
   for (std::size_t i = 0; i < options.nodes; ++i) {
     const std::string name = fmt::format("{}{}", options.name_prefix, i + 1);
@@ -64,6 +66,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
       CAIRN_ASSIGN_OR_RETURN(mutual_tls, PrepareMutualTls(options.directory + "/certs", config.address));
     }
     std::vector<std::string> flags = mutual_tls.server_flags;
+    if (options.archive) std::ranges::copy(cluster->archive().flags(), std::back_inserter(flags));
     flags.insert(flags.end(), options.flags.begin(), options.flags.end());
     CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint,
                            kv::client::ParseEndpoint(config.url(config.client_port), mutual_tls.client));

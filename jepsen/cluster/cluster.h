@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "jepsen/cluster/archive_destination.h"
 #include "jepsen/cluster/clock_gain.h"
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/namespaces.h"
@@ -35,6 +36,7 @@ struct ClusterOptions {
   Namespaces* namespaces = nullptr;
   bool secure = false;  // Mutual TLS on client and peer ports; certificates are written to `directory`/certs.
   std::string name_prefix = "n";  // Followed by the number, in the name of a member.
+  bool archive = false;           // The members write one to `directory`/archive.
 };
 
 // A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
@@ -54,6 +56,7 @@ class Cluster {
   const std::vector<kv::client::Endpoint>& endpoints() const { return endpoints_; }
   kv::client::Client& client() { return *client_; }
   ClockGain& clock_gain() { return clock_gain_; }
+  const ArchiveDestination& archive() const { return archive_.value(); }
 
   absl::Status StartAll();
   absl::Status Start(std::size_t node);
@@ -93,6 +96,7 @@ class Cluster {
   Cluster() = default;
 
   ClockGain clock_gain_;
+  std::optional<ArchiveDestination> archive_;
   std::unique_ptr<Network> proxies_;  // Null with namespaces, or if external.
   Links* links_ = nullptr;
   std::vector<std::unique_ptr<Node>> nodes_;

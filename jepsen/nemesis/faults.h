@@ -44,4 +44,7 @@ std::unique_ptr<Nemesis> MakeDeposedLeader();
 std::unique_ptr<Nemesis> MakeStaleLeader();
 std::unique_ptr<Nemesis> MakeAlarm();
 
+std::unique_ptr<Nemesis> MakeArchiveOutage();
+std::unique_ptr<Nemesis> MakeArchiveFlapping();
+
 }  // namespace cairn::jepsen

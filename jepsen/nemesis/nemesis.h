@@ -39,6 +39,7 @@ enum class Layer : std::uint8_t {
   kNetwork,
   kDisk,
   kClock,
+  kDestination,
   // The following layers exclude each other. They start in a healthy cluster, which must be healthy again
   // before the next round of faults.
   kMembers,
@@ -54,6 +55,7 @@ enum class Prerequisite : std::uint8_t {
   kCairn,      // Features of cairnd, such as the test clock and checksums on all data.
   kSmallDisk,  // Permission to mount.
   kProxies,    // Links that can be degraded, not only cut.
+  kArchive,
 };
 
 // An entry of the table in registry.cc.

@@ -94,6 +94,17 @@ const std::vector<NemesisKind>& NemesisKinds() {
        {kThreeNodes, kProxies, kCairn},
        MakeStaleLeader},
       {"alarm", "NOSPACE is raised, and must survive a restart", kExclusive, {kCairn}, MakeAlarm},
+
+      {"archive-outage",
+       "the archive's destination fails or is absent",
+       kDestination,
+       {kArchive},
+       MakeArchiveOutage},
+      {"archive-flapping",
+       "it fails in the middle of operations",
+       kDestination,
+       {kArchive},
+       MakeArchiveFlapping},
   };
   return kinds;
 }

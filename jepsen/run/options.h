@@ -61,6 +61,10 @@ struct RunOptions {
   std::optional<int> max_rate;  // Steps per second and workload.
   bool fixed_sizes = false;     // Do not draw sizes from the seed (server_sizes.h).
 
+  bool archive = false;  // See archive_check.h.
+  std::size_t restores = 8;
+  std::string cairnctl;  // Its path.
+
   std::string folder;   // Output directory; created if missing.
   bool keep = false;    // Keep the data directories after a pass.
   std::string command;  // The command line that repeats the run.

@@ -17,6 +17,7 @@
 #include "jepsen/checker/check_file.h"
 #include "jepsen/checker/known_bugs.h"
 #include "jepsen/report/write_report.h"
+#include "jepsen/run/archive_check.h"
 #include "jepsen/run/failover.h"
 #include "jepsen/run/fault_log.h"
 #include "jepsen/run/fault_schedule.h"
@@ -85,6 +86,7 @@ class Torture {
   std::unique_ptr<Namespaces> namespaces_;  // Null with proxies.
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<Migration> migration_;  // Null unless the run begins on etcd.
+  std::optional<ArchiveCheck> archive_;
   std::unique_ptr<HistoryWriter> writer_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<FaultLog> faults_;
@@ -93,6 +95,7 @@ class Torture {
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::string version_;   // The servers' version.
   std::string failover_;  // Summary of the failover times.
+  std::string restores_;  // Summary of the archive check.
   std::string sizes_;
   LogMonitor monitor_;
   RunChecks checks_;
@@ -130,7 +133,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       .logs = PathOf("logs"),
       .seed = options_.seed,
       .bare = options_.kills || (options_.failover && options_.failover->fault != LeaderFault::kIsolate),
-      .secure = options_.secure};
+      .secure = options_.secure,
+      .archive = options_.archive};
   if (options_.target == "cairn" && !cluster.bare) {
     const ServerSizes sizes =
         options_.fixed_sizes || options_.failover ? ServerSizes() : DrawServerSizes(options_.seed);
@@ -140,6 +144,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
     fmt::print(stderr, "sizes: {}\n", sizes_);
   }
   if (options_.secure) cluster.flags.emplace_back("--bcrypt-cost=4");
+  if (options_.archive)
+    cluster.flags.push_back(fmt::format("--backup-interval={}s", 10 + options_.time.count() / 5));
   std::istringstream flags(options_.server_flags);
   for (std::string flag; flags >> flag;) cluster.flags.push_back(flag);
   if (options_.namespaces) MakeNamespaces();
@@ -204,6 +210,7 @@ absl::Status Torture::StartCluster() {
   CAIRN_RETURN_IF_ERROR(Annotate(cluster_->WaitAllServing(kStartUp), "the cluster does not start"));
   if (options_.secure) CAIRN_RETURN_IF_ERROR(Annotate(EnableAuth(), "cannot enable auth"));
   for (const std::string& note : nemeses_.notes) fmt::print(stderr, "{}\n", note);
+  if (options_.archive) CAIRN_RETURN_IF_ERROR(archive_.emplace(*cluster_, options_).Start());
   return ReadVersion();
 }
 
@@ -314,6 +321,13 @@ void Torture::Execute() {
   if (healed.ok()) checks_.Add("members are equal", CheckEqualHashes(*cluster_));
   if (healed.ok() && migration_) checks_.Add("digests are equal", CheckEqualDigests(*cluster_));
   workloads_.clear();
+  if (healed.ok() && archive_) {
+    progress.SetStatus("restoring from the archive");
+    const absl::StatusOr<std::string> restores = archive_->Finish();
+    checks_.Add("restores are equal", restores.status());
+    restores_ = restores.value_or("");
+  }
+  archive_.reset();
 }
 
 // ---- Results ----
@@ -358,6 +372,7 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
                   faults_->count(), options_.seed);
   if (options_.migration && faults_->count() > 0)
     verdict_line = fmt::format("{}; {}", faults_->Outcomes(), verdict_line);
+  if (!restores_.empty()) verdict_line = fmt::format("{}; {}", restores_, verdict_line);
   if (!failover_.empty()) verdict_line = fmt::format("fail-over: {}; {}", failover_, verdict_line);
   if (run_verdict != RunVerdict::kPass)
     verdict_line = fmt::format("{} ({})", checks_.reasons(), verdict_line);

@@ -29,6 +29,9 @@ std::string UnavailableReason(const NemesisKind& kind, const RunOptions& options
       case Prerequisite::kSmallDisk:
         if (!capabilities.mounts) return "it needs permission to mount a small disk";
         break;
+      case Prerequisite::kArchive:
+        if (!options.archive) return "it needs --archive";
+        break;
       case Prerequisite::kProxies:
         if (!capabilities.has_proxies) return "links between namespaces are either up or down";
         break;
