@@ -40,6 +40,8 @@ cairn_fuzz_target(log_records kLogRecords SOURCES ${fuzz_log_sources} DEPS cairn
 cairn_fuzz_target(peer_messages kPeerMessages SOURCES peer_messages.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
 cairn_fuzz_target(snapshot_chunks kSnapshotChunks SOURCES snapshot_chunks.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
 cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DEPS cairn_base Boost::headers)
+cairn_fuzz_target(moment_text kMomentText SOURCES stamps.cc DEPS cairn_store)
+cairn_fuzz_target(stamp_rows kStampRows SOURCES stamps.cc DEPS cairn_store)
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
 cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/directory/store_directory.cc
   DEPS ${fuzz_backup_deps})
@@ -54,7 +56,7 @@ cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_j
 cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
 
 cairn_test(fuzz_smoke_test
-  SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stored_bytes.cc
+  SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stamps.cc stored_bytes.cc
           etcd_files.cc etcd_recovery.cc jwt_claims.cc objects.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
   DEPS cairn_api cairn_backup cairn_convert_core cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
        cairn_objects ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}

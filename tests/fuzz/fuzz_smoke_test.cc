@@ -68,7 +68,8 @@ INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                          ::testing::Values(&kLogRecords, &kPeerMessages, &kSnapshotChunks, &kFirstBytes,
                                            &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText,
                                            &kEtcdDatabase, &kEtcdRecovery, &kEtcdWal, &kJwtClaims,
-                                           &kObjectSettings, &kAwsResponses, &kEncryptedObject),
+                                           &kObjectSettings, &kAwsResponses, &kEncryptedObject, &kMomentText,
+                                           &kStampRows),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

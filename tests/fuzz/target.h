@@ -20,6 +20,8 @@ extern const Target kPeerMessages;
 extern const Target kSnapshotChunks;
 extern const Target kFirstBytes;
 extern const Target kStoredBytes;
+extern const Target kMomentText;
+extern const Target kStampRows;
 extern const Target kBackupFile;
 extern const Target kHistoryText;
 extern const Target kPemText;

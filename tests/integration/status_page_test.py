@@ -154,6 +154,8 @@ class StatusPageTest(unittest.TestCase):
         self.expect("h1", "no quorum")
         self.submit(prefix="app/")
         self.expect("#keys button", ["app/key"])
+        self.click("#keys button")
+        self.expect("#history .stamp", "Z, by root")
         self.click("#logout")
         self.expect("h1", ["This member has no leader"])
         self.assertNotIn("app/key", self.browser.page_source)

@@ -45,6 +45,22 @@ class UpgradeTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
 
+    def test_times_are_known_only_where_new_binaries_wrote_and_applied_them(self):
+        with Cluster(RELEASED) as cluster:
+            node, old = cluster.nodes[:2]
+            for binary in (cairnd_from_environment(), RELEASED, cairnd_from_environment()):
+                self.replace_binary(cluster, node, binary, needs_snapshot=False)
+                Rpc(old.client).Put(key=b"k")
+                rpc = Rpc(node.client)
+                lease = rpc.LeaseGrant(TTL=600).ID
+                rpc.DeleteRange(key=b"k")
+                rpc.Txn(success=[{"request_put": {"key": b"k", "lease": lease}}])
+                rpc.LeaseRevoke(ID=lease)
+            wait_for_equal_hashes(cluster.nodes)
+            times = [change.unix_ms for change in rpc.Changes(key=b"k").changes]
+            self.assertEqual([int(time > 0) for time in times], [0, 1, 1, 1, 0, 0, 0, 0, 0, 1, 1, 1])
+            self.assertIn("revisions 6 to 10 have no time", outcome(rpc.Resolve, unix_ms=times[3]))
+
     def check_users_survive_the_upgrade(self, cluster):
         """For a release that has users already."""
         enable(cluster.nodes[0]).Put(key=b"k")

@@ -72,7 +72,8 @@ absl::Status ClusterTimeline::ForEachKey(const KeySelection& keys, kv::Revision 
   request.set_count_only(true);
   const absl::StatusOr<pb::RangeResponse> total =
       context_.client().kv().Get(request, context_.call_options());
-  if (!total.ok()) return ExplainHistoryError(total.status());
+  // The count serves only the progress lines, so a range that is too large to count in time is still read.
+  if (!total.ok() && !absl::IsDeadlineExceeded(total.status())) return ExplainHistoryError(total.status());
   request.set_count_only(false);
   const std::string step = fmt::format("Reading revision {}", at);
   std::uint64_t done = 0;
@@ -81,7 +82,7 @@ absl::Status ClusterTimeline::ForEachKey(const KeySelection& keys, kv::Revision 
       ++done;
       if (keys.Includes(kv.key())) CAIRN_RETURN_IF_ERROR(visit(kv));
     }
-    return progress_(step, done, static_cast<std::uint64_t>(total->count()));
+    return progress_(step, done, total.ok() ? static_cast<std::uint64_t>(total->count()) : 0);
   };
   return ExplainHistoryError(context_.client().kv().Stream(request, context_.call_options(), take));
 }

@@ -8,6 +8,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "cairn/follow.pb.h"
+#include "cairn/history.pb.h"
 #include "cairn/members.pb.h"
 #include "cairn/session.pb.h"
 #include "etcd/rpc.pb.h"
@@ -24,7 +25,7 @@ std::set<std::string> DefinedMethods() {
   std::set<std::string> defined;
   for (const google::protobuf::FileDescriptor* file :
        {etcdserverpb::RangeRequest::descriptor()->file(), v3lockpb::LockRequest::descriptor()->file(),
-        v3electionpb::CampaignRequest::descriptor()->file(),
+        v3electionpb::CampaignRequest::descriptor()->file(), cairn::v1::ResolveRequest::descriptor()->file(),
         grpc::health::v1::HealthCheckRequest::descriptor()->file(),
         cairn::v1::ReplaceRequest::descriptor()->file(), cairn::v1::DiagnoseRequest::descriptor()->file(),
         cairn::v1::MigrationRequest::descriptor()->file(),

@@ -1,0 +1,259 @@
+"""`cairnctl history`, `diff` and `undo`, and the times and users behind them."""
+
+import base64
+import json
+import random
+import re
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import Background, ctl
+from rpc import Rpc, outcome
+from users import DENIED, FAST, add_user, enable, login, password, prefix
+
+APP = ("app/", "--prefix")
+
+
+def history(node, *arguments):
+    return json.loads(ctl(node.client, "history", *arguments, "-w", "json"))["changes"]
+
+
+def keys_of(items):
+    return [base64.b64decode(item["key"]).decode() for item in items]
+
+
+def suggested(output):
+    return re.findall(rb"--from \d+ --to \d+", output)[-1].split()
+
+
+class HistoryCase(unittest.TestCase):
+    def start(self, *flags, nodes=1):
+        self.cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes, [*FAST, *flags]))
+        self.node = self.cluster.nodes[0]
+        self.rpc = Rpc(self.node.client)
+
+    def ctl(self, *arguments, **options):
+        return ctl(self.node.client, *arguments, **options)
+
+    def put(self, lease=0, **values):
+        """Writes below app/, and returns the last revision as an argument."""
+        for key, value in values.items():
+            response = self.rpc.Put(key=b"app/" + key.encode(), value=value.encode(), lease=lease)
+        return str(response.header.revision)
+
+    def wipe(self):
+        return self.rpc.DeleteRange(**prefix("app")).header.revision
+
+    def state(self, revision=0):
+        return {kv.key[4:].decode(): kv.value.decode() for kv in self.rpc.Range(**prefix("app"), revision=int(revision)).kvs}
+
+    def undo_after(self, interference, *arguments):
+        """Calls `interference` between the plan and the confirmation. Returns the exit code and all output."""
+        with Background(self.node.client, "undo", *APP, *arguments) as undo:
+            undo.expect(b"[y/N]")
+            interference()
+            undo.process.communicate(b"y\n", timeout=60)
+            return undo.process.returncode, undo.output()
+
+
+class HistoryTest(HistoryCase):
+    def test_members_agree_on_times_and_users_also_after_a_crash(self):
+        self.start(nodes=3)
+        root = enable(self.node)
+        add_user(root, "app")
+        as_app = ("--user", f"app:{password('app')}")
+        root.Put(key=b"app/a")
+        ctl(self.cluster.nodes[1].client, "del", "app/a", *as_app)
+        ctl(self.cluster.nodes[2].client, "put", "--from-file", "-", *as_app, stdin=b"app/b\tpipelined\n")
+        login(self.node, "app").Lock(name=b"app/lock", lease=root.LeaseGrant(TTL=3).ID)
+        wait_for(lambda: root.Range(**prefix("app")).count == 1, "the lease to expire")
+        changes = history(self.node, *APP, *as_app)
+        self.assertEqual([(change["user"], change["type"]) for change in changes],
+                         [("root", "PUT"), ("app", "DELETE"), ("app", "PUT"), ("app", "PUT"), (None, "EXPIRE")])
+        times = [change["time"] for change in changes]
+        self.assertEqual(times, sorted(filter(None, times)))
+        self.assertEqual(history(self.node, *APP, *as_app, "--from", times[3]), changes[4:])
+        self.node.kill()
+        self.node.start()
+        self.cluster.wait_ready()
+        for node in self.cluster.nodes:
+            self.assertEqual(history(node, *APP, *as_app), changes)
+
+    def test_a_backup_carries_the_times(self):
+        self.start()
+        self.put(a="1", b="2")
+        changes, backup = history(self.node, *APP), self.cluster.directory / "backup"
+        self.ctl("snapshot", "save", backup)
+        self.node.kill()
+        self.node.data = self.cluster.directory / "restored"
+        self.ctl("snapshot", "restore", backup, "--bump-revision=0", "--data-dir", self.node.data, "--name", self.node.name,
+                 "--initial-cluster", self.cluster.founders, "--initial-advertise-peer-urls", self.node.peer_url)
+        self.node.start()
+        self.cluster.wait_ready()
+        self.assertEqual(history(self.node, *APP), changes)
+
+    def test_permissions(self):
+        self.start()
+        good = self.put(a="1")
+        self.put(a="2")
+        add_user(enable(self.node), "app", "READ")
+        as_app = ("--user", f"app:{password('app')}")
+        self.assertEqual(outcome(login(self.node, "app").Changes, key=b"app/", range_end=b"b"), DENIED)
+        for command in (("history",), ("diff", "--from", good), ("undo", "--dry-run", "--to", good)):
+            self.assertIn(b"app/a", self.ctl(*command, *APP, *as_app))
+            self.assertIn(b"permission denied", self.ctl(*command, "app", "--prefix", *as_app, code=1))
+            self.assertIn(b"user name is empty", self.ctl(*command, *APP, code=1))
+        self.assertIn(b"permission denied", self.ctl("undo", *APP, "--to", good, "--yes", *as_app, code=1))
+
+    def test_text_is_safe_and_shows_where_values_differ(self):
+        self.start()
+        first = self.put(long="x" * 100 + "old", gone="1", same="1")
+        self.put(long="x" * 100 + "new", same="1")
+        self.rpc.DeleteRange(key=b"app/gone")
+        self.rpc.Put(key=b"app/\x1b[2J\n", value=b"\xff\r" + "\u202e".encode())
+        self.assertEqual(self.ctl("diff", *APP, "--from", first).decode().splitlines(), [
+            r'+ "app/\x1b[2J\n" "\xff\r\u202e"', '- app/gone "1"',
+            '~ app/long ..."xxxxxxxxxxxxxxxxold" (103 bytes) -> ..."xxxxxxxxxxxxxxxxnew" (103 bytes)'])
+        self.assertRegex(self.ctl("history", *APP), rb"\A([ -~]+\n){7}\Z")
+
+    def test_bad_moments_name_the_cause_and_the_span(self):
+        self.start()
+        self.put(a="1", b="1", c="1")
+        self.rpc.Compact(revision=3)
+        for moment, cause in (("2", b"compacted"), ("5", b"future"), ("1h", b"before the oldest"),
+                              ("2999-01-01T00:00:00Z", b"future")):
+            self.assertRegex(self.ctl("undo", *APP, "--yes", "--to", moment, code=1), cause + rb".*revisions 3 to 4, with times")
+        for flags, cause in ((("--to", "2026-03-01T14:05:00"), b"no time zone"), ((), b"needs --to"), (("--to=",), b"not a moment"),
+                             (("--from=3", "--to=4"), b"before --to"), (("--to=3", "--kubernetes-namespace="), b"needs one name")):
+            self.assertIn(cause, self.ctl("undo", *APP, "--yes", *flags, code=128))
+        self.assertEqual([(change["revision"], change["time"]) for change in history(self.node, "app/a")], [(2, None)])
+        self.assertEqual([bool(change["time"]) for change in history(self.node, "app/b")], [True])
+
+    def test_pages_are_bounded_and_complete(self):
+        self.start()
+        names = [f"{i:02}" + "k" * 100_000 for i in range(25)]
+        self.put(**dict.fromkeys(names, ""))
+        deletion = self.wipe()
+        page = self.rpc.Changes(**prefix("app"), first_revision=deletion)
+        self.assertEqual((len(page.changes), page.next_revision, page.next_change), (11, deletion, 11))
+        self.assertTrue(keys_of(history(self.node, *APP)) == [f"app/{name}" for name in names] * 2)
+
+    def test_a_kubernetes_namespace_selects_only_its_keys(self):
+        self.start()
+        inside = ["namespaces/specs", "pods/specs/a", "services/specs/specs/a", "example.com/widgets/specs/a"]
+        outside = ["namespaces/specs2", "pods/other/specs", "services/specs/other/a", "example.com/specs/a", "minions/specs", ""]
+        for key in inside + outside:
+            self.rpc.Put(key=f"/registry/{key}".encode())
+        self.assertEqual(keys_of(history(self.node, "--kubernetes-namespace=specs")), [f"/registry/{key}" for key in inside])
+
+
+class UndoTest(HistoryCase):
+    def test_one_transaction_of_the_keys_that_differ_and_its_undo(self):
+        self.start()
+        good = self.put(deleted="", changed="1", same="1")
+        self.rpc.DeleteRange(key=b"app/deleted")
+        self.rpc.Put(key=b"outside")
+        bad = self.put(changed="2", same="1", created="")
+        self.assertIn(b"1 to create, 1 to change, 1 to delete", self.ctl("undo", *APP, "--to", good, "--dry-run", "--yes"))
+        for reply in (b"", b"\n", b"no\n"):
+            self.assertIn(b"nothing was written", self.ctl("undo", *APP, "--to", good, stdin=reply, code=1))
+        watch = self.rpc.stream("Watch").send(create_request={"key": b"\0", "range_end": b"\0", "start_revision": int(bad) + 1})
+        self.addCleanup(watch.close)
+        watch.read()
+        output = self.ctl("undo", *APP, "--to", good, stdin=b"y\n")
+        self.assertEqual([(event.kv.key, event.kv.mod_revision) for event in watch.read().events],
+                         [(key, int(bad) + 1) for key in (b"app/created", b"app/deleted", b"app/changed")])
+        self.assertEqual(self.state(), self.state(good))
+        self.ctl("undo", *APP, "--yes", *suggested(output))
+        self.assertEqual(self.state(), self.state(bad))
+
+    def test_a_conflict_stops_a_single_transaction(self):
+        self.start()
+        good = self.put(a="1", b="1")
+        self.put(a="2", b="2")
+        code, output = self.undo_after(lambda: self.put(a="newer"), "--to", good)
+        self.assertEqual((code, self.state()), (1, {"a": "newer", "b": "2"}))
+        self.assertIn(b"! app/a is skipped", output)
+        self.ctl("undo", *APP, "--yes", *suggested(output), code=1)
+        self.assertEqual(self.state(), {"a": "newer", "b": "1"})
+
+    def test_several_transactions_skip_conflicts_and_ended_leases(self):
+        self.start("--max-txn-ops=2")
+        ended, ending, alive = (self.rpc.LeaseGrant(TTL=600).ID for _ in range(3))
+        self.put(ended, a="1")
+        self.put(ending, b="1")
+        self.put(alive, c="1")
+        good = self.put(d="1", e="1")
+        self.wipe()
+        self.rpc.LeaseRevoke(ID=ended)
+        code, output = self.undo_after(lambda: (self.put(d="newer"), self.rpc.LeaseRevoke(ID=ending)), "--to", good)
+        self.assertEqual((code, self.state()), (1, {"c": "1", "d": "newer", "e": "1"}))
+        self.assertEqual(re.findall(rb"! app/(.) is skipped: (its lease|it has changed)", output),
+                         [(b"a", b"its lease"), (b"b", b"its lease"), (b"d", b"it has changed")])
+        self.assertEqual(self.rpc.Range(key=b"app/c").kvs[0].lease, alive)
+
+    def test_many_leases(self):
+        self.start()
+        for call in [self.rpc.start("LeaseGrant", ID=i, TTL=600) for i in range(1, 301)]:
+            call.result()
+        for first in (1, 101, 201):
+            puts = [{"request_put": {"key": b"app/%03d" % i, "lease": i}} for i in range(first, first + 100)]
+            good = self.rpc.Txn(success=puts).header.revision
+        self.wipe()
+        self.rpc.LeaseRevoke(ID=299)
+        result = json.loads(self.ctl("undo", *APP, f"--to={good}", "--yes", "-w", "json"))
+        self.assertEqual((result["written"], result["transactions"], keys_of(result["skipped"])), (299, 3, ["app/299"]))
+
+    def test_resuming_keeps_what_changed_in_between(self):
+        self.start("--max-txn-ops=2")
+        good = self.put(a="1", b="1", c="1", d="1")
+        self.wipe()
+        self.rpc = enable(self.node)
+        add_user(self.rpc, "app", "READ")
+        self.rpc.RoleGrantPermission(name="app", perm={"permType": "WRITE", "key": b"app/a", "range_end": b"app/c"})
+        error = self.ctl("undo", *APP, "--to", good, "--yes", "--user", f"app:{password('app')}", code=1)
+        self.assertEqual(self.state(), {"a": "1", "b": "1"})
+        self.put(a="newer", d="newer", e="newer")
+        self.ctl("undo", *APP, "--yes", *suggested(error), "--user", f"root:{password('root')}", code=1)
+        self.assertEqual(self.state(), {"a": "newer", "b": "1", "c": "1", "d": "newer", "e": "newer"})
+
+    def test_large_values_go_through_a_file_and_within_the_request_limit(self):
+        self.start("--max-request-bytes=1000000")
+        values = {f"k{i}": str(i % 10) * 400_000 for i in range(24)}
+        good = self.put(**values, z="x" * (1_000_000 - 13))  # The largest put.
+        self.wipe()
+        code, output = self.undo_after(lambda: None, "--to", good)
+        self.assertEqual(code, 1)
+        self.assertRegex(output, rb"app/z is skipped: .*max-request-bytes\nWrote 24 keys in 12 transactions")
+        self.assertTrue(self.state() == values)
+
+    def test_a_member_with_lower_limits_takes_over(self):
+        self.start("--max-txn-ops=8")
+        good = self.put(**dict.fromkeys("abcdefghij", "1"))
+        self.wipe()
+
+        def restart():
+            self.node.kill()
+            self.cluster.extra = ["--max-txn-ops=3"]
+            self.node.start()
+            self.cluster.wait_ready()
+            self.rpc = Rpc(self.node.client)
+
+        code, output = self.undo_after(restart, "--to", good, "--dial-timeout=30s", "--command-timeout=30s")
+        self.assertEqual((code, self.state()), (0, self.state(good)), output)
+
+    def test_random_revisions(self):
+        self.start("--max-txn-ops=3")
+        rng = random.Random(1)
+        for _ in range(12):
+            self.rpc.DeleteRange(key=b"app/%d" % rng.randrange(5), range_end=b"app/%d" % rng.randrange(10))
+            target = rng.randint(1, int(self.put(**{str(rng.randrange(20)): rng.choice(["", "a"]) for _ in range(8)})))
+            differing = sorted({f"app/{key}" for key, _ in self.state().items() ^ self.state(target).items()})
+            self.assertEqual(keys_of(json.loads(self.ctl("diff", *APP, f"--from={target}", "-w=json"))["differences"]), differing)
+            self.assertEqual(json.loads(self.ctl("undo", *APP, f"--to={target}", "--yes", "-w=json"))["written"], len(differing))
+            self.assertEqual(self.state(), self.state(target))
+
+
+if __name__ == "__main__":
+    suite.main()

@@ -1,0 +1,82 @@
+"""`cairnctl undo` brings back a namespace that a real control plane has deleted."""
+
+import json
+import subprocess
+import unittest
+
+import suite
+from cluster import wait_for
+from ctl import ctl
+from kubernetes_migration_test import ControlPlane
+from kubernetes_test import PROGRAMS
+from pki import TlsCluster
+
+# Not pods: a controller that sees the replica set first starts more, and may then delete either set.
+KINDS = "configmaps,secrets,serviceaccounts,roles,services,deployments,replicasets,widgets.example.com"
+WIDGETS = {"metadata": {"name": "widgets.example.com"}, "spec": {
+    "group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
+    "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}
+
+
+@unittest.skipUnless((PROGRAMS / "kubectl").exists(), "KUBERNETES_BIN has no kubectl")
+class KubernetesUndoTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(TlsCluster())
+        self.api = ControlPlane(self.cluster)
+        self.addCleanup(self.api.stop)
+        self.enterContext(self.api)
+
+    def kubectl(self, command):
+        directory = self.cluster.directory
+        return subprocess.check_output([PROGRAMS / "kubectl", f"--kubeconfig={directory}/kubeconfig",
+                                        f"--cache-dir={directory}/cache", *command.split()], text=True, timeout=180)
+
+    def cairnctl(self, *arguments):
+        cert, key = self.cluster.client_pair
+        return json.loads(ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert, "--key", key,
+                              "-w", "json", *arguments))
+
+    def objects(self):
+        items = json.loads(self.kubectl(f"get {KINDS} -n shop -o json"))["items"]
+        return {(item["kind"], item["metadata"]["name"], item["metadata"]["uid"], str(item.get("data"))) for item in items}
+
+    def wait_for_pods(self, count):
+        wait_for(lambda: len(self.api.list("/api/v1/namespaces/shop/pods")["items"]) == count, f"{count} pods", 120)
+
+    def delete_and_undo(self):
+        """Returns the number of transactions."""
+        before = self.objects()
+        self.kubectl("delete namespace shop")
+        self.assertEqual(self.objects(), set())
+        self.api.create(f"later-{len(before)}")
+        # Version 2 of the namespace is the one that marks it for deletion.
+        changes = self.cairnctl("history", "/registry/namespaces/shop")["changes"]
+        marked = [change for change in changes if change["after"] and change["after"]["version"] == 2][-1]
+        result = self.cairnctl("undo", "--kubernetes-namespace=shop", f"--to={marked['revision'] - 1}", "--yes")
+        self.assertEqual(self.kubectl("get namespace shop -o jsonpath={.status.phase}"), "Active")
+        wait_for(lambda: self.objects() >= before, lambda: f"{before - self.objects()} to be back")
+        self.kubectl(f"get configmap later-{len(before)} -n default")
+        return result["transactions"]
+
+    def test_a_deleted_namespace_comes_back(self):
+        self.api.write("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", WIDGETS)
+        for what in ("namespace shop", "configmap settings --from-literal=a=1", "secret generic token --from-literal=b=2",
+                     "role reader --verb=get --resource=pods", "service clusterip web --tcp=80",
+                     "deployment web --image=none --replicas=3"):
+            self.kubectl(f"create {what} -n shop")
+        widget = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "w"}}
+        wait_for(lambda: self.api.status("/apis/example.com/v1/namespaces/shop/widgets", widget) == 201, "the widget")
+        self.wait_for_pods(3)
+        self.assertEqual(self.delete_and_undo(), 1)
+
+        self.kubectl("scale deployment web --replicas=4 -n shop")  # The controllers have seen the objects again.
+        self.wait_for_pods(4)
+        owners = [{"apiVersion": "v1", "kind": "Secret", "name": "token",
+                   "uid": self.kubectl("get secret token -n shop -o jsonpath={.metadata.uid}")}]
+        for i in range(150):  # In key order, they would come back before their owner.
+            self.api.write("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": f"c{i}", "ownerReferences": owners}})
+        self.assertGreater(self.delete_and_undo(), 1)
+
+
+if __name__ == "__main__":
+    suite.main()
