@@ -23,11 +23,12 @@ cairn_library(cairnctl_parts
           commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/line_reader.cc commands/auth/auth.cc
           commands/auth/role.cc commands/auth/user.cc output/auth_text.cc commands/kv/put_line.cc commands/snapshot/migrate_verify.cc
           commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc
+          commands/snapshot/archive.cc commands/snapshot/archive_restore.cc output/archive_report.cc
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
           cli/etcd_names.cc commands/snapshot/hashkv.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
-       cairn_config cairn_proto_follow cairn_proto_history cairn_jepsen_cluster
+       cairn_config cairn_proto_follow cairn_proto_history cairn_jepsen_cluster cairn_archive
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

@@ -11,14 +11,13 @@
 namespace cairn::kv {
 namespace {
 
-constexpr absl::Duration kFirstBackupRetry = absl::Seconds(10);
+constexpr absl::Duration kBackupPollInterval = absl::Milliseconds(100);
 
 }  // namespace
 
-BackupSchedule::BackupSchedule(Options options)
+BackupSchedule::BackupSchedule(Options options, std::unique_ptr<BackupTarget> target)
     : options_(std::move(options)),
-      directory_(std::make_shared<BackupDirectory>(options_.directory)),
-      calls_(options_.directory.path, options_.io_timeout),
+      target_(std::move(target)),
       stats_{.interval = options_.interval},
       thread_([this] { Run(); }) {}
 
@@ -33,7 +32,7 @@ void BackupSchedule::Begin() {
 }
 
 void BackupSchedule::Cancel() {
-  calls_.Cancel();
+  target_->Cancel();
   const absl::MutexLock lock(&mu_);
   begun_ = true;
   cancelled_ = true;
@@ -51,66 +50,54 @@ absl::Status BackupSchedule::Pause(absl::Duration time) {
 
 // The schedule continues across restarts: a crash loop must not replace all older backups.
 absl::Duration BackupSchedule::AwaitBegin() {
-  calls_.Call(&BackupDirectory::Discard, directory_)
-      .IgnoreError();  // The first backup reports what is wrong.
-  const auto names = calls_.Call(&BackupDirectory::List, directory_);
-  const bool found = names.ok() && !names->empty() && names->back().time <= absl::Now();
+  const absl::Time newest = target_->Recover().value_or(absl::InfiniteFuture());
+  const bool found = newest <= absl::Now();
   const absl::MutexLock lock(&mu_);
-  if (found) stats_.last_success = names->back().time;
+  if (found) stats_.last_success = newest;
   mu_.Await(absl::Condition(&begun_));
   return found ? stats_.last_success + options_.interval - absl::Now() : absl::ZeroDuration();
 }
 
 void BackupSchedule::Run() {
   pthread_setname_np(pthread_self(), "cairn-backup");
-  absl::Duration retry = kFirstBackupRetry;
-  for (absl::Duration wait = AwaitBegin(); Pause(wait).ok();) {
+  absl::Duration retry = options_.first_retry;
+  for (absl::Duration wait = AwaitBegin(); AwaitDue(wait).ok();) {
     const auto began = std::chrono::steady_clock::now();
     const auto backup = TakeBackup();
-    if (!backup.ok())
-      calls_.Call(&BackupDirectory::Discard, directory_).IgnoreError();  // Create() repeats it.
     if (!Pause().ok()) return;
     const absl::Status error =
-        backup.ok() ? Annotate(backup->pruned, "saved " + backup->path) : backup.status();
+        backup.ok() ? Annotate(backup->pruned, "saved " + backup->name) : backup.status();
     const absl::Duration took = absl::FromChrono(std::chrono::steady_clock::now() - began);
     // However short the interval, backups run at most half of the time.
-    wait = std::max(took, backup.ok() ? options_.interval - took : std::min(retry, options_.interval));
-    retry = backup.ok() ? kFirstBackupRetry : 2 * retry;
+    wait = std::max(took, backup.ok() ? options_.interval - took
+                                      : std::min(retry, options_.max_retry.value_or(options_.interval)));
+    retry = backup.ok() ? options_.first_retry : 2 * retry;
     {
       const absl::MutexLock lock(&mu_);
       if (!error.ok()) ++stats_.failures;
       stats_.last_error = error;
       stats_.next_attempt = absl::Now() + wait;
     }
-    options_.on_result(error.ok() ? absl::StatusOr<std::string>(backup->path) : error);
+    options_.on_result(error.ok() ? absl::StatusOr<std::string>(backup->name) : error);
   }
 }
 
-absl::StatusOr<BackupDirectory::Published> BackupSchedule::TakeBackup() {
-  CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Create, directory_));
-  const absl::Time taken = absl::Now();
-  CAIRN_RETURN_IF_ERROR(CopyStore());
-  for (bool verified = false; !verified;) {
-    CAIRN_RETURN_IF_ERROR(Pause());
-    CAIRN_ASSIGN_OR_RETURN(verified, calls_.Call(&BackupDirectory::VerifyNext, directory_));
-  }
-  CAIRN_ASSIGN_OR_RETURN(auto published, calls_.Call(&BackupDirectory::Publish, directory_, taken));
+absl::Status BackupSchedule::AwaitDue(absl::Duration time) {
+  CAIRN_RETURN_IF_ERROR(Pause(time));
+  while (!target_->WantsBackup()) CAIRN_RETURN_IF_ERROR(Pause(kBackupPollInterval));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<BackupTarget::Saved> BackupSchedule::TakeBackup() {
+  const auto open = [this]() -> absl::StatusOr<std::unique_ptr<BackupSource>> {
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, options_.make_image());
+    return BackupSource::Open(std::move(image), options_.origin);
+  };
+  const BackupTarget::Job job{.time = absl::Now(), .open = open, .check = [this] { return Pause(); }};
+  CAIRN_ASSIGN_OR_RETURN(BackupTarget::Saved saved, target_->Save(job));
   const absl::MutexLock lock(&mu_);
-  stats_.last_success = taken;
-  return published;
-}
-
-absl::Status BackupSchedule::CopyStore() {
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, options_.make_image());
-  CAIRN_ASSIGN_OR_RETURN(const auto source, BackupSource::Open(std::move(image), options_.origin));
-  CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Expect, directory_, source->bytes() + Sha256::kBytes));
-  while (true) {
-    CAIRN_RETURN_IF_ERROR(Pause());
-    CAIRN_ASSIGN_OR_RETURN(std::string piece, source->Next());
-    if (piece.empty()) break;
-    CAIRN_RETURN_IF_ERROR(calls_.Call(&BackupDirectory::Append, directory_, std::move(piece)));
-  }
-  return calls_.Call(&BackupDirectory::Append, directory_, source->Digest());
+  stats_.last_success = job.time;
+  return saved;
 }
 
 }  // namespace cairn::kv

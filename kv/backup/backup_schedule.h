@@ -10,21 +10,18 @@
 #include <string>
 #include <thread>
 
-#include "kv/backup/backup_directory.h"
-#include "kv/backup/backup_source.h"
-#include "kv/objects/timed_calls.h"
+#include "kv/backup/backup_target.h"
 
 namespace cairn::kv {
 
-// Takes a backup every interval on its own thread, verifies it, and only then deletes older ones.
-// Thread-safe.
+// Saves a backup to a target every interval on its own thread, and retries failures. Thread-safe.
 class BackupSchedule {
  public:
   struct Options {
-    BackupDirectory::Options directory;
     BackupOrigin origin;
     absl::Duration interval = absl::Hours(1);
-    absl::Duration io_timeout = absl::Minutes(1);  // Per step at the destination.
+    absl::Duration first_retry = absl::Seconds(10);  // Doubles with each failure,
+    std::optional<absl::Duration> max_retry;         // up to this or else the interval.
     // Both are called on the schedule's thread.
     std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image;
     std::function<void(const absl::StatusOr<std::string>& path)> on_result;
@@ -38,7 +35,7 @@ class BackupSchedule {
     absl::Time next_attempt = absl::InfinitePast();
   };
 
-  explicit BackupSchedule(Options options);
+  BackupSchedule(Options options, std::unique_ptr<BackupTarget> target);
   ~BackupSchedule();  // Cancels, and waits until the store is no longer used.
 
   // No backup is taken before Begin() or after Cancel(). Both are idempotent and do not block.
@@ -51,12 +48,11 @@ class BackupSchedule {
   void Run();
   absl::Duration AwaitBegin();                                     // Returns the time until the first backup.
   absl::Status Pause(absl::Duration time = absl::ZeroDuration());  // An error if cancelled.
-  absl::StatusOr<BackupDirectory::Published> TakeBackup();
-  absl::Status CopyStore();
+  absl::Status AwaitDue(absl::Duration time);
+  absl::StatusOr<BackupTarget::Saved> TakeBackup();
 
   const Options options_;
-  const std::shared_ptr<BackupDirectory> directory_;  // A hung call keeps it alive.
-  TimedCalls calls_;
+  const std::unique_ptr<BackupTarget> target_;
   mutable absl::Mutex mu_;
   bool begun_ ABSL_GUARDED_BY(mu_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;

@@ -23,12 +23,13 @@ absl::StatusOr<std::unique_ptr<BackupSource>> BackupSource::Open(std::unique_ptr
                   .compacted = state.compacted,
                   .keys = state.state.live_keys,
                   .image = ManifestOf(*image, state.state.applied)};
-  return std::unique_ptr<BackupSource>(new BackupSource(std::move(image), std::move(info)));
+  return std::unique_ptr<BackupSource>(new BackupSource(std::move(image), std::move(info), state.state));
 }
 
-BackupSource::BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info)
+BackupSource::BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::State& state)
     : image_(std::move(image)),
       info_(std::move(info)),
+      state_(state),
       head_(EncodeBackupHeader(info_)),
       bytes_(BackupBytes(info_, head_.size())) {}
 
@@ -46,6 +47,14 @@ absl::StatusOr<std::string> BackupSource::Next() {
   emitted_ += piece.size();
   digest_.Add(piece);
   return piece;
+}
+
+absl::Status BackupSource::CopyTo(absl::FunctionRef<absl::Status(std::string piece)> append) {
+  while (true) {
+    CAIRN_ASSIGN_OR_RETURN(std::string piece, Next());
+    if (piece.empty()) return append(Digest());
+    CAIRN_RETURN_IF_ERROR(append(std::move(piece)));
+  }
 }
 
 absl::StatusOr<std::string> BackupSource::ReadBlock(const BackupBlock& block) {

@@ -61,6 +61,7 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   // Opening rolls back a partly applied request, whose rows would become visible below the raised revision.
   CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<Generation> generation,
                          Generation::Open(std::move(opened), store_options, nullptr));
+  if (options.replay) CAIRN_RETURN_IF_ERROR(options.replay(generation));
   schema::State state = generation->state();
   CAIRN_ASSIGN_OR_RETURN(state.revision, RaiseRevision(state.revision, options.revision_bump));
   OrderedKv& kv = generation->kv();

@@ -3,6 +3,8 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "kv/backup/backup_reader.h"
@@ -11,6 +13,8 @@
 #include "raft/core/entry.h"
 
 namespace cairn::kv {
+
+class Generation;
 
 // The default revision bump of a restore. It exceeds the revisions that the lost cluster can have added since
 // the backup (100,000 a second for 115 days), yet allows thousands of restores before clients that use
@@ -21,6 +25,8 @@ struct RestoreOptions {
   Members members;  // The new cluster's members.
   // 0 keeps the revision and the history.
   std::int64_t revision_bump = kRevisionBump;
+  // Optional. Applies later changes to the unpacked backup, before the bump.
+  std::function<absl::Status(const std::shared_ptr<Generation>&)> replay = {};
 };
 
 struct RestoredStore {

@@ -28,18 +28,6 @@ raft::Incarnation NewIncarnation() {
   return raft::Incarnation{value == 0 ? 1 : value};
 }
 
-// Derives a cluster ID that only members with the same initial state share. It excludes the original cluster,
-// whose flags may be equal, and members restored from another file or with another bump.
-//
-// A single member gets a unique ID. Several members are restored independently and share only their inputs,
-// so repeating a restore gives the same ID unless the token changes (docs/adr/0010-backups.md).
-raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
-                                  std::int64_t revision_bump, raft::Incarnation incarnation) {
-  std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);
-  if (bootstrap.members.members.size() == 1) begins_with += fmt::format(" {:x}", incarnation.value());
-  return raft::ClusterId{Checksum(begins_with, backup)};
-}
-
 std::string MarkerPath(const std::string& path) { return path + "/" + LockedDirectory::kRestoring; }
 
 absl::Status CheckUnused(const std::string& path, std::string_view flag) {
@@ -73,6 +61,13 @@ absl::Status FinishRestore(const std::string& path) {
 }
 
 }  // namespace
+
+raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
+                                  std::int64_t revision_bump, raft::Incarnation incarnation) {
+  std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);
+  if (bootstrap.members.members.size() == 1) begins_with += fmt::format(" {:x}", incarnation.value());
+  return raft::ClusterId{Checksum(begins_with, backup)};
+}
 
 absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));

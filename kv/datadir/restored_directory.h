@@ -34,6 +34,14 @@ using MakeStore = absl::FunctionRef<absl::StatusOr<kv::RestoredContents>(const s
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
 
+// Derives a cluster ID that only members with the same initial state share. It excludes the original cluster,
+// whose flags may be equal, and members restored from another file or with another bump.
+//
+// A single member gets a unique ID. Several members are restored independently and share only their inputs,
+// so repeating a restore gives the same ID unless the token changes (docs/adr/0010-backups.md).
+raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
+                                  std::int64_t revision_bump, raft::Incarnation incarnation);
+
 // Creates an empty log that starts after `base`, the store's last applied entry.
 absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base);
 

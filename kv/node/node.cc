@@ -32,6 +32,7 @@
 #include "kv/membership/stored_member.h"
 #include "kv/membership/version_check.h"
 #include "kv/model/errors.h"
+#include "kv/node/node_archive.h"
 #include "kv/node/node_auth.h"
 #include "kv/node/node_backups.h"
 #include "kv/node/node_metrics.h"
@@ -107,6 +108,9 @@ class Member final : public Node {
     return settings_.self_repair &&
            kv::repair::HasQuorumWithout(database().members()->config, storage_.identity().member);
   }
+  [[nodiscard]] bool IsReadyForBackups() const {
+    return IsReady() && (!takeover_ || database().follow_phase() > kv::FollowPhase::kLoading);
+  }
   absl::Status OpenStore();
   void MakeReplica(raft::RestoredState restored);
   absl::Status MakeTakeover();
@@ -127,6 +131,7 @@ class Member final : public Node {
   // In construction order; each component uses only those above it.
   NodeTls tls_;
   NodeAuth auth_;
+  NodeArchive archive_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<MembershipMonitor> membership_;
   std::unique_ptr<raft::ReplicaRuntime> replica_;
@@ -165,6 +170,7 @@ absl::Status Member::Start() {
                                                        settings_.etcd_directory));
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
+  CAIRN_RETURN_IF_ERROR(archive_.Open(settings_));
   CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound()));
   if (settings_.force_new_cluster) {
     CAIRN_RETURN_IF_ERROR(Annotate(ForceNewCluster(storage_.directory(), settings_.advertise_peer_urls),
@@ -179,11 +185,13 @@ absl::Status Member::Start() {
   tracing_.emplace(settings_, storage_, replica_->metrics(), tls_.outbound());
   MakeTransport();
   backups_ = ScheduleBackups(settings_, storage_, *replica_);
+  archive_.Start(settings_, storage_, *replica_);
   return StartServers();
 }
 
 absl::Status Member::OpenStore() {
   kv::DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
+  options.store.observer = archive_.observer();
   options.on_login = auth_.login_listener();
   CAIRN_RETURN_IF_ERROR(storage_.OpenStore(std::move(options)));
   membership_.emplace(database(), storage_.directory(), storage_.seen_peers());
@@ -311,7 +319,8 @@ kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
           },
           .corruption_state = &storage_.corruption_state(),
           .make_image = [this] { return database().MakeImage(); },
-          .defragment = [this] { return storage_.Defragment(); },
+          .defragment =
+              [this] { return storage_.Defragment([this] { archive_.ReleaseHistory(absl::Seconds(3)); }); },
           .quota = quota_.get(),
           .disk_free = [this] { return storage_.disk_monitor().free_bytes(); },
           .lease_counts = &database().lease_counts(),
@@ -337,12 +346,14 @@ absl::Status Member::StartServers() {
   options.add_details = [this](auto& details) {
     DescribeRepairs(repairs_, CanSelfRepair(), details);
     DescribeStorage(storage_, details);
+    archive_.Describe(details);
     if (backups_ != nullptr) DescribeBackups(*settings_.backup, backups_->stats(), details);
   };
   options.add_metrics = [this](kv::api::MetricFamilies& out) {
     AddNodeMetrics(resources_, backups_.get(), out);
     AddRepairMetrics(repairs_, /*in_progress=*/false, out);
     tracing_->AddMetrics(out);
+    archive_.AddMetrics(out);
     kv::follow::AddMigrationMetrics(database().follow_phase(), takeover_.get(), out);
   };
   absl::StatusOr<std::unique_ptr<kv::ApiServer>> api = kv::ApiServer::Start(
@@ -403,6 +414,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   if (settings_.self_repair && storage_.corruption_state().is_corrupt() && !majority_monitor_)
     majority_monitor_.emplace(database(), storage_.identity(), repairs_, tls_.outbound());
   event_logger_->LogChanges(replica_->status(), replica_->metrics().snapshots_installed);
+  archive_.Step(IsReadyForBackups());
   // The remaining steps propose entries based on local state, so a corrupt member skips them.
   if (!quarantine_->CheckIntact(now)) return absl::OkStatus();
   absl::Status published = publisher_->Step(now);
@@ -421,8 +433,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   }
   quota_->Step();
   CheckDiskSpace();
-  if (backups_ != nullptr && IsReady() && (!takeover_ || phase > kv::FollowPhase::kLoading))
-    backups_->Begin();
+  if (backups_ != nullptr && IsReadyForBackups()) backups_->Begin();
   return absl::OkStatus();
 }
 
@@ -461,11 +472,13 @@ absl::Status Member::Stop(milliseconds timeout) {
   if (repair_server_) repair_server_->Stop();
   const steady_clock::time_point deadline = steady_clock::now() + timeout;
   const bool graceful = timeout.count() > 0;
+  if (graceful) archive_.Flush();  // The other members may be stopping too.
   if (replica_ != nullptr && graceful)
     TransferLeadership(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
   if (storage_.has_database()) database().CancelWaiters(kv::errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
+  if (graceful) archive_.Flush();  // A sole voter still leads.
   if (takeover_) takeover_->Stop();
   if (member_changes_ != nullptr) member_changes_->Stop();
   if (replica_ != nullptr) {
@@ -488,11 +501,13 @@ absl::Status Member::Stop(milliseconds timeout) {
   tracing_.reset();
   quota_.reset();
   backups_.reset();
+  archive_.Stop();
   absl::Status closed;
   if (storage_.has_database()) {
     database().SetFeed(nullptr);
     closed = database().Close();
   }
+  archive_.ReleaseHistory(absl::ZeroDuration());
   takeover_.reset();
   hub_.reset();
   member_changes_.reset();

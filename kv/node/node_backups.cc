@@ -8,27 +8,20 @@
 #include <filesystem>
 
 #include "cairn_version.h"
+#include "kv/backup/directory_target.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
 
-std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
-                                                    raft::Group& group) {
-  if (!settings.backup) return nullptr;
+kv::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
+                                            std::chrono::milliseconds interval) {
   const Identity& identity = storage.identity();
   kv::BackupSchedule::Options options;
-  // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
-  // backups of the lost data.
-  options.directory = {
-      .path = settings.backup->directory,
-      .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
-      .retention = settings.backup->retention,
-      .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
   options.origin = {
       .program = CAIRN_VERSION, .cluster_id = identity.cluster.value(), .member_id = identity.member.value()};
-  options.interval = absl::FromChrono(settings.backup->interval);
+  options.interval = absl::FromChrono(interval);
   options.make_image = [&storage, &group]() -> absl::StatusOr<std::unique_ptr<kv::StoreImage>> {
     if (storage.corruption_state().is_corrupt())
       return absl::FailedPreconditionError("this member's data is corrupt");
@@ -40,7 +33,22 @@ std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, co
     if (path.ok()) return LogInfo("saved and verified a backup", {{"file", *path}});
     LogWarning("the scheduled backup failed", {{"reason", std::string(MessageOf(path.status()))}});
   };
-  return std::make_unique<kv::BackupSchedule>(std::move(options));
+  return options;
+}
+
+std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
+                                                    raft::Group& group) {
+  if (!settings.backup) return nullptr;
+  const Identity& identity = storage.identity();
+  // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
+  // backups of the lost data.
+  const kv::BackupDirectory::Options directory = {
+      .path = settings.backup->directory,
+      .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
+      .retention = settings.backup->retention,
+      .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
+  return std::make_unique<kv::BackupSchedule>(BackupOptionsOf(storage, group, settings.backup->interval),
+                                              kv::MakeDirectoryTarget(directory));
 }
 
 void DescribeBackups(const BackupSettings& settings, const kv::BackupSchedule::Stats& stats,

@@ -10,6 +10,10 @@
 
 namespace cairn::node {
 
+// For --backup-dir and for the archive's bases.
+kv::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
+                                            std::chrono::milliseconds interval);
+
 // Sets up scheduled backups; null without --backup-dir. The open store and the group must outlive the result.
 std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
                                                     raft::Group& group);

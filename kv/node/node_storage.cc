@@ -133,14 +133,17 @@ void NodeStorage::StartScrub() {
 }
 
 // Runs on an API thread. Logs failures, because the client may have disconnected.
-absl::Status NodeStorage::Defragment() {
+absl::Status NodeStorage::Defragment(absl::FunctionRef<void()> before_rewrite) {
   // `compaction --physical` waits for one member only. On the others, rows that the compactor has yet to
   // delete would keep their space.
   const auto compacted = std::make_shared<std::promise<absl::Status>>();
   database_->WhenCompacted(database_->reader().compacted_revision(),
                            [compacted](absl::Status done) { compacted->set_value(std::move(done)); });
   absl::Status status = compacted->get_future().get();
-  if (status.ok()) status = database_->Defragment();
+  if (status.ok()) {
+    before_rewrite();
+    status = database_->Defragment();
+  }
   if (!status.ok()) LogWarning("defragmentation failed", {{"reason", std::string(MessageOf(status))}});
   return status;
 }

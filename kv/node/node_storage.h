@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <memory>
 #include <utility>
 
@@ -37,7 +39,8 @@ class NodeStorage {
 
   void StartScrub();
   void StopScrub() { scrub_.reset(); }
-  absl::Status Defragment();
+  // Calls `before_rewrite` once the compacted history is removed.
+  absl::Status Defragment(absl::FunctionRef<void()> before_rewrite);
   // Closes the files, without a flush, and unlocks the directory. REQUIRES: nothing uses them.
   void Release();
 

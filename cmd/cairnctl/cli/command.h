@@ -68,6 +68,8 @@ std::unique_ptr<Command> NewSnapshotSaveCommand();
 std::unique_ptr<Command> NewSnapshotStatusCommand();
 std::unique_ptr<Command> NewSnapshotRestoreCommand();
 std::unique_ptr<Command> NewSnapshotExportCommand();
+std::unique_ptr<Command> NewArchiveStatusCommand();
+std::unique_ptr<Command> NewArchiveVerifyCommand();
 std::unique_ptr<Command> NewFileHashCommand();
 std::unique_ptr<Command> NewMigrateStatusCommand();
 std::unique_ptr<Command> NewMigrateCutoverCommand();

@@ -45,6 +45,8 @@ constexpr std::array kCommandFactories = {
     NewSnapshotStatusCommand,
     NewSnapshotRestoreCommand,
     NewSnapshotExportCommand,
+    NewArchiveStatusCommand,
+    NewArchiveVerifyCommand,
     NewMigrateStatusCommand,
     NewMigrateCutoverCommand,
     NewMigrateAbortCommand,

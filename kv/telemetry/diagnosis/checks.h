@@ -10,6 +10,7 @@ namespace cairn::kv::diagnosis {
 void CheckConnectivity(const Reports& all, const Commands& commands, Findings& out);
 void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
 void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
+void CheckArchive(const Reports& all, const Commands& commands, Findings& out);
 void CheckTls(const Reports& all, const Commands& commands, Findings& out);
 
 // Returns a finding for the alarm `type`, with its members and evidence filled in.

@@ -104,6 +104,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckConnectivity(all, commands, findings);
     CheckSpace(all, commands, findings);
     CheckStorage(all, commands, findings);
+    CheckArchive(all, commands, findings);
     CheckTls(all, commands, findings);
     for (const MemberReport& member : all) CheckWatchers(member, findings);
     CheckElections(all, commands, findings);

@@ -10,6 +10,7 @@
 #include <future>
 #include <set>
 
+#include "kv/backup/directory_target.h"
 #include "raft/base/files.h"
 #include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"
@@ -25,7 +26,7 @@ class ScheduledBackups : public testing::Test, files::Observer {
   static constexpr char kOld[] = "a-000007-20010101T000000Z.db";
 
   ScheduledBackups() {
-    options_.directory = {.path = directory_.path(), .prefix = "a-", .retention = 1};
+    target_ = {.path = directory_.path(), .prefix = "a-", .retention = 1};
     options_.make_image = [] {
       return std::make_unique<FakeImage>(FakeImage::Content{{"1.sst", std::string(1'100'000, 'x')}});
     };
@@ -62,7 +63,7 @@ class ScheduledBackups : public testing::Test, files::Observer {
     std::future<absl::Status> future = result.get_future();
     BackupSchedule::Options options = options_;
     options.on_result = [&result](const auto& path) { result.set_value(path.status()); };
-    BackupSchedule schedule(options);
+    BackupSchedule schedule(options, MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     absl::Status status = future.get();
     EXPECT_EQ(schedule.stats().failures, status.ok() ? 0U : 1U);
@@ -87,6 +88,8 @@ class ScheduledBackups : public testing::Test, files::Observer {
 
   TempDirectory directory_;
   BackupSchedule::Options options_;
+  BackupDirectory::Options target_;
+  absl::Duration timeout_ = absl::Minutes(1);
   std::function<absl::Status(std::string_view, const std::string&)> before_;
 };
 
@@ -104,7 +107,7 @@ TEST_F(ScheduledBackups, DeletesOnlyItsOwnOldestFiles) {
       kOld, directory_.path() + "/" + *kept.insert("a-000002-20010101T000000Z.db").first);
   Plant("a-000006-20010101T000000Z.db");
   Plant("a-partial");
-  options_.directory.retention = 2;
+  target_.retention = 2;
 
   ASSERT_EQ(RunOnce(), absl::OkStatus());
 
@@ -166,9 +169,9 @@ TEST_F(ScheduledBackups, ASyncThatEndsAfterItsTimeoutStillPrunes) {
     if (operation == "sync" && path == directory) resume->WaitForNotification();
     return absl::OkStatus();
   };
-  options_.io_timeout = absl::InfiniteDuration();
+  timeout_ = absl::InfiniteDuration();
   {
-    BackupSchedule schedule(options_);
+    BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     ASSERT_TRUE(Eventually([&] { return Files().size() == 2 && !Files().contains("a-partial"); }));
   }  // Times the call out.
@@ -207,7 +210,7 @@ TEST_F(ScheduledBackups, ACorruptStoreIsReportedAndReplacesNothing) {
 }
 
 TEST_F(ScheduledBackups, WritesNothingIntoSpaceThatMustStayFree) {
-  options_.directory.keep_free_bytes = std::filesystem::space(directory_.path()).capacity;
+  target_.keep_free_bytes = std::filesystem::space(directory_.path()).capacity;
   before_ = [](std::string_view operation, const std::string& /*path*/) {
     EXPECT_NE(operation, "append");
     return absl::OkStatus();
@@ -219,8 +222,8 @@ TEST_F(ScheduledBackups, WritesNothingIntoSpaceThatMustStayFree) {
 TEST_F(ScheduledBackups, AHungDestinationCountsAsFailuresUntilItResponds) {
   const auto hang = HangInFirstWrite();
   options_.interval = absl::Milliseconds(1);
-  options_.io_timeout = absl::Milliseconds(500);
-  BackupSchedule schedule(options_);
+  timeout_ = absl::Milliseconds(500);
+  BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
   schedule.Begin();
   hang->reached.WaitForNotification();
   EXPECT_TRUE(Eventually([&] { return schedule.stats().failures >= 2; }));
@@ -233,9 +236,9 @@ TEST_F(ScheduledBackups, AHungDestinationCountsAsFailuresUntilItResponds) {
 
 TEST_F(ScheduledBackups, AHungDestinationDoesNotBlockShutdown) {
   const auto hang = HangInFirstWrite();
-  options_.io_timeout = absl::InfiniteDuration();
+  timeout_ = absl::InfiniteDuration();
   {
-    BackupSchedule schedule(options_);
+    BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     hang->reached.WaitForNotification();
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/snapshot/archive_restore.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
@@ -27,9 +28,11 @@ constexpr Usage kSnapshotRestoreUsage = {
         "the old one at an earlier time. Give each restored cluster a token of its own.\n"
         "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
         "--bump-revision defaults to 0, so that revisions and history stay and watches resume.\n"
-        "A snapshot that etcdctl saved from cairn is a backup: its revision is raised.",
+        "A snapshot that etcdctl saved from cairn is a backup: its revision is raised.\n"
+        "With --archive instead of a file, it restores the moment --to, or the newest archived state.",
     .examples =
         "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one member, which listens on 2380\n"
+        "cairnctl snapshot restore --archive s3://bucket/prod --to 2026-03-01T14:05:00Z --data-dir restored\n"
         "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
         "    --initial-cluster-token 2026-12 \\\n"
         "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"
@@ -58,14 +61,16 @@ class SnapshotRestoreCommand final : public Command {
         .Add("bump-revision", &bump_,
              "by how much to raise the revision; 0: watchers may see it go backwards")
         .Add("mark-compacted", &mark_compacted_, "compact history before the raised revision; always on");
+    archive_.AddTo(flags);
+    flags.Add("to", &to_, "with --archive: a revision, an RFC 3339 time, or a duration before now");
     flags_ = &flags;
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) {
-      return context.Fail(BadArguments("snapshot restore requires exactly one argument"));
-    }
-    const absl::StatusOr<node::RestoredMember> member = Restore(context, parsed.arguments[0]);
+    if (const absl::Status valid = CheckSource(parsed.arguments.size()); !valid.ok())
+      return context.Fail(valid);
+    const absl::StatusOr<node::RestoredMember> member =
+        archive_.url.empty() ? Restore(context, parsed.arguments[0]) : RestoreArchive(context);
     if (!member.ok()) return context.Fail(member.status());
     context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                             member->store.revision.value(), member->identity.member.value(),
@@ -79,6 +84,23 @@ class SnapshotRestoreCommand final : public Command {
   }
 
  private:
+  absl::Status CheckSource(std::size_t files) const {
+    if (!archive_.url.empty())
+      return files == 0 ? absl::OkStatus() : BadArguments("give either a file or --archive");
+    for (const char* flag : {"to", "archive-key-file", "archive-history"}) {
+      if (flags_->IsSet(flag)) return BadArguments(fmt::format("--{} needs --archive", flag));
+    }
+    return files == 1 ? absl::OkStatus() : BadArguments("snapshot restore requires exactly one argument");
+  }
+
+  absl::StatusOr<node::RestoredMember> RestoreArchive(CommandContext& context) {
+    if (context.options().has_etcd_name()) UseEtcdDefaults();
+    CAIRN_RETURN_IF_ERROR(CheckBump());
+    CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
+    return RestoreFromArchive(context, archive_, flags_->IsSet("to") ? std::optional(to_) : std::nullopt,
+                              settings, flags_->IsSet("bump-revision") ? std::optional(bump_) : std::nullopt);
+  }
+
   absl::StatusOr<node::RestoredMember> Restore(CommandContext& context, const std::string& path) {
     const bool from_etcd = kv::etcd::IsSource(path);
     const bool as_etcdutl = context.options().has_etcd_name();
@@ -141,6 +163,8 @@ class SnapshotRestoreCommand final : public Command {
   std::string initial_cluster_;
   std::string token_ = "etcd-cluster";
   std::string peer_urls_;
+  ArchiveFlags archive_;
+  std::string to_;
   bool skip_hash_check_ = false;
   std::int64_t bump_ = kv::kRevisionBump;
   bool mark_compacted_ = true;

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "kv/archive/verify.h"
+#include "kv/model/stamp.h"
+
+namespace cairn::ctl {
+
+// The result of `archive status` or `archive verify`.
+struct ArchiveReport {
+  struct History {
+    std::string id;
+    kv::archive::pb::Manifest manifest;
+    std::vector<kv::archive::Coverage::Interval> intervals;
+  };
+  kv::WallTime now;
+  bool verified = false;
+  std::vector<absl::Status> problems;
+  std::vector<History> histories = {};
+};
+
+std::string ArchiveText(const ArchiveReport& report);
+std::string ArchiveJson(const ArchiveReport& report);
+
+}  // namespace cairn::ctl

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <memory>
+
+#include "kv/archive/format.h"
+#include "kv/backup/backup_reader.h"
+#include "kv/backup/backup_source.h"
+#include "kv/migrate/progress.h"
+#include "kv/model/stamp.h"
+#include "kv/objects/object_store.h"
+#include "kv/store/schema/schema.h"
+
+// A base is an ordinary backup file, stored as an object.
+namespace cairn::kv::archive {
+
+pb::Position PositionOf(const schema::State& state, WallTime time);
+
+// Uploads a backup and reads it back. `time` is not before its image, and `manifest` not after it.
+absl::StatusOr<pb::Base> WriteBase(ObjectStore& objects, const pb::Manifest& manifest,
+                                   std::unique_ptr<BackupSource> source, WallTime time,
+                                   const Progress& progress);
+
+// DataLoss names the missing or damaged object. `progress` must outlive the result.
+absl::StatusOr<std::unique_ptr<BackupReader>> OpenBase(ObjectStore& objects, std::uint64_t history,
+                                                       const pb::Base& base, const Progress& progress);
+absl::Status VerifyBase(ObjectStore& objects, std::uint64_t history, const pb::Base& base,
+                        const Progress& progress);
+
+}  // namespace cairn::kv::archive

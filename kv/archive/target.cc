@@ -1,0 +1,203 @@
+#include "kv/archive/target.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "kv/archive/segment_reader.h"
+#include "kv/model/key_value.h"
+
+namespace cairn::kv::archive {
+namespace {
+
+struct Scan {
+  std::string_view step;
+  // Returns false at the first record that is not wanted.
+  std::function<absl::StatusOr<bool>(const pb::Record&, const pb::Segment&)> visit;
+  // Whether nothing after this position is wanted.
+  std::function<bool(const pb::Position&)> is_last;
+};
+
+// Returns whether the scan continues.
+absl::StatusOr<bool> ScanSegment(const pb::Segment& segment, const Scan& scan, ChangeCounter& counter) {
+  for (const pb::Record& record : segment.records()) {
+    if (!counter.IsNew(record)) continue;
+    CAIRN_RETURN_IF_ERROR(counter.Add(record));
+    CAIRN_ASSIGN_OR_RETURN(const bool wanted, scan.visit(record, segment));
+    if (!wanted) return false;
+  }
+  if (!segment.has_end()) return true;
+  CAIRN_RETURN_IF_ERROR(counter.Reach(segment.end()));
+  return !scan.is_last(segment.end());
+}
+
+absl::Status ScanSpan(ObjectStore& objects, const Target& target, const Scan& scan, const Progress& progress,
+                      ChangeCounter& counter) {
+  const pb::Position start = counter.complete();
+  if (scan.is_last(start)) return absl::OkStatus();
+  SegmentReader reader(objects, *target.manifest);
+  for (std::uint64_t number = start.segment(); number < target.span->end().segment(); ++number) {
+    CAIRN_RETURN_IF_ERROR(
+        progress(scan.step, static_cast<std::uint64_t>(counter.complete().revision() - start.revision()),
+                 static_cast<std::uint64_t>(target.revision.value() - start.revision())));
+    CAIRN_ASSIGN_OR_RETURN(const pb::Segment* segment, reader.Read(number));
+    CAIRN_ASSIGN_OR_RETURN(const bool more, ScanSegment(*segment, scan, counter));
+    if (!more) return absl::OkStatus();
+  }
+  return counter.Reach(target.span->end());
+}
+
+absl::Status ScanFrom(ObjectStore& objects, const Target& target, const pb::Base& base, const Scan& scan,
+                      const Progress& progress) {
+  ChangeCounter counter(base.position());
+  absl::Status status = ScanSpan(objects, target, scan, progress, counter);
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(fmt::format("{}; the archive can be restored up to {}", MessageOf(status),
+                                         Describe(counter.complete())));
+}
+
+absl::StatusOr<Revision> RevisionAtTime(ObjectStore& objects, const Target& target,
+                                        const Progress& progress) {
+  const std::int64_t time = target.time.value();
+  const pb::Base* base = &target.span->bases(0);
+  for (const pb::Base& each : target.span->bases()) {
+    if (each.position().time() <= time) base = &each;
+  }
+  std::int64_t revision = base->position().revision();
+  const auto visit = [&](const pb::Record& record, const pb::Segment& segment) {
+    if (IsRow(record)) return true;
+    // Without a stamp, or with one from a clock that was ahead, the time of the upload is the best bound.
+    const std::int64_t written =
+        record.time() == 0 ? segment.observed() : std::min(record.time(), segment.observed());
+    if (written > time && record.revision() > revision) return false;
+    revision = record.revision();
+    return true;
+  };
+  const auto is_last = [&](const pb::Position& at) {
+    // A change is stamped before it commits, so it may be in an upload that began later.
+    return at.time() > time + 1000;
+  };
+  CAIRN_RETURN_IF_ERROR(ScanFrom(
+      objects, target, *base, {.step = "finding the moment", .visit = visit, .is_last = is_last}, progress));
+  return Revision{revision};
+}
+
+// For a time, the revision is only an upper bound.
+std::optional<Target> TargetIn(const pb::Manifest& manifest, const std::optional<Moment>& moment,
+                               WallTime now) {
+  for (const pb::Span& span : std::views::reverse(manifest.spans())) {
+    if (span.bases().empty()) continue;
+    const pb::Position& first = span.bases(0).position();
+    Target target{.manifest = &manifest, .span = &span, .revision = Revision{span.end().revision()}};
+    if (const Revision* revision = moment ? std::get_if<Revision>(&*moment) : nullptr) {
+      if (revision->value() < first.revision() || *revision > target.revision) continue;
+      target.revision = *revision;
+      return target;
+    }
+    target.time = moment ? TimeOfMoment(*moment, now) : kMaxWallTime;
+    if (!moment || (target.time.value() >= first.time() && target.time.value() <= span.end().time()))
+      return target;
+  }
+  return std::nullopt;
+}
+
+std::string DescribeMoment(const std::optional<Moment>& moment, WallTime now) {
+  if (!moment) return "a state to restore";
+  if (const auto* revision = std::get_if<Revision>(&*moment)) return fmt::format("revision {}", *revision);
+  return "the time " + FormatWallTime(TimeOfMoment(*moment, now));
+}
+
+}  // namespace
+
+absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, std::string_view id,
+                                  const std::optional<Moment>& moment, WallTime now,
+                                  const Progress& progress) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<const pb::Manifest*> histories, catalog.Find(id));
+  std::vector<Target> found;
+  for (const pb::Manifest* history : histories) {
+    if (const std::optional<Target> target = TargetIn(*history, moment, now)) found.push_back(*target);
+  }
+  if (found.empty()) {
+    return absl::OutOfRangeError(fmt::format("{} does not have {}; the archive holds:{}",
+                                             id.empty() ? "the archive" : fmt::format("history {}", id),
+                                             DescribeMoment(moment, now), catalog.Describe()));
+  }
+  if (found.size() > 1) {
+    return absl::InvalidArgumentError(
+        fmt::format("several histories have {}; choose one with --archive-history:{}",
+                    DescribeMoment(moment, now), catalog.Describe()));
+  }
+  Target& target = found.front();
+  if (moment && !std::holds_alternative<Revision>(*moment)) {
+    CAIRN_ASSIGN_OR_RETURN(target.revision, RevisionAtTime(objects, target, progress));
+  }
+  return target;
+}
+
+std::vector<const pb::Base*> BasesFor(const Target& target) {
+  const auto precedes = [&](const pb::Position& at) {
+    return std::pair(at.revision(), at.time()) <= std::pair(target.revision.value(), target.time.value());
+  };
+  std::vector<const pb::Base*> bases;
+  for (const pb::Base& base : std::views::reverse(target.span->bases())) {
+    if (precedes(base.listed())) bases.push_back(&base);
+  }
+  for (const pb::Base& base : target.span->bases()) {
+    if (!precedes(base.listed()) && base.position().revision() <= target.revision.value())
+      bases.push_back(&base);
+  }
+  return bases;
+}
+
+absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
+                           const Progress& progress,
+                           absl::FunctionRef<absl::Status(const pb::Record&)> visit) {
+  const std::pair limit(target.revision.value(), target.time.value());
+  const auto take = [&](const pb::Record& record, const pb::Segment& /*segment*/) -> absl::StatusOr<bool> {
+    if (std::pair(record.revision(), IsRow(record) ? record.time() : 0) > limit) return false;
+    CAIRN_RETURN_IF_ERROR(visit(record));
+    return true;
+  };
+  const auto is_last = [&](const pb::Position& at) { return std::pair(at.revision(), at.time()) > limit; };
+  return ScanFrom(objects, target, base, {.step = "reading changes", .visit = take, .is_last = is_last},
+                  progress);
+}
+
+Stamp StampOf(const pb::Record& record) {
+  return {.time = WallTime{record.time()}, .user = record.user(), .lease_expiry = record.lease_expiry()};
+}
+
+bool ChangeCounter::IsNew(const pb::Record& record) const {
+  return IsRow(record) ? record.index() > start_.index() : record.revision() > start_.revision();
+}
+
+absl::Status ChangeCounter::Add(const pb::Record& record) {
+  if (record.revision() > revision_ + (IsRow(record) ? 0 : 1))
+    return absl::DataLossError(fmt::format("the archive lacks revision {}", revision_ + 1));
+  if (IsRow(record)) return absl::OkStatus();
+  if (record.revision() < revision_)
+    return absl::DataLossError(fmt::format("the archive repeats revision {}", record.revision()));
+  if (record.revision() > revision_ && revision_ > complete_.revision()) {
+    complete_.set_revision(revision_);
+    complete_.set_time(time_);
+  }
+  revision_ = record.revision();
+  time_ = record.time();
+  if (record.replaces() == 0) ++keys_;
+  if (KeyValueOf(record).version == 0) --keys_;
+  return absl::OkStatus();
+}
+
+absl::Status ChangeCounter::Reach(const pb::Position& end) {
+  if (end.revision() < start_.revision()) return absl::OkStatus();
+  if (end.revision() != revision_ || end.keys() != keys_) {
+    return absl::DataLossError(
+        fmt::format("the archived changes lead to revision {} with {} keys, not to {} with {}", revision_,
+                    keys_, end.revision(), end.keys()));
+  }
+  complete_ = end;
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <optional>
+#include <vector>
+
+#include "kv/archive/catalog.h"
+#include "kv/migrate/progress.h"
+#include "kv/model/moment.h"
+
+namespace cairn::kv::archive {
+
+// A state that an archive holds. It points into a manifest.
+struct Target {
+  const pb::Manifest* manifest = nullptr;
+  const pb::Span* span = nullptr;
+  Revision revision;
+  WallTime time = kUnknownTime;  // Rows that changed after the revision are included up to this time.
+};
+
+// Finds a moment, or without one the newest state, in the history `id`. An empty `id` suffices if only one
+// history has the moment. OutOfRange and InvalidArgument list what the archive holds.
+absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, std::string_view id,
+                                  const std::optional<Moment>& moment, WallTime now,
+                                  const Progress& progress);
+
+// The bases from which the target can be reached, the preferred one first. The preference does not change as
+// the archive grows, so hosts that restore at different times agree. Not empty.
+std::vector<const pb::Base*> BasesFor(const Target& target);
+
+// Visits the records from `base` to the target, and checks that no revision is missing. DataLoss names the
+// object and the last revision before it.
+absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
+                           const Progress& progress,
+                           absl::FunctionRef<absl::Status(const pb::Record&)> visit);
+
+Stamp StampOf(const pb::Record& record);
+
+// Follows the changes after a position, and checks them against the positions that segments end with.
+class ChangeCounter {
+ public:
+  explicit ChangeCounter(const pb::Position& start)
+      : start_(start), complete_(start), revision_(start.revision()), keys_(start.keys()) {}
+
+  // False if the state at the start already has the record.
+  [[nodiscard]] bool IsNew(const pb::Record& record) const;
+  absl::Status Add(const pb::Record& record);
+  absl::Status Reach(const pb::Position& end);
+  // The newest revision of which all changes were seen.
+  [[nodiscard]] const pb::Position& complete() const { return complete_; }
+
+ private:
+  pb::Position start_;
+  pb::Position complete_;
+  std::int64_t revision_;
+  std::int64_t time_ = 0;  // Of `revision_`.
+  std::int64_t keys_;
+};
+
+}  // namespace cairn::kv::archive

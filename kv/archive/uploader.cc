@@ -1,0 +1,214 @@
+#include "kv/archive/uploader.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "kv/archive/catalog.h"
+#include "kv/archive/cleanup.h"
+#include "raft/base/sabotage.h"
+#include "raft/log/entropy.h"
+
+namespace cairn::kv::archive {
+namespace {
+
+// An idle cluster only overwrites its manifest, to show that nothing has changed.
+constexpr std::int64_t kIdleManifestMs = 2500;
+// A clock that jumps ahead must not expire the archive at once.
+constexpr std::int64_t kMaxRetentionStepMs = 10'000;
+
+bool MayPrecede(const pb::Position& earlier, const pb::Position& later) {
+  return earlier.index() <= later.index() && earlier.term() <= later.term() &&
+         earlier.revision() <= later.revision();
+}
+
+}  // namespace
+
+bool SharesMember(const pb::Manifest& manifest, const Members& members) {
+  return std::ranges::any_of(manifest.members(), [&](const pb::Manifest::Member& listed) {
+    const MemberInfo* member = members.Find(raft::NodeId{listed.id()});
+    return member != nullptr && member->incarnation == raft::Incarnation{listed.incarnation()};
+  });
+}
+
+absl::Status Uploader::Step() {
+  if (manifest_.runs().empty()) CAIRN_RETURN_IF_ERROR(Begin());
+  if (!gap_.ok()) CAIRN_RETURN_IF_ERROR(StartSpan());
+  absl::Status uploaded = UploadChanges();
+  if (!gap_.ok()) {
+    CAIRN_RETURN_IF_ERROR(StartSpan());
+    uploaded = UploadChanges();
+  }
+  CAIRN_RETURN_IF_ERROR(uploaded);
+  ListNewBase();
+  if (changed_ || std::abs(EndOf(manifest_).time() - EndOf(*stored_).time()) >= kIdleManifestMs)
+    CAIRN_RETURN_IF_ERROR(WriteManifest());
+  source_.ReleaseThrough(EndOf(*stored_));
+  return absl::OkStatus();
+}
+
+absl::Status Uploader::Begin() {
+  CAIRN_RETURN_IF_ERROR(options_.confirm());
+  CAIRN_ASSIGN_OR_RETURN(const pb::Position position, source_.Position());
+  CAIRN_RETURN_IF_ERROR(ContinueHistory(position));
+  // Had a later leader written what was just read, it would look like the history of another cluster.
+  CAIRN_RETURN_IF_ERROR(options_.confirm());
+  if (stored_ != nullptr) {
+    manifest_ = *stored_;
+    next_segment_ = EndOf(manifest_).segment();
+    previous_writer_ = manifest_.writer();
+    needs_all_rows_ = true;  // The fingerprint does not cover them.
+  } else {
+    CAIRN_RETURN_IF_ERROR(StartSpan());
+    manifest_.set_cluster(options_.cluster);
+    manifest_.set_history(RandomNonZero());
+  }
+  retention_time_ = EndOf(manifest_).time();
+  manifest_.set_writer(options_.member);
+  pb::Run& run = *manifest_.add_runs();
+  run.set_id(RandomNonZero());
+  run.set_first_segment(next_segment_);
+  return absl::OkStatus();
+}
+
+// Looks for a history that ends in this store's past. Cluster IDs do not suffice: equal flags give equal IDs.
+absl::Status Uploader::ContinueHistory(const pb::Position& position) {
+  CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(objects_, ManifestPrefix(options_.cluster)));
+  stored_ = nullptr;
+  gap_ = absl::OkStatus();
+  for (const pb::Manifest& history : catalog.histories) {
+    if (!SharesMember(history, *options_.members()) || !MayPrecede(EndOf(history), position)) continue;
+    const absl::StatusOr<std::uint64_t> own = source_.Fingerprint(Revision{EndOf(history).revision()});
+    if (!own.ok() && !absl::IsOutOfRange(own.status())) return own.status();
+    if (own.ok() ? *own != history.fingerprint() : stored_ != nullptr) continue;
+    stored_ = std::make_shared<const pb::Manifest>(history);
+    gap_ = own.status();
+    if (own.ok()) break;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Uploader::StartSpan() {
+  CAIRN_ASSIGN_OR_RETURN(pb::Position position, source_.Position());
+  position.set_segment(next_segment_);
+  if (!manifest_.spans().empty() && LastSpan(manifest_).bases().empty())
+    manifest_.mutable_spans()->RemoveLast();
+  pb::Span& span = *manifest_.add_spans();
+  span.set_first_segment(next_segment_);
+  *span.mutable_end() = position;
+  span_start_index_ = position.index();
+  upload_.reset();
+  changed_ = true;
+  if (!gap_.ok()) options_.on_gap(std::exchange(gap_, absl::OkStatus()));
+  return absl::OkStatus();
+}
+
+absl::Status Uploader::UploadChanges() {
+  if (!upload_) {
+    CAIRN_ASSIGN_OR_RETURN(upload_, Cut());
+  }
+  CAIRN_RETURN_IF_ERROR(Send(*upload_));
+  upload_->end.set_segment(next_segment_);
+  *manifest_.mutable_spans()->rbegin()->mutable_end() = upload_->end;
+  manifest_.set_fingerprint(upload_->fingerprint);
+  upload_.reset();
+  needs_all_rows_ = false;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Uploader::Upload> Uploader::Cut() {
+  // Read first: the cut then has everything that was acknowledged by this time.
+  const WallTime time = source_.now();
+  CAIRN_RETURN_IF_ERROR(options_.confirm());
+  CAIRN_ASSIGN_OR_RETURN(ChangeSource::Cut cut, source_.CutAfter(EndOf(manifest_), needs_all_rows_));
+  Upload upload;
+  CAIRN_ASSIGN_OR_RETURN(upload.fingerprint, source_.Fingerprint(Revision{cut.position.revision()}));
+  upload.observed = cut.position.time();
+  upload.end = cut.position;
+  upload.end.set_time(time.value());
+  upload.rows = std::move(cut.rows);
+  upload.next = {.main = Revision{EndOf(manifest_).revision() + 1}};
+  return upload;
+}
+
+absl::Status Uploader::Send(Upload& upload) {
+  while (!upload.frame.empty() || upload.has_records()) {
+    if (upload.frame.empty()) {
+      absl::StatusOr<std::string> frame = NextFrame(upload);
+      gap_ = frame.status();
+      CAIRN_ASSIGN_OR_RETURN(upload.frame, std::move(frame));
+    }
+    const SegmentRange range{.run = LastRun(manifest_).id(), .first = next_segment_, .last = next_segment_};
+    CAIRN_RETURN_IF_ERROR(objects_.Put(range.Name(manifest_.history()), upload.frame));
+    manifest_.set_bytes_since_base(manifest_.bytes_since_base() + upload.frame.size());
+    upload.frame.clear();
+    ++next_segment_;
+    changed_ = true;
+    if (upload.has_records()) CAIRN_RETURN_IF_ERROR(options_.confirm());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> Uploader::NextFrame(Upload& upload) {
+  pb::Segment segment;
+  segment.set_run(LastRun(manifest_).id());
+  segment.set_number(next_segment_);
+  segment.set_observed(upload.observed);
+  const Revision through{upload.end.revision()};
+  for (std::size_t bytes = 0; bytes < options_.segment_bytes && upload.has_records();) {
+    if (upload.changes.empty() && upload.next.main <= through) {
+      CAIRN_ASSIGN_OR_RETURN(upload.changes,
+                             source_.ReadChanges(upload.next, through, options_.segment_bytes / 16 + 1));
+    }
+    const bool row =
+        upload.changes.empty() ||
+        (!upload.rows.empty() && upload.rows.front().revision() < upload.changes.front().revision());
+    Records& from = row ? upload.rows : upload.changes;
+    bytes += from.front().ByteSizeLong();
+    if (row || from.front().revision() % 50 != 0 || !Sabotaged("archive-drops-change"))
+      *segment.add_records() = std::move(from.front());
+    from.pop_front();
+  }
+  if (!upload.has_records()) {
+    *segment.mutable_end() = upload.end;
+    segment.mutable_end()->set_segment(next_segment_ + 1);
+  }
+  return EncodeFrame(segment);
+}
+
+void Uploader::ListNewBase() {
+  pb::Span& span = *manifest_.mutable_spans()->rbegin();
+  if (!new_base_ || new_base_->position().index() > span.end().index()) return;
+  pb::Position& position = *new_base_->mutable_position();
+  if (position.index() >= span_start_index_) {
+    position.set_segment(std::max(position.segment(), span.first_segment()));
+    position.set_time(std::min(position.time(), span.end().time()));
+    *new_base_->mutable_listed() = span.end();
+    *span.add_bases() = *new_base_;
+    manifest_.set_bytes_since_base(0);
+    changed_ = true;
+  }
+  new_base_.reset();
+}
+
+absl::Status Uploader::WriteManifest() {
+  retention_time_ = std::min(EndOf(manifest_).time(), retention_time_ + kMaxRetentionStepMs);
+  Expire(manifest_, WallTime{retention_time_ - options_.retention.count()});
+  manifest_.clear_members();
+  const std::shared_ptr<const Members> members = options_.members();
+  for (const MemberInfo& member : members->members) {
+    if (!member.incarnation) continue;
+    pb::Manifest::Member& listed = *manifest_.add_members();
+    listed.set_id(member.id.value());
+    listed.set_incarnation(member.incarnation->value());
+  }
+  auto next = std::make_shared<pb::Manifest>(manifest_);
+  const std::uint64_t version = LastRun(manifest_).version() + 1;
+  next->mutable_runs()->rbegin()->set_version(version);
+  CAIRN_RETURN_IF_ERROR(objects_.Put(ManifestName(*next, version), EncodeFrame(*next)));
+  manifest_.mutable_runs()->rbegin()->set_version(version);
+  stored_ = std::move(next);
+  changed_ = false;
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::kv::archive

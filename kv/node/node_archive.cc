@@ -1,0 +1,122 @@
+#include "kv/node/node_archive.h"
+
+#include <algorithm>
+#include <future>
+
+#include "kv/model/text.h"
+#include "kv/telemetry/log/log.h"
+
+namespace cairn::node {
+namespace {
+
+using kv::archive::Archiver;
+
+constexpr std::chrono::seconds kHoldCompactedHistory{60};
+
+absl::Status AwaitReadBarrier(raft::Group& group) {
+  const auto done = std::make_shared<std::promise<absl::Status>>();
+  std::future<absl::Status> result = done->get_future();
+  group.ReadBarrier([done](absl::Status status) { done->set_value(std::move(status)); });
+  if (result.wait_for(std::chrono::seconds(10)) == std::future_status::ready) return result.get();
+  return absl::DeadlineExceededError("this member's leadership was not confirmed in time");
+}
+
+void LogArchiveEvent(std::string_view event, const absl::Status& cause) {
+  cause.ok() ? LogInfo(event) : LogWarning(event, {{"reason", std::string(MessageOf(cause))}});
+}
+
+cairn::v1::MemberDetails::Archive DetailsOf(const Archiver::Stats& stats) {
+  cairn::v1::MemberDetails::Archive details;
+  details.set_writing(stats.writing);
+  details.set_error(kv::EscapeInvalidUtf8(MessageOf(stats.error)));
+  details.set_base_error(kv::EscapeInvalidUtf8(MessageOf(stats.base_error)));
+  details.set_cleanup_error(kv::EscapeInvalidUtf8(MessageOf(stats.cleanup_error)));
+  details.set_lag_seconds(absl::ToDoubleSeconds(stats.lag));
+  details.set_needs_base(stats.needs_base);
+  if (stats.manifest == nullptr) return details;
+  details.set_revision(kv::archive::EndOf(*stats.manifest).revision());
+  details.set_gaps(static_cast<std::uint32_t>(stats.manifest->spans_size() - 1));
+  for (const auto& span : stats.manifest->spans()) {
+    if (span.bases().empty()) continue;
+    details.set_base_time(span.bases().rbegin()->position().time());
+    if (details.first_revision() != 0) continue;
+    details.set_first_revision(span.bases(0).position().revision());
+    details.set_first_time(span.bases(0).position().time());
+  }
+  return details;
+}
+
+}  // namespace
+
+absl::Status NodeArchive::Open(const Settings& settings) {
+  if (!settings.archive) return absl::OkStatus();
+  url_ = settings.archive->url;
+  CAIRN_ASSIGN_OR_RETURN(objects_,
+                         kv::OpenObjectStore({.url = url_,
+                                              .key_file = settings.archive->key_file,
+                                              .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)}));
+  source_ = std::make_unique<kv::archive::ChangeSource>(kv::archive::ChangeSource::Options());
+  return absl::OkStatus();
+}
+
+void NodeArchive::Start(const Settings& settings, const NodeStorage& storage, raft::Group& group) {
+  if (!settings.archive) return;
+  Archiver::Options options;
+  options.backups = BackupOptionsOf(storage, group, settings.archive->base_interval);
+  options.retention = settings.archive->retention;
+  options.members = [&storage] { return storage.database().members(); };
+  options.is_quarantined = [&storage](raft::NodeId member) {
+    return std::ranges::binary_search(storage.database().alarms()->quarantined, member);
+  };
+  options.leading_term = [this, &storage, &group]() -> std::uint64_t {
+    if (!ready_ || storage.corruption_state().is_corrupt() ||
+        storage.database().follow_phase() == kv::FollowPhase::kLoading)
+      return 0;
+    const raft::GroupStatus status = group.status();
+    return status.is_leader() ? status.term.value() : 0;
+  };
+  options.read_barrier = [&group] { return AwaitReadBarrier(group); };
+  options.log = LogArchiveEvent;
+  archiver_ = std::make_unique<Archiver>(*objects_, *source_, std::move(options));
+}
+
+void NodeArchive::Step(bool ready) {
+  ready_ = ready;
+  if (source_) source_->ReleaseOlderThan(kHoldCompactedHistory);
+}
+
+void NodeArchive::Flush() {
+  if (archiver_) archiver_->Flush(absl::Seconds(1));
+}
+
+void NodeArchive::ReleaseHistory(absl::Duration timeout) {
+  if (!source_) return;
+  // Later compactions keep theirs.
+  const auto began = std::chrono::steady_clock::now();
+  source_->AwaitRelease(timeout);
+  source_->ReleaseOlderThan(std::chrono::steady_clock::now() - began);
+}
+
+void NodeArchive::Describe(cairn::v1::MemberDetails& details) const {
+  if (!archiver_) return;
+  *details.mutable_archive() = DetailsOf(archiver_->stats());
+  details.mutable_archive()->set_url(kv::EscapeInvalidUtf8(url_));
+}
+
+void NodeArchive::AddMetrics(kv::api::MetricFamilies& out) const {
+  const Archiver::Stats stats = archiver_ ? archiver_->stats() : Archiver::Stats();
+  const cairn::v1::MemberDetails::Archive details = DetailsOf(stats);
+  out.Gauge("cairn_archive_enabled", "1 if this member has --archive.", archiver_ ? 1 : 0);
+  out.Gauge("cairn_archive_restorable", "1 on the leader if the newest archived changes have a base backup.",
+            stats.writing && !stats.needs_base ? 1 : 0);
+  out.Gauge("cairn_archive_lag_seconds", "Age of the newest archived state; 0 except on the leader.",
+            details.lag_seconds());
+  out.Gauge("cairn_archive_revision", "Newest archived revision; 0 except on the leader.",
+            static_cast<double>(details.revision()));
+  out.Gauge("cairn_archive_gaps", "Gaps in the archive within its retention; 0 except on the leader.",
+            details.gaps());
+  out.Counter("cairn_archive_failures_total",
+              "Uploads, base backups and cleanups of the archive that failed.", stats.failures);
+}
+
+}  // namespace cairn::node
