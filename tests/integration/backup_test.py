@@ -17,7 +17,7 @@ from client import Client, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
 
 CAIRNCTL = os.environ["CAIRNCTL"]
-RUNBOOK = pathlib.Path(__file__).resolve().parents[2] / "docs" / "runbook.md"
+RECOVERY_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "backups.md"
 TOKEN = "integration"  # What cluster.py starts cairnd with.
 
 
@@ -220,7 +220,7 @@ class BackupTest(unittest.TestCase):
         file = new.directory / "cairn.db"
 
         def run(heading):
-            section = RUNBOOK.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+            section = RECOVERY_PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
             commands = re.search(r"```sh\n(.*?)```", section, re.DOTALL).group(1).split("\ncairnd ")[0]
             places = {"/backup/cairn.db": file, "/var/lib/cairn": new.nodes[0].data, "restored-1": TOKEN,
                       **{f"10.0.0.{i + 1}:2380": node.peer for i, node in enumerate(new.nodes)}}

@@ -1,4 +1,4 @@
-"""The command blocks of docs/runbook.md, and the three-host set-up of docs/install.md, run against real processes.
+"""The command blocks of docs/runbook.md, the restore of docs/backups.md and the set-up of docs/install.md, run against real processes.
 
 Each host is a directory and two loopback ports. The test takes the place of systemd, and skips chown.
 """
@@ -36,6 +36,8 @@ class RunbookTest(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.members = self.cluster.nodes[:3]
         self.runbook = blocks_by_heading("runbook.md")
+        recovery = blocks_by_heading("backups.md")
+        self.runbook.update({heading: recovery[heading] for heading in ("Backup", "Prepare a restore", "Restore")})
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("ETCD", "CAIRNCTL_"))}
         self.environment.update(PATH=f"{os.path.dirname(os.environ['CAIRNCTL'])}:{os.environ['PATH']}",
                                 CAIRNCTL_ENDPOINTS=",".join(node.client for node in self.members),
