@@ -171,3 +171,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has completed no backup for two intervals."
           description: Run cairnctl doctor. Check the backup directory's free space and permissions.
+
+      # Also fires if the leader lacks --archive.
+      - alert: CairnArchiveStale
+        expr: |
+          max by (job) (cairn_archive_enabled{job=~"cairn.*"}) == 1
+          unless on (job) (cairn_archive_restorable == 1 and cairn_archive_lag_seconds < 30)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The latest changes of {{ $labels.job }} cannot be restored from its archive."
+          description: Run cairnctl doctor. Check the destination's free space, credentials and connection.
+
+      - alert: CairnArchiveFailing
+        expr: increase(cairn_archive_failures_total{job=~"cairn.*"}[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads, base backups or cleanups of the archive keep failing on {{ $labels.instance }}."
+          description: Run cairnctl doctor.

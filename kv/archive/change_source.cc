@@ -190,15 +190,17 @@ absl::StatusOr<Records> ChangeSource::ReadChanges(RevisionId& next, Revision thr
   return records;
 }
 
-absl::StatusOr<std::uint64_t> ChangeSource::Fingerprint(Revision revision) {
+absl::StatusOr<pb::Fingerprint> ChangeSource::Fingerprint(Revision revision) {
   CAIRN_ASSIGN_OR_RETURN(const auto snapshot, SnapshotWith(revision));
   RevisionId next{.main = revision};
   CAIRN_ASSIGN_OR_RETURN(const Records records, ScanChanges(snapshot->generation->kv(), snapshot->rows.get(),
                                                             next, revision, kFingerprintBytes));
-  std::uint64_t hash = 0;
-  for (const pb::Record& record : records)
-    hash = Checksum(record.key_value(), hash + static_cast<std::uint64_t>(record.time()));
-  return hash;
+  pb::Fingerprint fingerprint;
+  for (const pb::Record& record : records) {
+    fingerprint.set_checksum(Checksum(record.key_value(), fingerprint.checksum()));
+    fingerprint.set_time(record.time());
+  }
+  return fingerprint;
 }
 
 bool ChangeSource::holds_snapshots() const {

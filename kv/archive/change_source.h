@@ -43,8 +43,8 @@ class ChangeSource final : public StoreObserver {
 
   // Reads about `bytes` of changes from `next` on, and advances it. OutOfRange: they are no longer there.
   absl::StatusOr<Records> ReadChanges(RevisionId& next, Revision through, std::size_t bytes);
-  // Tells this revision from the one with the same number in another cluster. OutOfRange as above.
-  absl::StatusOr<std::uint64_t> Fingerprint(Revision revision);
+  // OutOfRange as above.
+  absl::StatusOr<pb::Fingerprint> Fingerprint(Revision revision);
 
   // Snapshots keep compacted history on disk, so they are held only until it is archived, or for a time.
   [[nodiscard]] bool holds_snapshots() const;

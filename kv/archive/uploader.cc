@@ -21,6 +21,10 @@ bool MayPrecede(const pb::Position& earlier, const pb::Position& later) {
          earlier.revision() <= later.revision();
 }
 
+bool IsSameRevision(const pb::Fingerprint& a, const pb::Fingerprint& b) {
+  return a.checksum() == b.checksum() && (a.time() == b.time() || a.time() == 0 || b.time() == 0);
+}
+
 }  // namespace
 
 bool SharesMember(const pb::Manifest& manifest, const Members& members) {
@@ -77,9 +81,9 @@ absl::Status Uploader::ContinueHistory(const pb::Position& position) {
   gap_ = absl::OkStatus();
   for (const pb::Manifest& history : catalog.histories) {
     if (!SharesMember(history, *options_.members()) || !MayPrecede(EndOf(history), position)) continue;
-    const absl::StatusOr<std::uint64_t> own = source_.Fingerprint(Revision{EndOf(history).revision()});
+    const absl::StatusOr<pb::Fingerprint> own = source_.Fingerprint(Revision{EndOf(history).revision()});
     if (!own.ok() && !absl::IsOutOfRange(own.status())) return own.status();
-    if (own.ok() ? *own != history.fingerprint() : stored_ != nullptr) continue;
+    if (own.ok() ? !IsSameRevision(*own, history.fingerprint()) : stored_ != nullptr) continue;
     stored_ = std::make_shared<const pb::Manifest>(history);
     gap_ = own.status();
     if (own.ok()) break;
@@ -109,7 +113,7 @@ absl::Status Uploader::UploadChanges() {
   CAIRN_RETURN_IF_ERROR(Send(*upload_));
   upload_->end.set_segment(next_segment_);
   *manifest_.mutable_spans()->rbegin()->mutable_end() = upload_->end;
-  manifest_.set_fingerprint(upload_->fingerprint);
+  *manifest_.mutable_fingerprint() = upload_->fingerprint;
   upload_.reset();
   needs_all_rows_ = false;
   return absl::OkStatus();

@@ -49,7 +49,7 @@ class Uploader {
   struct Upload {
     pb::Position end;
     std::int64_t observed = 0;
-    std::uint64_t fingerprint = 0;
+    pb::Fingerprint fingerprint;
     Records rows;
     Records changes;
     RevisionId next;    // The first change that is not read yet.

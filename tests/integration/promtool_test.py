@@ -45,6 +45,12 @@ CASES = [
     ("BackupStale", {BACKUP: ("60", "2500"), INTERVAL: ("600",) * 2, STARTED: ("3000", "1")}),
     ("BackupStale", {BACKUP: ("0",) * 2, INTERVAL: ("600",) * 2, STARTED: ("1", "3000")}),
     ("BackupStale", {BACKUP: ("0",) * 2, INTERVAL: ("600", "0"), STARTED: ("1",) * 2}),
+    ("ArchiveStale", {"cairn_archive_enabled": ("1", "0")}),
+    ("ArchiveStale", {"cairn_archive_enabled": ("1",) * 2, "cairn_archive_restorable": ("1",) * 2,
+                      "cairn_archive_lag_seconds": ("31", "3")}),
+    ("ArchiveStale", {"cairn_archive_enabled": ("1",) * 2, "cairn_archive_restorable": ("0", "1"),
+                      "cairn_archive_lag_seconds": ("3",) * 2}),
+    ("ArchiveFailing", {"cairn_archive_failures_total": ("0+1x60", "0x50 9x9")}),
 ]
 
 

@@ -1,0 +1,193 @@
+"""Clusters that write an archive to a directory, and the clusters that are restored from it."""
+
+import datetime
+import json
+import pathlib
+import shutil
+import signal
+import tempfile
+import unittest
+
+from etcd3 import etcdrpc
+
+import suite
+from backup_test import ctl, restore_command
+from client import Client, Writers
+from cluster import Cluster, cairnd_from_environment, wait_for
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def read_all(node):
+    with Client(node) as client:
+        return client.kv.Range(etcdrpc.RangeRequest(key=b"\0", range_end=b"\0"), timeout=20)
+
+
+class ArchiveTest(unittest.TestCase):
+    def setUp(self):
+        self.archive = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "archive"
+        self.flag = f"--archive=file://{self.archive}"
+
+    def members(self, nodes):
+        cluster = Cluster(cairnd_from_environment(), nodes=nodes, extra=[self.flag, "--election-timeout=1000", "--bcrypt-cost=4"])
+        self.addCleanup(cluster.close)
+        return cluster
+
+    def start(self, cluster, nodes=None):
+        for node in nodes or cluster.nodes:
+            node.start()
+        cluster.wait_ready(nodes)
+        return cluster
+
+    def stop(self, node):
+        node.signal(signal.SIGTERM)
+        self.assertEqual(node.wait(), 0)
+
+    def run_ctl(self, *arguments, code=0):
+        result = ctl(*arguments)
+        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        return result.stdout + result.stderr
+
+    def at(self, node, command, code=0):
+        return self.run_ctl("--endpoints", node.client, "--command-timeout=30s", *command.split(), code=code)
+
+    def restore(self, node, *flags, code=0):
+        return self.run_ctl(*restore_command(self.flag, node, *flags), code=code)
+
+    def archived(self):
+        """Waits until the present moment can be restored, and returns the histories."""
+        moment = now()
+
+        def histories():
+            found = json.loads(ctl("archive", "status", self.flag, "-w", "json").stdout or "{}").get("histories")
+            return found if found and any(span["last_time"] >= moment for span in found[0]["spans"]) else None
+        return wait_for(histories, f"an archive up to {moment}")
+
+    def test_one_history_through_compactions_and_a_leader_change_restores_on_three_hosts(self):
+        old = self.start(self.members(3))
+        self.archived()
+        leader = old.leader()
+        others = [node for node in old.nodes if node is not leader]
+        with Writers(others, b"k/") as writers:
+            for _ in range(4):
+                writers.wait_for_more(20)
+                wanted = read_all(others[0])
+                writers.wait_for_more(20)
+                self.at(others[0], f"compaction --physical {read_all(others[0]).header.revision}")
+            leader.kill()
+            writers.wait_for_more(50)
+        [history] = self.archived()
+        self.assertEqual((history["gaps"], history["bases"]), ([], 1))
+        self.assertIn("All objects are intact", self.at(others[0], "archive verify"))
+        seen = read_all(others[0]).header.revision
+        for node in others:
+            node.kill()
+
+        new = self.members(3)
+        self.assertIn("give them all --to 2", self.restore(new.nodes[0], "--to=1s", code=128))
+        for nodes in (new.nodes[:2], new.nodes[2:]):  # The last is restored while the others already archive.
+            for node in nodes:
+                self.restore(node, "--to", wanted.header.revision)
+            self.start(new, nodes)
+            self.assertEqual(len(self.archived()), 2)
+        self.at(new.nodes[0], "check --cluster")
+        restored = read_all(new.nodes[2])
+        self.assertEqual(restored.kvs, wanted.kvs)
+        self.assertGreater(restored.header.revision, seen)
+
+        for node in new.nodes:
+            node.kill()
+            shutil.rmtree(node.data)
+        for node in new.nodes:
+            self.restore(node, "--to", wanted.header.revision)
+        self.assertGreater(read_all(self.start(new).nodes[0]).header.revision, restored.header.revision)
+
+    def test_a_time_has_its_leases_and_users(self):
+        [old] = self.start(self.members(1)).nodes
+        self.archived()
+        self.at(old, "put k before")
+        lease = self.at(old, "lease grant 600").split()[1]
+        for command in ("user add root:pw", "user grant-role root root", "user add alice:pw", "auth enable"):
+            self.at(old, command)
+        moment = now()
+        wait_for(lambda: now() > moment, "the next millisecond")
+        for command in ("user delete alice", f"lease revoke {lease}", "put k after"):
+            self.at(old, f"--user=root:pw {command}")
+        self.stop(old)
+
+        [then], [latest] = self.members(1).nodes, self.members(1).nodes
+        self.assertRegex(self.restore(then, "--to", moment[:-1], code=128), r"(?s)zone.*revision 1 .* to revision 3 ")
+        self.assertRegex(self.restore(then, "--to=1h", code=1), r"(?s)does not have.*revision 1 .* to revision 3 ")
+        self.restore(then, "--to", moment)
+        self.restore(latest)
+        for node, value, users, leases in ((then, "before", "alice\nroot\n", 1), (latest, "after", "root\n", 0)):
+            self.start(node.cluster)
+            self.at(node, "get k", code=1)
+            self.assertEqual(self.at(node, "--user=root:pw get k"), f"k\n{value}\n")
+            self.assertEqual(self.at(node, "--user=root:pw user list"), users)
+            self.assertEqual(self.at(node, "--user=root:pw lease list").count(lease), leases)
+
+    def test_a_restart_continues_a_history_and_other_clusters_get_their_own(self):
+        cluster = self.members(1)
+        [node] = cluster.nodes
+        values = {}
+
+        def live(value):
+            self.start(cluster)
+            self.at(node, f"put k {value}")
+            values[self.archived()[0]["id"]] = value
+            self.stop(node)
+
+        live("first")
+        shutil.copytree(node.data, cluster.directory / "copy")
+        live("restarted")
+        node.data = cluster.directory / "copy"
+        live("copied")
+        node.extra = ["--force-new-cluster"]
+        live("forced")
+        node.data, node.extra = cluster.directory / "empty", []
+        live("recreated")
+        self.assertEqual(list(values.values()), ["restarted", "copied", "forced", "recreated"])
+        for history, value in values.items():
+            node.data = cluster.directory / history
+            self.assertIn(history, self.restore(node, code=1))
+            self.restore(node, "--archive-history", history)
+            self.start(cluster)
+            self.assertEqual(self.at(node, "get k"), f"k\n{value}\n")
+            node.kill()
+
+    def test_an_outage_is_reported_and_leaves_a_gap_if_history_is_lost(self):
+        [node] = self.start(self.members(1)).nodes
+        self.archived()
+        self.stop(node)
+        away = self.archive.rename(self.archive.with_name("away"))
+        self.archive.write_text("not a directory")
+        self.start(node.cluster)
+        for command in ("put k 1", "put k 2", "put k 3", "compaction --physical 4", "defrag"):
+            self.at(node, command)
+        wait_for(lambda: node.metric("cairn_archive_failures_total"), "a failure")
+        self.assertIn("archive-failing", self.at(node, "doctor -w json", code=7))
+        node.signal(signal.SIGSTOP)
+        self.archive.unlink()
+        away.rename(self.archive)
+        node.signal(signal.SIGCONT)
+        [history] = self.archived()
+        self.assertEqual([(gap["after_revision"], gap["before_revision"]) for gap in history["gaps"]], [(1, 4)])
+        self.assertIn("archive-gap", ctl("--endpoints", node.client, "doctor", "-w", "json").stdout)
+
+        base = min(self.archive.glob("*/bases/*.db"))
+        self.run_ctl("snapshot", "status", base)
+        base.unlink()
+        self.assertIn(f"{base.name} is missing", self.run_ctl("archive", "verify", self.flag, code=6))
+
+    def test_doctor_names_a_member_without_the_archive(self):
+        cluster = self.members(2)
+        cluster.extra, cluster.nodes[0].extra = [], [self.flag]
+        self.start(cluster)
+        self.assertIn("archive-mismatch", self.at(cluster.nodes[0], "doctor -w json", code=7))
+
+
+if __name__ == "__main__":
+    suite.main()
