@@ -235,7 +235,8 @@ void Archiver::RunCleanup() {
     if (before.manifest == nullptr) continue;
     const absl::Status present = CheckPresent(objects_, *before.manifest);
     const absl::Status cleaned = CleanUp(objects_, *before.manifest);
-    if (absl::IsDataLoss(present) && !before.distrusted && !before.new_base) Distrust(present);
+    if (absl::IsDataLoss(present) && before.error.ok() && !before.distrusted && !before.new_base)
+      Distrust(present);
     if (!cleaned.ok() && cleaned != before.cleanup_error) {
       options_.log("cannot clean up the archive", cleaned);
       if (absl::IsDataLoss(cleaned)) Distrust(cleaned);

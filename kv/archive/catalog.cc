@@ -31,9 +31,7 @@ absl::StatusOr<pb::Manifest> ReadManifest(ObjectStore& objects, const std::strin
   return manifest;
 }
 
-}  // namespace
-
-absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, std::string_view prefix) {
+absl::StatusOr<Catalog> ReadCatalogOnce(ObjectStore& objects, std::string_view prefix) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> listed, objects.ListAll(std::string(prefix)));
   Catalog catalog;
   std::map<std::uint64_t, pb::Manifest> by_run;
@@ -44,7 +42,7 @@ absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, std::string_view prefi
       if (LastRun(*read).version() > LastRun(newest).version()) newest = *read;
     } else if (absl::IsDataLoss(read.status()) || absl::IsFailedPrecondition(read.status())) {
       catalog.problems.push_back(ObjectError(object.name, read.status()));
-    } else if (!absl::IsNotFound(read.status())) {
+    } else {
       return read.status();
     }
   }
@@ -56,6 +54,16 @@ absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, std::string_view prefi
   std::ranges::sort(catalog.histories, std::greater(),
                     [](const pb::Manifest& each) { return EndOf(each).time(); });
   return catalog;
+}
+
+}  // namespace
+
+absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, std::string_view prefix) {
+  // The successor of a manifest that vanished may not be in the same listing.
+  for (int attempts = 1;; ++attempts) {
+    absl::StatusOr<Catalog> catalog = ReadCatalogOnce(objects, prefix);
+    if (!absl::IsNotFound(catalog.status()) || attempts == 5) return catalog;
+  }
 }
 
 std::string Catalog::IdOf(const pb::Manifest& history) const {

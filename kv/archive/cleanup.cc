@@ -130,6 +130,8 @@ absl::Status CleanUp(ObjectStore& objects, const pb::Manifest& manifest) {
   const std::string prefix =
       fmt::format("{}{:016x}-", ManifestPrefix(manifest.cluster()), manifest.history());
   CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(objects, prefix));
+  if (catalog.histories.empty())
+    return absl::UnavailableError("the destination has no manifest of this history");
   for (const pb::Manifest& old : catalog.superseded) {
     for (const std::uint64_t version : {0U, 1U})
       CAIRN_RETURN_IF_ERROR(objects.Delete(ManifestName(old, version)));

@@ -35,7 +35,8 @@ bool SharesMember(const pb::Manifest& manifest, const Members& members) {
 }
 
 absl::Status Uploader::Step() {
-  if (manifest_.runs().empty()) CAIRN_RETURN_IF_ERROR(Begin());
+  // Until a write has succeeded, an empty destination may be a mount that is absent.
+  if (stored_ == nullptr || manifest_.runs().empty()) CAIRN_RETURN_IF_ERROR(Begin());
   if (!gap_.ok()) CAIRN_RETURN_IF_ERROR(StartSpan());
   absl::Status uploaded = UploadChanges();
   if (!gap_.ok()) {
@@ -51,6 +52,8 @@ absl::Status Uploader::Step() {
 }
 
 absl::Status Uploader::Begin() {
+  manifest_.Clear();
+  upload_.reset();
   CAIRN_RETURN_IF_ERROR(options_.confirm());
   CAIRN_ASSIGN_OR_RETURN(const pb::Position position, source_.Position());
   CAIRN_RETURN_IF_ERROR(ContinueHistory(position));

@@ -203,6 +203,21 @@ TEST_F(Archive, TheLateUploadOfADeposedLeaderIsIgnored) {
   EXPECT_EQ(Restored(), KeysAndLeases(b.store));
 }
 
+TEST_F(Archive, AnAbsentMountStartsNoNewHistory) {
+  TakeBase(a_, run_);
+  const auto contents = objects_.Contents();
+  for (const auto& [name, bytes] : contents) ASSERT_TRUE(objects_.Delete(name).ok());
+  objects_.SetFault([](std::string_view operation, const std::string& /*name*/) {
+    return operation == "write" ? absl::UnavailableError("read-only") : absl::OkStatus();
+  });
+  Uploader next = Lead(a_);
+  EXPECT_FALSE(next.Step().ok());
+  objects_.SetFault(nullptr);
+  for (const auto& [name, bytes] : contents) ASSERT_TRUE(objects_.Put(name, bytes).ok());
+  Step(next);
+  EXPECT_EQ(next.stored()->history(), run_.stored()->history());
+}
+
 TEST_F(Archive, AnotherClusterWithTheSameIdStartsItsOwnHistory) {
   TakeBase(a_, run_);
   ArchivedMember b(Clock());
