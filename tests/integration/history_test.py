@@ -2,13 +2,18 @@
 
 import base64
 import json
+import os
+import pathlib
 import random
 import re
+import signal
+import subprocess
+import tempfile
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import Background, ctl
+from ctl import CAIRNCTL, ENVIRONMENT, Background, ctl
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
 
@@ -253,6 +258,49 @@ class UndoTest(HistoryCase):
             self.assertEqual(keys_of(json.loads(self.ctl("diff", *APP, f"--from={target}", "-w=json"))["differences"]), differing)
             self.assertEqual(json.loads(self.ctl("undo", *APP, f"--to={target}", "--yes", "-w=json"))["written"], len(differing))
             self.assertEqual(self.state(), self.state(target))
+
+
+class ArchivedHistoryTest(HistoryCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.directory / "key").write_text(os.urandom(32).hex())
+        self.archive = (f"--archive={self.directory}/archive", f"--archive-key-file={self.directory}/key")
+        self.start(*self.archive)
+        self.wait_for_archive(1)
+
+    def wait_for_archive(self, revision):
+        command = [CAIRNCTL, "history", "none", f"--to={revision}", *self.archive]
+        wait_for(lambda: subprocess.run(command, env=ENVIRONMENT, capture_output=True, timeout=60).returncode == 0, "the archive")
+
+    def test_beyond_compaction_and_without_a_cluster(self):
+        good = self.put(a="1", b="1")
+        self.assertEqual(len(history(self.node, *APP)), 2)
+        bad = self.wipe()
+        last = self.put(c="later")
+        changes = history(self.node, *APP)
+        self.rpc.Compact(revision=int(last), physical=True)
+        self.wait_for_archive(last)
+        self.assertIn(b"--archive", self.ctl("diff", *APP, "--from", good, code=1))
+        self.assertEqual(history(self.node, *APP, *self.archive, "--to", last), changes)
+        self.assertEqual(history(self.node, *APP, *self.archive, "--from", good, f"--to={bad}"), changes[2:4])
+        self.assertEqual(self.ctl("diff", *APP, "--from", good, *self.archive), b'- app/a "1"\n- app/b "1"\n+ app/c "later"\n')
+        self.ctl("undo", *APP, f"--from={bad}", "--to", changes[1]["time"], "--yes", *self.archive)
+        self.assertEqual(self.state(), {"a": "1", "b": "1", "c": "later"})
+        self.node.kill()
+        self.assertEqual(self.ctl("diff", "app/a", "--from", good, "--to", last, *self.archive), b'- app/a "1"\n')
+
+    def test_an_interrupt_leaves_no_decrypted_copy(self):
+        last = self.put(a="x" * 1_200_000, b="")
+        self.wait_for_archive(last)
+        scratch = self.directory / "scratch"
+        scratch.mkdir()
+        with subprocess.Popen([CAIRNCTL, "diff", *APP, "--full-values", "--from=1", "--to", last, *self.archive],
+                              env={**ENVIRONMENT, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE) as diff:
+            diff.stdout.read(1)  # It now waits for the pipe.
+            self.assertNotEqual(os.listdir(scratch), [])
+            diff.terminate()
+            diff.communicate(timeout=60)
+        self.assertEqual((diff.returncode, os.listdir(scratch)), (-signal.SIGTERM, []))
 
 
 if __name__ == "__main__":

@@ -96,6 +96,20 @@ class StatusPageTest(unittest.TestCase):
         self.expect("#state", ["No data"])
         self.expect("#watch-state", "Stopped")
 
+    def test_backups_and_archive(self):
+        cluster = Cluster(cairnd_from_environment(), nodes=1)
+        archive = cluster.directory / "archive"
+        archive.touch()
+        cluster.extra = [f"--archive={archive}", f"--backup-dir={cluster.directory}/backups"]
+        rpc = self.open(cluster)
+        self.expect("#recovery th", ["Archive", "Backups"])
+        self.expect("#recovery .error", "directory")
+        archive.unlink()
+        self.expect("#recovery", "Last backup")
+        self.expect("#recovery", "Last base backup")
+        self.expect("#recovery", f"Revisions 1 to {rpc.Put(key=b'k').header.revision}")
+        self.expect("#recovery .error", [])
+
     def test_keys_and_values_stay_text(self):
         rpc = self.open(Cluster(cairnd_from_environment(), nodes=1))
         for text in (MARKUP.encode(), "é\u202e日本".encode(), b"\xff\x00a"):

@@ -1,5 +1,8 @@
 #include "cmd/cairnctl/commands/history/archive_timeline.h"
 
+#include "cmd/cairnctl/cli/deferred_signals.h"
+#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+
 namespace cairn::ctl {
 namespace {
 
@@ -14,7 +17,26 @@ mvccpb::KeyValue MessageOfArchived(const kv::KeyValueView& view) {
   return kv;
 }
 
+absl::Status CheckNoSignal() {
+  return DeferredSignals::pending() ? absl::CancelledError("interrupted") : absl::OkStatus();
+}
+
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<ArchiveTimeline>> ArchiveTimeline::Open(CommandContext& context,
+                                                                       const ArchiveFlags& flags,
+                                                                       std::uint64_t cluster_id) {
+  const auto progress = [lines = ProgressLines(context)](std::string_view step, std::uint64_t done,
+                                                         std::uint64_t total) -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(CheckNoSignal());
+    return lines(step, done, total);
+  };
+  const kv::archive::ArchiveReader::Options options{
+      .history = flags.history, .cluster_id = cluster_id, .progress = progress};
+  CAIRN_ASSIGN_OR_RETURN(auto objects, flags.Open());
+  CAIRN_ASSIGN_OR_RETURN(auto reader, kv::archive::ArchiveReader::Open(std::move(objects), options));
+  return std::make_unique<ArchiveTimeline>(std::move(reader));
+}
 
 absl::StatusOr<kv::Revision> ArchiveTimeline::Resolve(const kv::Moment& moment) {
   if (moment == kv::Moment(std::chrono::milliseconds(0))) return newest();
@@ -22,7 +44,9 @@ absl::StatusOr<kv::Revision> ArchiveTimeline::Resolve(const kv::Moment& moment) 
 }
 
 absl::Status ArchiveTimeline::ForEachKey(const KeySelection& keys, kv::Revision at, KeyVisitor visit) {
-  const auto take = [&](const kv::KeyValueView& view) {
+  const DeferredSignals signals;  // Until the reader has removed its decrypted copy of the store.
+  const auto take = [&](const kv::KeyValueView& view) -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(CheckNoSignal());
     return keys.Includes(view.key) ? visit(MessageOfArchived(view)) : absl::OkStatus();
   };
   return reader_->ForEachKey(kv::KeyRange::FromRequest(keys.span.key, keys.span.end), at, take);

@@ -10,6 +10,7 @@ namespace cairn::ctl {
 void TimelineCommand::AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help) {
   flags_ = &flags;
   selection_.AddTo(flags);
+  archive_.AddTo(flags);
   flags.Add("from", &from_, std::move(from_help))
       .Add("to", &to_, std::move(to_help))
       .Add("full-values", &full_values_, "do not shorten the long values of a range");
@@ -37,6 +38,10 @@ absl::StatusOr<TimelineCommand::Timelines> TimelineCommand::OpenTimelines(Comman
   Timelines timelines;
   if (needs_cluster || !flags_->IsSet("archive")) {
     CAIRN_ASSIGN_OR_RETURN(timelines.cluster, ClusterTimeline::Open(context));
+  }
+  if (flags_->IsSet("archive")) {
+    const std::uint64_t cluster_id = needs_cluster ? timelines.cluster->present().header().cluster_id() : 0;
+    CAIRN_ASSIGN_OR_RETURN(timelines.archive, ArchiveTimeline::Open(context, archive_, cluster_id));
   }
   return timelines;
 }

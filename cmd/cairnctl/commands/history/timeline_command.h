@@ -7,6 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/history/change_report.h"
 #include "cmd/cairnctl/commands/history/cluster_timeline.h"
+#include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 
 namespace cairn::ctl {
 
@@ -41,6 +42,7 @@ class TimelineCommand : public Command {
 
   const FlagSet* flags_ = nullptr;
   SelectionFlags selection_;
+  ArchiveFlags archive_;
   std::string from_;
   std::string to_;
   bool full_values_ = false;
