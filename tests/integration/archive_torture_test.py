@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -9,15 +10,25 @@ import unittest
 import suite
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
+# Restores the keys of the previous revision under the requested one.
+STALE_CAIRNCTL = """#!/bin/bash
+[ "$2" != restore ] || set -- snapshot restore --to=$((${3#--to=} - 1)) --bump-revision=1 "${@:5}"
+exec "$CAIRNCTL" "$@"
+"""
 
 
 class ArchiveTortureTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-it-")))
+
+    def torture(self, program, *flags):
+        return subprocess.run([program, "run", "--archive", "--server", os.environ["CAIRND"], "--out", self.folder,
+                               "--max-rate=100", "--min-rate=1", *flags], capture_output=True, text=True, timeout=400)
+
     def passes(self, *flags):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-it-")))
-        run = subprocess.run([TORTURE, "run", "--archive", "--server", os.environ["CAIRND"], "--out", folder, "--time=40s",
-                              "--max-rate=100", "--min-rate=1", *flags], capture_output=True, text=True, timeout=400)
+        run = self.torture(TORTURE, "--time=40s", *flags)
         self.assertEqual(run.returncode, 0, run)
-        self.assertIn("archive-", (folder / "faults.jsonl").read_text())
+        self.assertIn("archive-", (self.folder / "faults.jsonl").read_text())
         return run.stdout
 
     def test_no_gap_without_compaction(self):
@@ -27,6 +38,12 @@ class ArchiveTortureTest(unittest.TestCase):
     def test_with_compaction_and_auth(self):
         self.assertIn(" restores", self.passes("--seed=2", "--secure", "--workload=watch,lease,auth",
                                                "--nemesis=archive,power-loss,transfer,stalled-sync"))
+
+    def test_a_wrong_restore_fails_the_run(self):
+        (self.folder / "cairnctl").write_text(STALE_CAIRNCTL)
+        (self.folder / "cairnctl").chmod(0o755)
+        run = self.torture(shutil.copy(TORTURE, self.folder), "--time=1s", "--nemesis=none", "--workload=sets")
+        self.assertRegex(run.stdout, "^FAIL: restores are equal: .*the cluster had")
 
 
 if __name__ == "__main__":
