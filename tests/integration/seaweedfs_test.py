@@ -18,8 +18,8 @@ WEED = pathlib.Path(os.environ.get("SEAWEEDFS_BIN", "/usr/local/bin"), "weed")
 
 
 def create_bucket(endpoint):
-    command = ["curl", "-qsf", "--noproxy", "*", "-m10", "-XPUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{KEY_ID}:{SECRET}",
-               "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD", f"{endpoint}/bucket"]
+    command = ["curl", "-qsf", "--noproxy", "*", "-m10", "-XPUT", "--aws-sigv4", "aws:amz:us-east-1:s3",
+               "-u", f"{KEY_ID}:{SECRET}", "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD", f"{endpoint}/bucket"]
     return subprocess.run(command).returncode == 0
 
 
