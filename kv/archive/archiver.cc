@@ -161,9 +161,10 @@ void Archiver::RunUploads() {
 void Archiver::ReleaseArchivedSnapshots() {
   const absl::StatusOr<Catalog> catalog =
       ReadCatalog(objects_, ManifestPrefix(options_.backups.origin.cluster_id));
-  if (!catalog.ok()) return;  // They expire.
-  const auto own = std::ranges::find_if(catalog->histories, [this](const pb::Manifest& history) {
-    return SharesMember(history, *options_.members());
+  const absl::StatusOr<pb::Position> position = source_.Position();
+  if (!catalog.ok() || !position.ok()) return;  // They expire.
+  const auto own = std::ranges::find_if(catalog->histories, [&](const pb::Manifest& history) {
+    return EndOf(history).term() == position->term() && SharesMember(history, *options_.members());
   });
   if (own != catalog->histories.end()) source_.ReleaseThrough(EndOf(*own));
 }

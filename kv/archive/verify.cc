@@ -1,8 +1,10 @@
 #include "kv/archive/verify.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "kv/archive/base_backup.h"
+#include "kv/archive/cleanup.h"
 #include "kv/archive/segment_reader.h"
 #include "kv/archive/target.h"
 
@@ -75,6 +77,19 @@ class Verifier {
   Coverage coverage_;
 };
 
+// Returns whether the history has a later start by now.
+bool DropExpired(const Catalog& catalog, pb::Manifest& manifest) {
+  for (const pb::Manifest& later : catalog.histories) {
+    if (std::ranges::count(later.runs(), LastRun(manifest).id(), &pb::Run::id) == 0 ||
+        later.spans(0).bases().empty())
+      continue;
+    const std::size_t before = manifest.ByteSizeLong();
+    Expire(manifest, WallTime{later.spans(0).bases(0).listed().time()});
+    return manifest.ByteSizeLong() < before;
+  }
+  return false;
+}
+
 }  // namespace
 
 Coverage ListedCoverage(const pb::Manifest& manifest) {
@@ -88,9 +103,15 @@ Coverage ListedCoverage(const pb::Manifest& manifest) {
 
 absl::StatusOr<Coverage> VerifyHistory(ObjectStore& objects, const pb::Manifest& manifest,
                                        const Progress& progress) {
-  Verifier verifier(objects, manifest, progress);
-  for (const pb::Span& span : manifest.spans()) CAIRN_RETURN_IF_ERROR(verifier.CheckSpan(span));
-  return verifier.coverage();
+  pb::Manifest checked = manifest;
+  for (int attempts = 1;; ++attempts) {
+    Verifier verifier(objects, checked, progress);
+    for (const pb::Span& span : checked.spans()) CAIRN_RETURN_IF_ERROR(verifier.CheckSpan(span));
+    if (verifier.coverage().problems.empty() || attempts == 3) return verifier.coverage();
+    // Objects that expired meanwhile are not missing.
+    CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(objects));
+    if (!DropExpired(catalog, checked)) return verifier.coverage();
+  }
 }
 
 }  // namespace cairn::kv::archive

@@ -304,6 +304,17 @@ TEST_F(Archive, RetentionKeepsItsWholeSpanInFewObjects) {
   EXPECT_EQ(LastSpan(*run_.stored()).bases_size(), 2) << "after a jump of the clock";
 }
 
+TEST_F(Archive, WhatExpiresDuringAVerificationIsNotMissing) {
+  TakeBase(a_, run_);
+  PutAndUpload("1");
+  TakeBase(a_, run_);
+  const pb::Manifest read = *run_.stored();
+  Step(run_, 40);
+  ASSERT_TRUE(CleanUp(objects_, *run_.stored()).ok());
+  ASSERT_EQ(Bases().size(), 1U);
+  EXPECT_TRUE(VerifyHistory(objects_, read, IgnoreProgress)->problems.empty());
+}
+
 TEST_F(Archive, AReaderFollowsAMerge) {
   TakeBase(a_, run_);
   for (const char* value : {"1", "2"}) PutAndUpload(value);
