@@ -129,8 +129,9 @@ class HistoryTest(HistoryCase):
         for moment, cause in (("2", b"compacted"), ("5", b"future"), ("1h", b"before the oldest"),
                               ("2999-01-01T00:00:00Z", b"future")):
             self.assertRegex(self.ctl("undo", *APP, "--yes", "--to", moment, code=1), cause + rb".*revisions 3 to 4, with times")
-        for flags, cause in ((("--to", "2026-03-01T14:05:00"), b"no time zone"), ((), b"needs --to"), (("--to=",), b"not a moment"),
-                             (("--from=3", "--to=4"), b"before --to"), (("--to=3", "--kubernetes-namespace="), b"needs one name")):
+        for flags, cause in ((("--to", "2026-03-01T14:05:00"), b"no time zone"), ((), b"needs --to"),
+                             (("--to=",), b"not a moment"), (("--from=3", "--to=4"), b"before --to"),
+                             (("--to=3", "--kubernetes-namespace="), b"needs one name")):
             self.assertIn(cause, self.ctl("undo", *APP, "--yes", *flags, code=128))
         self.assertEqual([(change["revision"], change["time"]) for change in history(self.node, "app/a")], [(2, None)])
         self.assertEqual([bool(change["time"]) for change in history(self.node, "app/b")], [True])

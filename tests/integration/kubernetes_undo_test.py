@@ -33,8 +33,8 @@ class KubernetesUndoTest(unittest.TestCase):
 
     def cairnctl(self, *arguments):
         cert, key = self.cluster.client_pair
-        return json.loads(ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert, "--key", key,
-                              "-w", "json", *arguments))
+        return json.loads(ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert,
+                              "--key", key, "-w", "json", *arguments))
 
     def objects(self):
         items = json.loads(self.kubectl(f"get {KINDS} -n shop -o json"))["items"]
@@ -74,7 +74,8 @@ class KubernetesUndoTest(unittest.TestCase):
         owners = [{"apiVersion": "v1", "kind": "Secret", "name": "token",
                    "uid": self.kubectl("get secret token -n shop -o jsonpath={.metadata.uid}")}]
         for i in range(150):  # In key order, they would come back before their owner.
-            self.api.write("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": f"c{i}", "ownerReferences": owners}})
+            self.api.write("POST", "/api/v1/namespaces/shop/configmaps",
+                           {"metadata": {"name": f"c{i}", "ownerReferences": owners}})
         self.assertGreater(self.delete_and_undo(), 1)
 
 
