@@ -42,6 +42,11 @@ class HistoryReader final : public ArchiveReader {
     const auto& all = catalog_.histories;
     if (options_.history.empty() && std::ranges::count(all, options_.cluster_id, &pb::Manifest::cluster) == 1)
       options_.history = catalog_.IdOf(*std::ranges::find(all, options_.cluster_id, &pb::Manifest::cluster));
+    if (options_.history.empty() && options_.cluster_id != 0 && all.size() == 1) {
+      return absl::InvalidArgumentError(
+          "the archive is that of another cluster; to use it, name its history with --archive-history:" +
+          catalog_.Describe());
+    }
     CAIRN_ASSIGN_OR_RETURN(newest_, Find(std::nullopt));
     return absl::OkStatus();
   }

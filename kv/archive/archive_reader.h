@@ -21,7 +21,7 @@ class ArchiveReader {
  public:
   struct Options {
     std::string history = {};      // An ID that `archive status` shows. Needed only if several match.
-    std::uint64_t cluster_id = 0;  // Without `history`, this cluster's history is preferred.
+    std::uint64_t cluster_id = 0;  // Without `history`, only this cluster's is used; 0: any.
     Progress progress = IgnoreProgress;
   };
   using KeyVisitor = absl::FunctionRef<absl::Status(const KeyValueView&)>;

@@ -12,6 +12,8 @@ namespace cairn::kv::archive {
 namespace {
 
 constexpr absl::Duration kCleanupInterval = absl::Minutes(5);
+// Notices an emptied or replaced destination.
+constexpr absl::Duration kBaseCheckInterval = absl::Seconds(10);
 // Bounds the manifest, which lists every base.
 constexpr int kManyBases = 256;
 // Bound the time of a restore, in which changes cost more than the base.
@@ -57,7 +59,7 @@ class Archiver::BaseTarget final : public BackupTarget {
     const absl::StatusOr<pb::Base> base = Write(job);
     const absl::MutexLock lock(&archiver_.mu_);
     Term& term = archiver_.term_;
-    if (term.number != term_.number) return NotLeading();
+    if (term.number != term_.number || term.began != term_.began) return NotLeading();
     term.base_error = base.status();
     if (!base.ok()) return base.status();
     term.new_base = *base;
@@ -191,7 +193,7 @@ void Archiver::Lead(std::uint64_t term) {
        .confirm = [this, term] { return Confirm(term); },
        .on_gap = std::bind_front(options_.log, "the archive has a gap; taking a new base backup")});
   bool trusts_previous = true;
-  for (absl::Duration wait; AwaitUpload(wait) && options_.leading_term() == term;) {
+  for (absl::Duration wait; !uploader.is_lost() && AwaitUpload(wait) && options_.leading_term() == term;) {
     const auto began = std::chrono::steady_clock::now();
     Upload(uploader);
     wait = options_.upload_interval - absl::FromChrono(std::chrono::steady_clock::now() - began);
@@ -225,27 +227,36 @@ void Archiver::Distrust(const absl::Status& cause) {
 
 void Archiver::RunCleanup() {
   pthread_setname_np(pthread_self(), "cairn-prune");
-  const auto pause = [this] {
+  const absl::Duration interval = std::min(kCleanupInterval, absl::FromChrono(options_.retention) / 4);
+  const absl::Duration tick = std::min(interval, kBaseCheckInterval);
+  const auto pause = [&] {
     const absl::MutexLock lock(&mu_);
-    return !mu_.AwaitWithTimeout(absl::Condition(&cancelled_),
-                                 std::min(kCleanupInterval, absl::FromChrono(options_.retention) / 4));
+    return !mu_.AwaitWithTimeout(absl::Condition(&cancelled_), tick);
   };
-  while (pause()) {
+  for (absl::Duration waited = tick; pause(); waited += tick) {
     const Term before = term();
-    // It also runs while uploads fail, which may be for lack of space.
     if (before.manifest == nullptr) continue;
-    const absl::Status present = CheckPresent(objects_, *before.manifest);
-    const absl::Status cleaned = CleanUp(objects_, *before.manifest);
-    if (absl::IsDataLoss(present) && before.error.ok() && !before.distrusted && !before.new_base)
-      Distrust(present);
-    if (!cleaned.ok() && cleaned != before.cleanup_error) {
-      options_.log("cannot clean up the archive", cleaned);
-      if (absl::IsDataLoss(cleaned)) Distrust(cleaned);
+    const bool due = waited >= interval;
+    if (before.error.ok() && !before.distrusted && !before.new_base) {
+      absl::Status present = CheckBasePresent(objects_, *before.manifest);
+      if (due) present.Update(CheckChangesPresent(objects_, *before.manifest));
+      if (absl::IsDataLoss(present)) Distrust(present);
     }
-    const absl::MutexLock lock(&mu_);
-    term_.cleanup_error = cleaned;
-    if (!cleaned.ok()) ++failures_;
+    if (!due) continue;
+    waited = absl::ZeroDuration();
+    CleanUpOnce(before);  // Also while uploads fail, which may be for lack of space.
   }
+}
+
+void Archiver::CleanUpOnce(const Term& before) {
+  const absl::Status cleaned = CleanUp(objects_, *before.manifest);
+  if (!cleaned.ok() && cleaned != before.cleanup_error) {
+    options_.log("cannot clean up the archive", cleaned);
+    if (absl::IsDataLoss(cleaned)) Distrust(cleaned);
+  }
+  const absl::MutexLock lock(&mu_);
+  term_.cleanup_error = cleaned;
+  if (!cleaned.ok()) ++failures_;
 }
 
 }  // namespace cairn::kv::archive

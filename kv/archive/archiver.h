@@ -76,6 +76,7 @@ class Archiver {
   void ReleaseArchivedSnapshots();
   bool AwaitUpload(absl::Duration time);  // False if cancelled.
   void RunCleanup();
+  void CleanUpOnce(const Term& before);
   void Distrust(const absl::Status& cause);
   [[nodiscard]] Term term() const;
 

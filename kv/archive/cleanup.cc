@@ -98,25 +98,38 @@ absl::Status CleanUpChanges(ObjectStore& objects, const pb::Manifest& manifest,
 
 }  // namespace
 
-void Expire(pb::Manifest& manifest, WallTime oldest) {
+void Expire(pb::Manifest& manifest, WallTime now, std::chrono::milliseconds retention) {
+  const auto has_expired = [&](const pb::Base& base, const pb::Position& needed_until) {
+    return now.value() - needed_until.time() > std::max(base.retention(), retention.count());
+  };
   auto& spans = *manifest.mutable_spans();
-  while (spans.size() > 1 && spans[0].end().time() < oldest.value() && !spans[1].bases().empty())
+  while (spans.size() > 1 &&
+         has_expired(*std::ranges::max_element(spans[0].bases(), {}, &pb::Base::retention), spans[0].end()) &&
+         !spans[1].bases().empty())
     spans.erase(spans.begin());
   auto& bases = *spans[0].mutable_bases();
-  while (bases.size() > 1 && bases[1].listed().time() <= oldest.value()) bases.erase(bases.begin());
+  while (bases.size() > 1 && has_expired(bases[0], bases[1].listed())) bases.erase(bases.begin());
   if (bases.empty()) return;
   spans[0].set_first_segment(bases[0].position().segment());
   auto& runs = *manifest.mutable_runs();
   while (runs.size() > 2 && runs[2].first_segment() < spans[0].first_segment()) runs.erase(runs.begin());
 }
 
-absl::Status CheckPresent(ObjectStore& objects, const pb::Manifest& manifest) {
+absl::Status CheckBasePresent(ObjectStore& objects, const pb::Manifest& manifest) {
   const pb::Span& span = LastSpan(manifest);
   if (span.bases().empty()) return absl::OkStatus();
   const pb::Base& base = *span.bases().rbegin();
   const std::string name = BaseName(manifest.history(), base);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> found, objects.ListAll(name));
   if (found.empty()) return absl::DataLossError(name + " is missing");
+  return found[0].stored_bytes < base.bytes() ? absl::DataLossError(name + " is truncated")
+                                              : absl::OkStatus();
+}
+
+absl::Status CheckChangesPresent(ObjectStore& objects, const pb::Manifest& manifest) {
+  const pb::Span& span = LastSpan(manifest);
+  if (span.bases().empty()) return absl::OkStatus();
+  const pb::Base& base = *span.bases().rbegin();
   CAIRN_ASSIGN_OR_RETURN(const ChangesListing listing, ListChanges(objects, manifest.history()));
   for (std::uint64_t number = base.position().segment(); number < span.end().segment(); ++number) {
     if (listing.Find(manifest, number) == nullptr)

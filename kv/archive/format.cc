@@ -50,8 +50,9 @@ bool IsValidSpan(const pb::Span& span) {
   return HasValidMoment(span.end()) && span.first_segment() <= span.end().segment() &&
          std::ranges::all_of(span.bases(), [&](const pb::Base& base) {
            const pb::Position& at = base.position();
-           return HasValidMoment(at) && at.revision() <= span.end().revision() &&
-                  at.segment() >= span.first_segment() && at.segment() <= span.end().segment();
+           return HasValidMoment(at) && HasValidMoment(base.listed()) &&
+                  at.revision() <= span.end().revision() && at.segment() >= span.first_segment() &&
+                  at.segment() <= span.end().segment();
          });
 }
 

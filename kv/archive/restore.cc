@@ -32,6 +32,8 @@ class Replayer {
       CAIRN_RETURN_IF_ERROR(EndEntry());
       writer_.SetStamp(StampOf(record));
     }
+    ++changes_;
+    bytes_ += record.key_value().size();
     const KeyValueView kv = KeyValueOf(record);
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> previous,
                            writer_.view().Lookup(kv.key, writer_.including_request()));
@@ -50,6 +52,28 @@ class Replayer {
     return Commit();
   }
 
+  // The cluster compacted as it went, so all these versions together could exceed its quota.
+  absl::Status RemoveHistory(const Progress& progress) {
+    if (writer_.revision() > writer_.compacted()) writer_.SetCompacted(writer_.revision());
+    CAIRN_RETURN_IF_ERROR(Commit());
+    WriteIndex();
+    CAIRN_RETURN_IF_ERROR(index_status_);
+    const StoreOptions& options = generation_.options();
+    const std::uint64_t steps =
+        1 + (changes_ + static_cast<std::uint64_t>(writer_.state().live_keys)) / options.compaction_step +
+        generation_.kv().bytes_on_disk() / options.compaction_step_bytes;
+    bool more = true;
+    for (std::uint64_t step = 0; more; ++step) {
+      CAIRN_RETURN_IF_ERROR(progress("removing history", step, steps));
+      CAIRN_ASSIGN_OR_RETURN(more, generation_.compactor().Step());
+    }
+    CAIRN_RETURN_IF_ERROR(generation_.kv().FlushAll());
+    std::atomic<bool> cancelled = false;
+    return generation_.kv().CompactAll(cancelled);
+  }
+
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
  private:
   absl::Status EndEntry() {
     const schema::State& state = writer_.state();
@@ -66,10 +90,14 @@ class Replayer {
 
   void AfterBatch() {
     writer_.TakeVisible();
-    KeyIndex& index = generation_.index();
-    const bool full = index.active_bytes() >= kReplayIndexBytes ||
+    const bool full = generation_.index().active_bytes() >= kReplayIndexBytes ||
                       generation_.tail_bytes() >= generation_.options().key_index_tail_bytes;
-    if (!full || index.active_empty()) return;
+    if (full) WriteIndex();
+  }
+
+  void WriteIndex() {
+    KeyIndex& index = generation_.index();
+    if (index.active_empty()) return;
     index.Freeze(generation_.current());
     generation_.ResetTail();
     index_status_.Update(WriteOldestFrozenTable(index, generation_.kv()));
@@ -79,6 +107,8 @@ class Replayer {
   Rows rows_;
   Writer writer_;
   absl::Status index_status_;
+  std::uint64_t changes_ = 0;
+  std::uint64_t bytes_ = 0;
 };
 
 std::uint64_t RestoreChecksum(const Target& target, const pb::Base& base, std::int64_t bump) {
@@ -110,12 +140,16 @@ std::int64_t ChooseBump(const Catalog& catalog, const Target& target, const pb::
 }
 
 absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectStore& objects,
-                        const Target& target, const pb::Base& base, const Progress& progress) {
+                        const Target& target, const pb::Base& base, std::int64_t bump,
+                        const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(Rows rows, ReadRows(generation->kv(), nullptr));
   Replayer replayer(generation, std::move(rows));
   CAIRN_RETURN_IF_ERROR(ForEachRecord(objects, target, base, progress,
                                       [&](const pb::Record& record) { return replayer.Apply(record); }));
-  return replayer.Finish();
+  CAIRN_RETURN_IF_ERROR(replayer.Finish());
+  // A few changes do not justify rewriting the store.
+  return bump > 0 && replayer.bytes() > base.bytes() / 20 ? replayer.RemoveHistory(progress)
+                                                          : absl::OkStatus();
 }
 
 }  // namespace
@@ -131,7 +165,7 @@ absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catal
     const std::int64_t bump = ChooseBump(catalog, target, *base, options);
     const auto replay = [&](const std::shared_ptr<Generation>& generation) {
       replay_failed_from = base->position().segment();
-      return ReplayOnto(generation, objects, target, *base, options.progress);
+      return ReplayOnto(generation, objects, target, *base, bump, options.progress);
     };
     const auto backup = OpenBase(objects, target.manifest->history(), *base, options.progress);
     const absl::StatusOr<RestoredStore> store =

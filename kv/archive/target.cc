@@ -53,8 +53,9 @@ absl::Status ScanFrom(ObjectStore& objects, const Target& target, const pb::Base
   ChangeCounter counter(base.position());
   absl::Status status = ScanSpan(objects, target, scan, progress, counter);
   if (!absl::IsDataLoss(status)) return status;
-  return absl::DataLossError(fmt::format("{}; the archive can be restored up to {}", MessageOf(status),
-                                         Describe(counter.complete())));
+  return absl::DataLossError(fmt::format("{}; the archive can be restored up to {} with --to {}",
+                                         MessageOf(status), Describe(counter.complete()),
+                                         counter.complete().revision()));
 }
 
 absl::StatusOr<Revision> RevisionAtTime(ObjectStore& objects, const Target& target,
@@ -114,21 +115,17 @@ absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, 
                                   const std::optional<Moment>& moment, WallTime now,
                                   const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<const pb::Manifest*> histories, catalog.Find(id));
-  std::vector<Target> found;
-  for (const pb::Manifest* history : histories) {
-    if (const std::optional<Target> target = TargetIn(*history, moment, now)) found.push_back(*target);
-  }
-  if (found.empty()) {
+  // The only one that has the moment may still be that of another cluster.
+  if (histories.size() > 1)
+    return absl::InvalidArgumentError(
+        "the archive has several histories; choose one with --archive-history:" + catalog.Describe());
+  const std::optional<Target> found = TargetIn(*histories.front(), moment, now);
+  if (!found) {
     return absl::OutOfRangeError(fmt::format("{} does not have {}; the archive holds:{}",
                                              id.empty() ? "the archive" : fmt::format("history {}", id),
                                              DescribeMoment(moment, now), catalog.Describe()));
   }
-  if (found.size() > 1) {
-    return absl::InvalidArgumentError(
-        fmt::format("several histories have {}; choose one with --archive-history:{}",
-                    DescribeMoment(moment, now), catalog.Describe()));
-  }
-  Target& target = found.front();
+  Target target = *found;
   if (moment && !std::holds_alternative<Revision>(*moment)) {
     CAIRN_ASSIGN_OR_RETURN(target.revision, RevisionAtTime(objects, target, progress));
   }

@@ -20,8 +20,8 @@ struct Target {
   WallTime time = kUnknownTime;  // Rows that changed after the revision are included up to this time.
 };
 
-// Finds a moment, or without one the newest state, in the history `id`. An empty `id` suffices if only one
-// history has the moment. OutOfRange and InvalidArgument list what the archive holds.
+// Finds a moment, or without one the newest state, in the history `id`. An empty `id` suffices if there is
+// only one. OutOfRange and InvalidArgument list what the archive holds.
 absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, std::string_view id,
                                   const std::optional<Moment>& moment, WallTime now,
                                   const Progress& progress);

@@ -16,6 +16,9 @@ constexpr std::int64_t kIdleManifestMs = 2500;
 // A clock that jumps ahead must not expire the archive at once.
 constexpr std::int64_t kMaxRetentionStepMs = 10'000;
 
+// Below the time for which compacted changes are held.
+constexpr std::int64_t kAwaitMountMs = 30'000;
+
 bool MayPrecede(const pb::Position& earlier, const pb::Position& later) {
   return earlier.index() <= later.index() && earlier.term() <= later.term() &&
          earlier.revision() <= later.revision();
@@ -37,18 +40,40 @@ bool SharesMember(const pb::Manifest& manifest, const Members& members) {
 absl::Status Uploader::Step() {
   // Until a write has succeeded, an empty destination may be a mount that is absent.
   if (stored_ == nullptr || manifest_.runs().empty()) CAIRN_RETURN_IF_ERROR(Begin());
+  CAIRN_RETURN_IF_ERROR(CheckStored());
   if (!gap_.ok()) CAIRN_RETURN_IF_ERROR(StartSpan());
   absl::Status uploaded = UploadChanges();
   if (!gap_.ok()) {
     CAIRN_RETURN_IF_ERROR(StartSpan());
     uploaded = UploadChanges();
   }
+  // Retention must go on, or a full destination would stay full.
+  if (absl::IsResourceExhausted(uploaded) && options_.confirm().ok()) uploaded.Update(WriteManifest());
   CAIRN_RETURN_IF_ERROR(uploaded);
   ListNewBase();
   if (changed_ || std::abs(EndOf(manifest_).time() - EndOf(*stored_).time()) >= kIdleManifestMs)
     CAIRN_RETURN_IF_ERROR(WriteManifest());
   source_.ReleaseThrough(EndOf(*stored_));
   return absl::OkStatus();
+}
+
+// What is written below an absent mount is hidden when the mount returns.
+absl::Status Uploader::CheckStored() {
+  if (stored_ == nullptr) return absl::OkStatus();
+  const std::string name = ManifestName(*stored_, LastRun(*stored_).version());
+  absl::Status read = objects_.Get(name, kMaxObjectBytes).status();
+  if (absl::IsNotFound(read)) {
+    if (!missing_since_) missing_since_ = source_.now();
+    return absl::UnavailableError(name + " has vanished: the destination was emptied, or is not mounted");
+  }
+  missing_since_.reset();
+  // A damaged manifest is overwritten soon.
+  return absl::IsDataLoss(read) || absl::IsFailedPrecondition(read) ? absl::OkStatus() : read;
+}
+
+bool Uploader::is_lost() const {
+  return missing_since_ && std::abs(source_.now().value() - missing_since_->value()) >=
+                               std::min(kAwaitMountMs, options_.retention.count());
 }
 
 absl::Status Uploader::Begin() {
@@ -91,12 +116,16 @@ absl::Status Uploader::ContinueHistory(const pb::Position& position) {
     gap_ = own.status();
     if (own.ok()) break;
   }
-  return absl::OkStatus();
+  // A member with the wrong key, or none, must not start a history beside the real one.
+  const auto unreadable = std::ranges::find_if(catalog.problems, absl::IsFailedPrecondition);
+  return stored_ != nullptr || unreadable == catalog.problems.end() ? absl::OkStatus() : *unreadable;
 }
 
 absl::Status Uploader::StartSpan() {
   CAIRN_ASSIGN_OR_RETURN(pb::Position position, source_.Position());
   position.set_segment(next_segment_);
+  CAIRN_ASSIGN_OR_RETURN(*manifest_.mutable_fingerprint(),
+                         source_.Fingerprint(Revision{position.revision()}));
   if (!manifest_.spans().empty() && LastSpan(manifest_).bases().empty())
     manifest_.mutable_spans()->RemoveLast();
   pb::Span& span = *manifest_.add_spans();
@@ -190,6 +219,7 @@ void Uploader::ListNewBase() {
     position.set_segment(std::max(position.segment(), span.first_segment()));
     position.set_time(std::min(position.time(), span.end().time()));
     *new_base_->mutable_listed() = span.end();
+    new_base_->set_retention(options_.retention.count());
     *span.add_bases() = *new_base_;
     manifest_.set_bytes_since_base(0);
     changed_ = true;
@@ -198,8 +228,8 @@ void Uploader::ListNewBase() {
 }
 
 absl::Status Uploader::WriteManifest() {
-  retention_time_ = std::min(EndOf(manifest_).time(), retention_time_ + kMaxRetentionStepMs);
-  Expire(manifest_, WallTime{retention_time_ - options_.retention.count()});
+  retention_time_ = std::min(source_.now().value(), retention_time_ + kMaxRetentionStepMs);
+  Expire(manifest_, WallTime{retention_time_}, options_.retention);
   manifest_.clear_members();
   const std::shared_ptr<const Members> members = options_.members();
   for (const MemberInfo& member : members->members) {

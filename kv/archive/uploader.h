@@ -43,6 +43,8 @@ class Uploader {
 
   // The newest manifest at the destination. Null until one was read or written.
   [[nodiscard]] const std::shared_ptr<const pb::Manifest>& stored() const { return stored_; }
+  // Whether that manifest has been missing for so long that a new run should take over.
+  [[nodiscard]] bool is_lost() const;
   [[nodiscard]] std::uint64_t previous_writer() const { return previous_writer_; }
 
  private:
@@ -61,6 +63,7 @@ class Uploader {
   };
 
   absl::Status Begin();
+  absl::Status CheckStored();
   absl::Status ContinueHistory(const pb::Position& position);
   absl::Status StartSpan();
   absl::Status UploadChanges();
@@ -77,6 +80,7 @@ class Uploader {
   std::shared_ptr<const pb::Manifest> stored_;
   std::optional<Upload> upload_;
   std::optional<pb::Base> new_base_;
+  std::optional<WallTime> missing_since_;
   absl::Status gap_;  // If not OK, the cause of a gap that is not recorded yet.
   std::uint64_t next_segment_ = 0;
   std::uint64_t span_start_index_ = 0;

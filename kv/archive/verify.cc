@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "kv/archive/base_backup.h"
-#include "kv/archive/cleanup.h"
 #include "kv/archive/segment_reader.h"
 #include "kv/archive/target.h"
 
@@ -77,15 +76,15 @@ class Verifier {
   Coverage coverage_;
 };
 
-// Returns whether the history has a later start by now.
+// Replaces the manifest if the history has a later start by now.
 bool DropExpired(const Catalog& catalog, pb::Manifest& manifest) {
   for (const pb::Manifest& later : catalog.histories) {
     if (std::ranges::count(later.runs(), LastRun(manifest).id(), &pb::Run::id) == 0 ||
         later.spans(0).bases().empty())
       continue;
-    const std::size_t before = manifest.ByteSizeLong();
-    Expire(manifest, WallTime{later.spans(0).bases(0).listed().time()});
-    return manifest.ByteSizeLong() < before;
+    const bool expired = later.spans(0).first_segment() > manifest.spans(0).first_segment();
+    if (expired) manifest = later;
+    return expired;
   }
   return false;
 }

@@ -1,6 +1,7 @@
 #include "kv/node/node_archive.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <future>
 
 #include "kv/model/text.h"
@@ -51,6 +52,9 @@ cairn::v1::MemberDetails::Archive DetailsOf(const Archiver::Stats& stats) {
 absl::Status NodeArchive::Open(const Settings& settings) {
   if (!settings.archive) return absl::OkStatus();
   url_ = settings.archive->url;
+  std::error_code error;
+  // cairnctl reads it from another working directory.
+  if (url_.find(':') == std::string::npos) url_ = std::filesystem::absolute(url_, error);
   CAIRN_ASSIGN_OR_RETURN(objects_,
                          kv::OpenObjectStore({.url = url_,
                                               .key_file = settings.archive->key_file,

@@ -89,7 +89,7 @@ class ArchiveTest(unittest.TestCase):
         self.assertIn("give them all --to 2", self.restore(new.nodes[0], "--to=1s", code=128))
         for nodes in (new.nodes[:2], new.nodes[2:]):  # The last is restored while the others already archive.
             for node in nodes:
-                self.restore(node, "--to", wanted.header.revision)
+                self.restore(node, "--to", wanted.header.revision, "--archive-history", history["id"])
             self.start(new, nodes)
             self.assertEqual(len(self.archived()), 2)
         self.at(new.nodes[0], "check --cluster")
@@ -101,7 +101,7 @@ class ArchiveTest(unittest.TestCase):
             node.kill()
             shutil.rmtree(node.data)
         for node in new.nodes:
-            self.restore(node, "--to", wanted.header.revision)
+            self.restore(node, "--to", wanted.header.revision, "--archive-history", history["id"])
         self.assertGreater(read_all(self.start(new).nodes[0]).header.revision, restored.header.revision)
 
     def test_a_time_has_its_leases_and_users(self):

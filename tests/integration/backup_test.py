@@ -213,7 +213,7 @@ class BackupTest(unittest.TestCase):
         self.assertEqual((again.returncode, again.stdout), (1, ""))
         self.assertIn("exists and is not empty", again.stderr)
 
-    def test_the_commands_of_the_runbook(self):
+    def test_the_commands_of_the_recovery_page(self):
         """As they stand there, but for the places."""
         new = Cluster(cairnd_from_environment())
         self.addCleanup(new.close)

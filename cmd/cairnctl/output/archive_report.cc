@@ -24,7 +24,7 @@ int CountBases(const ArchiveReport::History& history) {
 
 bool EndsInGap(const ArchiveReport::History& history) {
   return history.intervals.empty() ||
-         history.intervals.back().last.time() != kv::archive::EndOf(history.manifest).time();
+         history.intervals.back().last.time() < kv::archive::EndOf(history.manifest).time();
 }
 
 nlohmann::json ArchivedHistoryJson(const ArchiveReport::History& history, kv::WallTime now) {

@@ -37,12 +37,12 @@ class Archive : public ::testing::Test {
     return {.now = [this] { return WallTime{now_}; }};
   }
 
-  Uploader Lead(ArchivedMember& member) {
+  Uploader Lead(ArchivedMember& member, int retention = 100) {
     return {objects_,
             member.source,
             {.cluster = 1,
              .member = 1,
-             .retention = std::chrono::seconds(100),
+             .retention = std::chrono::seconds(retention),
              .segment_bytes = 200,
              .members = [&member] { return member.members; },
              .confirm = absl::OkStatus,
@@ -85,6 +85,10 @@ class Archive : public ::testing::Test {
     const auto contents =
         RestoreTarget(objects_, catalog, *target, directory.path(), {.members = test::OneMember()});
     if (!contents.ok()) return contents.status().ToString();
+    restored_bytes_ = 0;
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory.path())) {
+      if (file.path().extension() == ".sst") restored_bytes_ += file.file_size();
+    }
     test::MemberUnderTest store(directory.path());
     identity_ = fmt::format("{} {} {}", contents->checksum, store.applied(), store.database().digest().value);
     return KeysAndLeases(store);
@@ -102,6 +106,7 @@ class Archive : public ::testing::Test {
 
   std::int64_t now_ = 1'000'000;
   int gaps_ = 0;
+  std::uint64_t restored_bytes_ = 0;
   std::string identity_;  // Of the last restore: what members must agree on.
   std::unique_ptr<MemoryObjects> owned_ = std::make_unique<MemoryObjects>();
   MemoryObjects& objects_ = *owned_;
@@ -216,6 +221,65 @@ TEST_F(Archive, AnAbsentMountStartsNoNewHistory) {
   for (const auto& [name, bytes] : contents) ASSERT_TRUE(objects_.Put(name, bytes).ok());
   Step(next);
   EXPECT_EQ(next.stored()->history(), run_.stored()->history());
+}
+
+TEST_F(Archive, NothingIsWrittenBelowAnAbsentMount) {
+  TakeBase(a_, run_);
+  for (const auto& [name, bytes] : objects_.Contents()) ASSERT_TRUE(objects_.Delete(name).ok());
+  a_.store.Put("k", "1");
+  EXPECT_HAS(run_.Step().ToString(), "not mounted");
+  EXPECT_TRUE(objects_.Contents().empty());
+  EXPECT_FALSE(run_.is_lost());
+  now_ += 30'000;
+  EXPECT_TRUE(run_.is_lost());
+}
+
+TEST_F(Archive, AMemberWithoutTheKeyWritesNothing) {
+  TakeBase(a_, run_);
+  const auto contents = objects_.Contents();
+  objects_.SetFault([](std::string_view operation, const std::string& /*name*/) {
+    return operation == "read" ? absl::FailedPreconditionError("encrypted") : absl::OkStatus();
+  });
+  EXPECT_HAS(Lead(a_).Step().ToString(), "encrypted");
+  EXPECT_EQ(objects_.Contents(), contents);
+}
+
+TEST_F(Archive, ACopyWithAShorterRetentionKeepsTheOriginalsPast) {
+  TakeBase(a_, run_);
+  const std::string state = PutAndUpload("1");
+  Uploader copy = Lead(a_, 1);
+  a_.store.Put("k", "2");
+  TakeBase(a_, copy);
+  Step(copy, 5);
+  EXPECT_EQ(Restored(Revision{2}), state);
+}
+
+TEST_F(Archive, RetentionContinuesOnAFullDestination) {
+  TakeBase(a_, run_);
+  const std::string state = PutAndUpload("1");
+  TakeBase(a_, run_);
+  objects_.SetFault([](std::string_view operation, const std::string& name) {
+    return operation == "write" && !name.starts_with(kManifestFolder) ? absl::ResourceExhaustedError("full")
+                                                                      : absl::OkStatus();
+  });
+  a_.store.Put("k", "2");
+  for (int i = 0; i < 40; ++i, now_ += 3000) ASSERT_FALSE(run_.Step().ok());
+  EXPECT_EQ(CleanUp(objects_, *run_.stored()), absl::OkStatus());
+  EXPECT_EQ(Bases().size(), 1U);
+  EXPECT_EQ(Restored(), state);
+}
+
+TEST_F(Archive, ARestoredStoreHasNoReplacedVersions) {
+  TakeBase(a_, run_);
+  std::mt19937 random(1);
+  std::string value(20'000, 0);
+  for (int i = 0; i < 40; ++i) {
+    std::ranges::generate(value, [&] { return static_cast<char>(random()); });
+    a_.store.Put("k", value);
+  }
+  Step(run_);
+  EXPECT_EQ(Restored(), KeysAndLeases(a_.store));
+  EXPECT_LT(restored_bytes_, 3 * value.size());
 }
 
 TEST_F(Archive, AnotherClusterWithTheSameIdStartsItsOwnHistory) {
@@ -356,6 +420,14 @@ TEST_F(Archive, SurvivesADamagedBaseAndManifest) {
   EXPECT_EQ(Verified().problems.size(), 1U);
   Damage(Bases().front().name);
   EXPECT_HAS(Restored(), Bases().front().name);
+  ASSERT_TRUE(objects_.Put(Bases().back().name, "").ok());
+  EXPECT_HAS(CheckBasePresent(objects_, *run_.stored()).ToString(), "truncated");
+}
+
+TEST_F(Archive, TheReaderRejectsTheHistoryOfAnotherCluster) {
+  TakeBase(a_, run_);
+  EXPECT_HAS(ArchiveReader::Open(std::move(owned_), {.cluster_id = 2}).status().ToString(),
+             "another cluster");
 }
 
 TEST_F(Archive, TheReaderReturnsKeysAndChangesOfARange) {

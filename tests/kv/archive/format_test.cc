@@ -21,7 +21,7 @@ pb::Manifest SampleManifest() {
       cluster: 12 history: 1 writer: 3 bytes_since_base: 99
       runs { id: 10 version: 7 } runs { id: 11 first_segment: 5 version: 3 }
       spans { first_segment: 1 end { revision: 9 time: 5000 index: 20 term: 2 keys: 4 segment: 8 }
-              bases { id: 6 bytes: 544 position { revision: 2 index: 4 segment: 1 } listed { revision: 3 } } }
+              bases { id: 6 bytes: 544 retention: 9 position { revision: 2 index: 4 segment: 1 } listed { revision: 3 } } }
       members { id: 3 incarnation: 4 } fingerprint { checksum: 5 time: 4000 })");
 }
 

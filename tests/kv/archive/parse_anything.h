@@ -24,7 +24,7 @@ inline bool ParseAnything(std::string_view bytes) {
         const Target end{.manifest = &*manifest, .span = &span, .revision = Revision{span.end().revision()}};
         CAIRN_ASSERT(BasesFor(end).empty() == span.bases().empty(), "a span's end has no base");
       }
-      Expire(*manifest, kMaxWallTime);
+      Expire(*manifest, kMaxWallTime, {});
       CAIRN_ASSERT(!manifest->spans().empty() && !manifest->runs().empty(), "all has expired");
     }
     for (const pb::Segment& segment : DecodeSegments(object).value_or(std::vector<pb::Segment>())) {

@@ -32,10 +32,18 @@ void AnnounceRestore(CommandContext& context, const kv::archive::Catalog& catalo
     context.Err(fmt::format("ignored: {}\n", MessageOf(problem)));
   context.Err(
       fmt::format("restoring revision {} of history {}\n", target.revision, catalog.IdOf(*target.manifest)));
+  if (several_members) {
+    context.Err(fmt::format(
+        "restore the other members with --archive-history {} and {} --to; all must print the same cluster\n",
+        catalog.IdOf(*target.manifest), target.time == kv::kMaxWallTime ? "without" : "the same"));
+  }
+  if (target.time == kv::kUnknownTime)
+    context.Err("leases, users and auth settings are those from when that revision was written\n");
   if (target.time != kv::kMaxWallTime) return;
   context.Err(fmt::format("the newest state that can be restored is from {}\n",
                           kv::FormatWallTime(kv::WallTime{target.span->end().time()})));
-  if (several_members) context.Err("if the archived cluster still runs, give all members the same --to\n");
+  if (several_members)
+    context.Err("if the archived cluster still runs, stop it first: this state would move\n");
 }
 
 }  // namespace
