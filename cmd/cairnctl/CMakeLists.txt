@@ -8,7 +8,7 @@ cairn_library(cairnctl_parts
           commands/history/archive_timeline.cc commands/history/change_report.cc commands/history/cluster_timeline.cc
           commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc
           commands/history/history.cc commands/history/key_selection.cc commands/history/known_leases.cc
-          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc
+          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_warnings.cc
           commands/history/undo_writer.cc
           commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
           commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc

@@ -199,6 +199,39 @@ class UndoTest(HistoryCase):
                          [(b"a", b"its lease"), (b"b", b"its lease"), (b"d", b"it has changed")])
         self.assertEqual(self.rpc.Range(key=b"app/c").kvs[0].lease, alive)
 
+    def test_live_leases_and_values_that_stay_are_reported(self):
+        self.start()
+        ended, alive = (self.rpc.LeaseGrant(TTL=600).ID for _ in range(2))
+        good = self.put(ended, a="1")
+        self.put(a="bad")
+        self.put(alive, lock="")
+        code, output = self.undo_after(lambda: None, "--to", good)
+        self.assertRegex(output, rb"live leases \(1\).*\nWrite these")
+        self.put(a="bad")
+        self.rpc.LeaseRevoke(ID=ended)
+        self.assertEqual(code, 0)
+        self.assertIn(b"1 of 1 keys", self.ctl("undo", *APP, "--to", good, "--yes", code=1))
+
+    def test_writes_of_others_between_its_transactions_are_named(self):
+        self.start("--max-txn-ops=1")
+        good = self.put(**{str(i): "" for i in range(20)})
+
+        def warns():
+            self.wipe()
+            with Background(self.node.client, "undo", *APP, "--to", good, "--yes") as undo:
+                while undo.process.poll() is None:
+                    self.put(other="")
+                return b'to keys such as "app/other"\n' in undo.output()
+
+        wait_for(warns, "a write between two transactions")
+
+    def test_a_young_cluster_is_listed_but_not_emptied(self):
+        self.start()
+        self.assertEqual(history(self.node, *APP, "--from=1h"), [])
+        self.put(a="1")
+        self.assertEqual(self.ctl("diff", *APP, "--from=1h"), b'+ app/a "1"\n')
+        self.assertIn(b"was empty", self.ctl("undo", *APP, "--to=1h", "--yes", code=1))
+
     def test_many_leases(self):
         self.start()
         for call in [self.rpc.start("LeaseGrant", ID=i, TTL=600) for i in range(1, 301)]:
@@ -220,8 +253,10 @@ class UndoTest(HistoryCase):
         self.rpc.RoleGrantPermission(name="app", perm={"permType": "WRITE", "key": b"app/a", "range_end": b"app/c"})
         error = self.ctl("undo", *APP, "--to", good, "--yes", "--user", f"app:{password('app')}", code=1)
         self.assertEqual(self.state(), {"a": "1", "b": "1"})
+        self.assertIn(b'"app/c"', error)
         self.put(a="newer", d="newer", e="newer")
-        self.ctl("undo", *APP, "--yes", *suggested(error), "--user", f"root:{password('root')}", code=1)
+        error = self.ctl("undo", *APP, "--yes", *suggested(error), "--user", f"root:{password('root')}", code=1)
+        self.assertIn(b"back already (1)", error)
         self.assertEqual(self.state(), {"a": "newer", "b": "1", "c": "1", "d": "newer", "e": "newer"})
 
     def test_large_values_go_through_a_file_and_within_the_request_limit(self):

@@ -144,6 +144,7 @@ std::string AdviceForRejection(std::string_view message) {
   constexpr Entry kEntries[] = {
       {"required revision has been compacted", "leave out --rev for the present, or give a later one"},
       {"required revision is a future revision", "leave out --rev for the present, or give an earlier one"},
+      {"the cluster was empty", "give a later moment, or revision 1 for the state without any key"},
       {"the cluster keeps revisions", "give a moment in that span; --archive URL reads beyond compaction"},
       {"key is not provided", "give a key that is not empty; `get \"\" --prefix` reads all keys"},
       {"user name is empty", "name a user; with authentication enabled, log in with --user"},

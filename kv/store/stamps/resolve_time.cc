@@ -35,11 +35,14 @@ class MomentResolver {
     CAIRN_ASSIGN_OR_RETURN(const Neighbours around, Around(time));
     const Revision last = around.after ? Previous(around.after->first) : current_;
     if (around.before && around.before->last == last) return last;
+    if (last == kFirstRevision && oldest_ == kFirstRevision)
+      return Outside(fmt::format("{} at {}, before the oldest change", kClusterWasEmpty, text));
     if (!around.before && last <= oldest_ && around.after)
       return Outside(fmt::format("{} is before the oldest change that is kept", text));
-    return Outside(fmt::format(
-        "the revision at {} is not known, because revisions {} to {} have no time: give a revision", text,
-        around.before ? Next(around.before->last) : oldest_, last));
+    return Outside(
+        fmt::format("the revision at {} is not known, because revisions {} to {} have no time: give a "
+                    "revision, such as {}",
+                    text, around.before ? Next(around.before->last) : oldest_, last, last));
   }
 
  private:

@@ -109,6 +109,7 @@ void ChangeReport::Line(std::string_view text) {
 }
 
 absl::Status ChangeReport::Item(std::string_view text) {
+  empty_ = false;
   if (json()) buffer_.append(std::exchange(before_item_, ",")).append(text);
   Line(text);
   return buffer_.size() < kReportBufferBytes ? absl::OkStatus() : Flush();

@@ -16,6 +16,7 @@ class ChangeReport {
   ChangeReport(CommandContext& context, bool full_values) : context_(context), full_values_(full_values) {}
 
   [[nodiscard]] bool json() const { return context_.options().format == "json"; }
+  [[nodiscard]] bool empty() const { return empty_; }
 
   // These two appear only in JSON. A list ends where the next field or list begins.
   void Field(std::string_view name, std::int64_t number);
@@ -39,6 +40,7 @@ class ChangeReport {
   CommandContext& context_;
   const bool full_values_;
   std::string buffer_;
+  bool empty_ = true;
   std::string_view before_field_ = "{";
   std::string_view before_item_;
 };

@@ -32,7 +32,7 @@ class DiffCommand final : public TimelineCommand {
     if (!query.from)
       return BadArguments("diff needs --from: a revision, an RFC 3339 time, or a duration such as 10m");
     CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/!query.to));
-    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint from, timelines.At(*query.from));
+    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint from, timelines.StartAt(*query.from));
     CAIRN_ASSIGN_OR_RETURN(const TimelinePoint to, query.to ? timelines.At(*query.to) : timelines.now());
     report.Field("from", from.revision.value());
     report.Field("to", to.revision.value());
@@ -43,6 +43,7 @@ class DiffCommand final : public TimelineCommand {
       return report.Difference(difference);
     }));
     CAIRN_RETURN_IF_ERROR(report.Finish());
+    if (report.empty()) context.Err(query.keys.HintIfNothingFound());
     if (!report.json())
       context.Err(fmt::format("{} {} between revisions {} and {}.\n", count,
                               count == 1 ? "key differs" : "keys differ", from.revision, to.revision));

@@ -48,10 +48,16 @@ class HistoryCommand final : public TimelineCommand {
   }
 
  private:
+  static absl::StatusOr<kv::Revision> ResolveStart(const Timelines& timelines, const kv::Moment& moment) {
+    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint start, timelines.StartAt(moment));
+    return start.revision;
+  }
+
   absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
     CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/false));
     Timeline& past = timelines.past();
-    CAIRN_ASSIGN_OR_RETURN(const kv::Revision from, query.from ? past.Resolve(*query.from) : past.oldest());
+    CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
+                           query.from ? ResolveStart(timelines, *query.from) : past.oldest());
     CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? past.Resolve(*query.to) : past.newest());
     if (from > to)
       return BadArguments(fmt::format("--from (revision {}) is after --to (revision {})", from, to));
@@ -65,6 +71,7 @@ class HistoryCommand final : public TimelineCommand {
     };
     CAIRN_RETURN_IF_ERROR(query.from ? past.ForEachChange(query.keys, from, to, list)
                                      : ListKeptChanges(past, query.keys, to, report));
+    if (report.empty()) context.Err(query.keys.HintIfNothingFound());
     return report.Finish();
   }
 };

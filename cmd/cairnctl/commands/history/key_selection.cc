@@ -34,6 +34,8 @@ absl::StatusOr<KeySelection> SelectionFlags::Selection(const std::vector<std::st
   if (prefix_) return KeySelection{.span = PrefixSpan(arguments[0])};
   if (from_key_) return KeySelection{.span = FromKeySpan(arguments[0])};
   if (arguments[0].empty()) return BadArguments("the key is empty; add --prefix to select all keys");
+  if (arguments.size() == 2 && arguments[1] <= arguments[0])
+    return BadArguments("range_end must be above the key");
   return KeySelection{.span = {.key = arguments[0], .end = arguments.size() == 2 ? arguments[1] : ""}};
 }
 

@@ -17,6 +17,9 @@ struct KeySelection {
 
   // REQUIRES: `key` is in `span`.
   [[nodiscard]] bool Includes(std::string_view key) const;
+  [[nodiscard]] std::string HintIfNothingFound() const {
+    return span.end.empty() ? "This selects one key; --prefix selects all that begin with it.\n" : "";
+  }
 };
 
 class SelectionFlags {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/commands/history/archive_timeline.h"
+#include "kv/store/stamps/resolve_time.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -36,6 +37,7 @@ absl::StatusOr<TimelineCommand::Query> TimelineCommand::QueryOf(
 absl::StatusOr<TimelineCommand::Timelines> TimelineCommand::OpenTimelines(CommandContext& context,
                                                                           bool needs_cluster) const {
   Timelines timelines;
+  timelines.same_history = archive_.history.empty();
   if (needs_cluster || !flags_->IsSet("archive")) {
     CAIRN_ASSIGN_OR_RETURN(timelines.cluster, ClusterTimeline::Open(context));
   }
@@ -47,8 +49,21 @@ absl::StatusOr<TimelineCommand::Timelines> TimelineCommand::OpenTimelines(Comman
 }
 
 absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::At(const kv::Moment& moment) const {
-  CAIRN_ASSIGN_OR_RETURN(const kv::Revision revision, past().Resolve(moment));
-  return TimelinePoint{&past(), revision};
+  const absl::StatusOr<kv::Revision> revision = past().Resolve(moment);
+  if (revision.ok()) return TimelinePoint{&past(), *revision};
+  if (archive != nullptr && cluster != nullptr && same_history && absl::IsOutOfRange(revision.status())) {
+    // The archive lags.
+    if (const auto recent = cluster->Resolve(moment); recent.ok())
+      return TimelinePoint{cluster.get(), *recent};
+  }
+  return revision.status();
+}
+
+absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::StartAt(const kv::Moment& moment) const {
+  absl::StatusOr<TimelinePoint> point = At(moment);
+  const bool was_empty = MessageOf(point.status()).starts_with(kv::kClusterWasEmpty);
+  return was_empty && std::holds_alternative<std::chrono::milliseconds>(moment) ? At(kv::kFirstRevision)
+                                                                                : point;
 }
 
 int TimelineCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed) {

@@ -25,10 +25,13 @@ class TimelineCommand : public Command {
   struct Timelines {
     std::unique_ptr<ClusterTimeline> cluster;  // Null if the archive suffices.
     std::unique_ptr<Timeline> archive;         // Null without --archive.
+    bool same_history = true;                  // The archive is the cluster's own.
 
     [[nodiscard]] Timeline& past() const { return archive != nullptr ? *archive : *cluster; }
     [[nodiscard]] TimelinePoint now() const { return {cluster.get(), cluster->newest()}; }
     [[nodiscard]] absl::StatusOr<TimelinePoint> At(const kv::Moment& moment) const;
+    // As At(), but a duration longer than the cluster's life gives its empty state. Too dangerous for undo.
+    [[nodiscard]] absl::StatusOr<TimelinePoint> StartAt(const kv::Moment& moment) const;
   };
 
   void AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help);

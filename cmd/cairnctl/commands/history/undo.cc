@@ -6,6 +6,7 @@
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/history/timeline_command.h"
+#include "cmd/cairnctl/commands/history/undo_warnings.h"
 #include "cmd/cairnctl/commands/history/undo_writer.h"
 #include "raft/base/status.h"
 
@@ -42,12 +43,16 @@ absl::Status ListPendingSteps(const UndoPlan& plan, std::int64_t limit, ChangeRe
   return absl::OkStatus();
 }
 
-absl::Status ReportSkippedStep(UndoState state, const mvccpb::KeyValue& wanted, ChangeReport& report) {
-  if (state == UndoState::kChanged) return report.Skipped(wanted.key(), "changed", "it has changed since");
-  if (state == UndoState::kLeaseEnded)
+absl::Status ReportSkippedStep(UndoPlan::Step step, const mvccpb::KeyValue& wanted, ChangeReport& report) {
+  if (step.state == UndoState::kChanged)
+    return report.Skipped(wanted.key(), "changed", "it has changed since");
+  if (step.state == UndoState::kLeaseEnded)
     return report.Skipped(wanted.key(), "lease_ended",
-                          fmt::format("its lease {:x} has ended", wanted.lease()));
-  return report.Skipped(wanted.key(), "too_large", "a transaction with it exceeds --max-request-bytes");
+                          fmt::format("its lease {:x} has ended{}", wanted.lease(),
+                                      step.exists ? "; its present value stays" : ""));
+  return report.Skipped(
+      wanted.key(), "too_large",
+      "restore it with get --rev and put, since a transaction with it exceeds --max-request-bytes");
 }
 
 // Lists the skipped steps that are not yet `listed`.
@@ -58,7 +63,7 @@ absl::Status ListSkippedSteps(const UndoPlan& plan, std::vector<bool>& listed, C
     if (listed[i] || step.state == UndoState::kPending || step.state == UndoState::kWritten) continue;
     listed[i] = true;
     CAIRN_ASSIGN_OR_RETURN(const KeyDifference write, plan.WriteOf(step));
-    CAIRN_RETURN_IF_ERROR(ReportSkippedStep(step.state, write.after, report));
+    CAIRN_RETURN_IF_ERROR(ReportSkippedStep(step, write.after, report));
   }
   return absl::OkStatus();
 }
@@ -72,6 +77,12 @@ std::string UndoSummary(const UndoPlan& plan, const UndoPoints& points) {
   return fmt::format("From revision {} back to {}: {} to create, {} to change, {} to delete, {} skipped.",
                      points.from.revision, points.to.revision, count(false, true), count(true, true),
                      count(true, false), std::ssize(plan.steps) - plan.Count(UndoState::kPending));
+}
+
+// An absent key whose lease has ended would be gone without the mistake too.
+bool IsLeftWrong(const UndoPlan::Step& step) {
+  return step.state == UndoState::kChanged || step.state == UndoState::kTooLarge ||
+         (step.state == UndoState::kLeaseEnded && step.exists);
 }
 
 absl::Status ConfirmUndo(CommandContext& context) {
@@ -108,12 +119,14 @@ class UndoCommand final : public TimelineCommand {
     CAIRN_ASSIGN_OR_RETURN(plan_,
                            PlanUndo(query.keys, points, [&](std::int64_t id) { return leases.Exists(id); }));
     CAIRN_RETURN_IF_ERROR(ShowPlan(points, report));
+    context.Err(plan_.steps.empty() ? query.keys.HintIfNothingFound() : WarningsAboutPlan(plan_));
     const v1::ResolveResponse& member = timelines.cluster->present();
     UndoWriter writer(context, plan_,
                       {.operations = member.max_txn_ops(), .bytes = member.max_request_bytes()});
     absl::Status status = dry_run_ ? absl::OkStatus() : Write(context, points, writer);
     status.Update(ShowResult(writer.written(), timelines.archive != nullptr, report));
-    const std::int64_t left = plan_.Count(UndoState::kChanged) + plan_.Count(UndoState::kTooLarge);
+    context.Err(WarningsAboutReversal(plan_, query.keys, points, writer.written()));
+    const std::int64_t left = std::ranges::count_if(plan_.steps, IsLeftWrong);
     if (!status.ok() || dry_run_ || left == 0) return status;
     return absl::AbortedError(fmt::format("{} of {} keys could not be taken back", left, plan_.steps.size()));
   }
@@ -157,7 +170,10 @@ class UndoCommand final : public TimelineCommand {
         fmt::format("repeat the command with --from {} --to {}", points.from.revision, points.to.revision);
     CAIRN_ASSIGN_OR_RETURN(const bool atomic, writer.FitsOneTransaction());
     if (!atomic)
-      context.Err(fmt::format("This takes several transactions. If it is interrupted, {}\n", resume));
+      context.Err(
+          fmt::format("This takes several transactions. If it is interrupted, {}\nAfter a compaction, that "
+                      "needs --archive.\n",
+                      resume));
     if (!yes_) CAIRN_RETURN_IF_ERROR(ConfirmUndo(context));
     absl::Status status = writer.Write();
     if (!status.ok() && plan_.Count(UndoState::kPending) > 0)
@@ -169,14 +185,15 @@ class UndoCommand final : public TimelineCommand {
     CAIRN_RETURN_IF_ERROR(ListSkippedSteps(plan_, listed_, report));
     const std::int64_t keys = plan_.Count(UndoState::kWritten);
     report.Field("written", keys);
-    report.Field("transactions", written.transactions);
+    report.Field("transactions", std::ssize(written.revisions));
     report.Field("first_revision", written.first_revision);
     report.Field("last_revision", written.last_revision);
     if (keys > 0) {
       report.Line(fmt::format(
           "Wrote {} key{} in {} transaction{}. To undo this, repeat the command {}with --from {} --to {}",
-          keys, keys == 1 ? "" : "s", written.transactions, written.transactions == 1 ? "" : "s",
-          archive ? "without --archive and " : "", written.last_revision, written.first_revision - 1));
+          keys, keys == 1 ? "" : "s", std::ssize(written.revisions),
+          std::ssize(written.revisions) == 1 ? "" : "s", archive ? "without --archive and " : "",
+          written.last_revision, written.first_revision - 1));
     }
     return report.Finish();
   }

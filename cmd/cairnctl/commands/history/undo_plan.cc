@@ -12,7 +12,11 @@ namespace {
 absl::Status AddUndoStep(UndoPlan& plan, const KeyDifference& mistake, const mvccpb::KeyValue& now,
                          LeaseCheck lease_exists) {
   const mvccpb::KeyValue& wanted = mistake.before;
-  if (HaveSameContent(wanted, mistake.after) || HaveSameContent(wanted, now)) return absl::OkStatus();
+  if (HaveSameContent(wanted, mistake.after)) return absl::OkStatus();
+  if (HaveSameContent(wanted, now)) {
+    ++plan.already_back;
+    return absl::OkStatus();
+  }
   UndoPlan::State state = UndoPlan::State::kPending;
   if (now.mod_revision() != mistake.after.mod_revision() || !HaveSameContent(now, mistake.after)) {
     state = UndoPlan::State::kChanged;
@@ -23,7 +27,8 @@ absl::Status AddUndoStep(UndoPlan& plan, const KeyDifference& mistake, const mvc
   plan.steps.push_back({.offset = plan.writes.end(),
                         .created = wanted.create_revision(),
                         .state = state,
-                        .exists = IsLive(now)});
+                        .exists = IsLive(now),
+                        .leaves_lease = now.lease() != 0 && now.lease() != wanted.lease()});
   return plan.writes.Append({.before = now, .after = wanted});
 }
 

@@ -15,12 +15,14 @@ struct UndoPlan {
     std::int64_t created;  // The create revision of the version to restore; 0 for a deletion.
     State state;
     bool exists;  // The key exists now.
+    bool leaves_lease;
   };
 
   DifferenceSpool writes;  // `before` is the key now, `after` the version to restore.
   // Deletions, then keys in the order in which they were created. So a key follows those that it depends on:
   // Kubernetes deletes an object whose owner is missing.
   std::deque<Step> steps;
+  std::int64_t already_back = 0;  // Keys that were restored after the point `from`.
 
   [[nodiscard]] absl::StatusOr<KeyDifference> WriteOf(Step step) const { return writes.Read(step.offset); }
   [[nodiscard]] std::int64_t Count(State state) const;

@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -64,7 +65,7 @@ absl::Status UndoWriter::Write() {
   CAIRN_ASSIGN_OR_RETURN(Batch batch, NextBatch());
   if (batch.last && !batch.steps.empty()) {
     CAIRN_RETURN_IF_ERROR(Send(batch));
-    if (written_.transactions > 0) return absl::OkStatus();
+    if (!written_.revisions.empty()) return absl::OkStatus();
     return absl::AbortedError("nothing was written, because the plan can no longer be applied as a whole");
   }
   const kv::Progress progress = ProgressLines(context_);
@@ -83,12 +84,18 @@ absl::Status UndoWriter::Send(const Batch& batch) {
   if (!response->succeeded()) return MarkChangedKeys(batch);
   for (UndoPlan::Step* step : batch.steps) step->state = UndoPlan::State::kWritten;
   written_.last_revision = response->header().revision();
-  if (written_.transactions++ == 0) written_.first_revision = written_.last_revision;
+  written_.revisions.push_back(written_.last_revision);
+  written_.first_revision = written_.revisions.front();
   return absl::OkStatus();
 }
 
 absl::Status UndoWriter::OnRejected(const Batch& batch, const absl::Status& status) {
   if (status.message() == kv::errors::LeaseNotFound().message()) return MarkEndedLeases(batch);
+  if (absl::IsPermissionDenied(status)) {
+    context_.Err("The user may not write at least one of these keys:\n");
+    for (const pb::Compare& compare : batch.request.compare())
+      context_.Err("  " + Quoted(compare.key()) + "\n");
+  }
   if (!ExceedsMemberLimits(status)) return status;
   if (batch.steps.size() == 1) {
     batch.steps[0]->state = UndoPlan::State::kTooLarge;

@@ -18,7 +18,7 @@ class UndoWriter {
     std::int64_t bytes;
   };
   struct Written {
-    std::int64_t transactions = 0;
+    std::vector<std::int64_t> revisions;  // One per transaction.
     std::int64_t first_revision = 0;
     std::int64_t last_revision = 0;
   };
