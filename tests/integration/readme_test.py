@@ -36,6 +36,9 @@ class ReadmeTest(unittest.TestCase):
                 # What starts, stops or breaks a cluster has a test of its own; a watch would wait for ever.
                 if line.startswith(("./dev", "export", "alias")) or "cairnctl watch" in line:
                     continue
+                if assigned := re.fullmatch(r"(\w+)=\$\((.*)\)", line):
+                    environment[assigned[1]] = subprocess.check_output(["bash", "-c", assigned[2]], text=True).strip()
+                    continue
                 result = subprocess.run(["bash", "-o", "pipefail", "-c", line], env=environment, capture_output=True,
                                         text=True, timeout=60, check=False)
                 self.assertEqual(result.returncode, 0, f"{line}\n{result.stdout}{result.stderr}")
