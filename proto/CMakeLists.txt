@@ -10,7 +10,8 @@ cairn_proto_library(cairn_proto_members MESSAGES cairn/members.proto STUBS cairn
 cairn_proto_library(cairn_proto_session MESSAGES cairn/session.proto STUBS cairn/session.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_member_changes MESSAGES cairn/member_changes.proto STUBS cairn/member_changes.proto
   DEPS cairn_proto_members)
-cairn_proto_library(cairn_proto_diagnosis MESSAGES cairn/diagnosis.proto STUBS cairn/diagnosis.proto DEPS cairn_proto_members)
+cairn_proto_library(cairn_proto_usage MESSAGES cairn/usage.proto STUBS cairn/usage.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_diagnosis MESSAGES cairn/diagnosis.proto STUBS cairn/diagnosis.proto DEPS cairn_proto_members cairn_proto_usage)
 cairn_proto_library(cairn_proto_history MESSAGES cairn/history.proto STUBS cairn/history.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_follow MESSAGES cairn/follow.proto STUBS cairn/follow.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)

@@ -82,7 +82,10 @@ class OnePortServer final : public ApiServer {
     routes_.SetPost(http_->poster());
     acceptor_->Start(
         [this](UniqueFd socket, const std::string& bytes) { grpc_->AddConnection(std::move(socket), bytes); },
-        [this](UniqueFd socket, std::string bytes) { http_->Add(std::move(socket), std::move(bytes)); });
+        [this](UniqueFd socket, std::string bytes) {
+          std::string client = backend_.access.tls_clients().AddressOf(socket.get());
+          http_->Add(std::move(socket), std::move(bytes), std::move(client));
+        });
     return absl::OkStatus();
   }
 

@@ -503,6 +503,21 @@ std::size_t Stream::watchers() const {
   return watchers_.size();
 }
 
+std::vector<WatchStream::Lag> Stream::Lags() const {
+  constexpr int kMaxExamined = 64;  // The applier needs the lock.
+  std::vector<Lag> lags;
+  absl::MutexLock lock(&hub_.mu);
+  const auto add = [&lags, last = hub_.ring.last()](const Watcher& watcher) {
+    if (watcher.waiting_hook.is_linked() || watcher.next > last) return;
+    lags.push_back({.key = watcher.group->range.begin,
+                    .revisions = static_cast<std::uint64_t>(last.value() - watcher.next.value() + 1)});
+  };
+  if (builder_) add(builder_->watcher());
+  int examined = 0;
+  for (auto each = ready_.begin(); each != ready_.end() && examined++ < kMaxExamined; ++each) add(*each);
+  return lags;
+}
+
 std::size_t Stream::CountBehind() const {
   hub_.mu.AssertHeld();
   std::size_t count = 0;

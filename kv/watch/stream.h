@@ -38,6 +38,7 @@ class Stream final : public WatchStream {
   void Handle(const etcdserverpb::WatchRequest& request) override;
   std::optional<EncodedMessage> Take() override;
   [[nodiscard]] std::size_t responses_waiting() const override { return notices_.size(); }
+  [[nodiscard]] std::vector<Lag> Lags() const override;
   void SetAuthorizer(Authorizer authorizer) override { authorizer_ = std::move(authorizer); }
   void Reauthorize() override;
 

@@ -3,9 +3,12 @@
 #include <absl/status/status.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
+#include <vector>
 
 #include "kv/model/bytes.h"
 #include "kv/model/range.h"
@@ -31,6 +34,13 @@ class WatchStream {
 
   // The number of queued create and cancel responses. Take() may return nullopt even if there are some.
   [[nodiscard]] virtual std::size_t responses_waiting() const = 0;
+
+  struct Lag {
+    std::string_view key;  // The start of the watched range. Valid until the next call.
+    std::uint64_t revisions = 0;
+  };
+  // The watches that have waited longest to send, up to a few dozen.
+  [[nodiscard]] virtual std::vector<Lag> Lags() const = 0;
 
   // Called when a watch is created, and between reading and sending each response. An error cancels the
   // watch, with its message as the reason.

@@ -12,7 +12,7 @@ from pki import client_files
 
 PROBLEMS_FOUND = 7
 # A busy machine causes these by itself, and they last for minutes.
-CAUSED_BY_LOAD = {"slow-disk", "election-churn"}
+CAUSED_BY_LOAD = {"slow-disk", "election-churn", "overload"}
 
 # The test takes the place of systemd. The other two programs only show things, and may not be installed.
 HOST_PROGRAMS = """

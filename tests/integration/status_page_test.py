@@ -202,6 +202,24 @@ class StatusPageTest(unittest.TestCase):
         self.expect("#slow-note", "needs the root role")
         self.assertNotIn("onerror", self.browser.page_source)
 
+    def test_load_and_space(self):
+        rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=FAST))
+        name = f"{MARKUP}/"
+        wait_for(lambda: rpc.Put(key=name.encode()) and name in self.texts("#load .bytes"), "the prefix")
+        for i in range(3):
+            rpc.Put(key=b"app/large/%d" % i, value=bytes(1 << 20))
+        self.submit(below="")
+        self.expect("#sizes-note", "Total: 4 keys")
+        self.expect("#sizes .bytes", ["app/large/", name])
+        add_user(enable(self.cluster.nodes[0]), "app")
+        self.submit(user="app", password=password("app"))
+        self.expect("#load-note", "needs the root role")
+        self.assertNotIn("onerror", self.browser.page_source)
+        self.submit(below="")
+        self.expect("#sizes-note", "permission denied")
+        self.submit(below="app/")
+        self.expect("#sizes .bytes", ["app/large/"])
+
     def test_without_the_gateway(self):
         self.open(Cluster(cairnd_from_environment(), nodes=1, extra=["--enable-grpc-gateway=false"]))
         self.expect("#context", "--enable-grpc-gateway")

@@ -60,6 +60,8 @@ std::unique_ptr<Command> NewAlarmDisarmCommand();
 std::unique_ptr<Command> NewDefragCommand();
 std::unique_ptr<Command> NewDoctorCommand();
 std::unique_ptr<Command> NewSlowRequestsCommand();
+std::unique_ptr<Command> NewTopCommand();
+std::unique_ptr<Command> NewDuCommand();
 std::unique_ptr<Command> NewCheckCommand();
 std::unique_ptr<Command> NewCheckPerfCommand();
 std::unique_ptr<Command> NewMakeMirrorCommand();

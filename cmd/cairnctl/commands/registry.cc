@@ -37,6 +37,8 @@ constexpr std::array kCommandFactories = {
     NewDefragCommand,
     NewDoctorCommand,
     NewSlowRequestsCommand,
+    NewTopCommand,
+    NewDuCommand,
     NewCheckCommand,
     NewCheckPerfCommand,
     NewMakeMirrorCommand,

@@ -70,6 +70,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Integrity/Digest", kRoot},
     {kClientRpc, "/cairn.v1.History/Resolve", kUser},
     {kClientRpc, "/cairn.v1.History/Changes", kPermission},
+    {kClientRpc, "/cairn.v1.Space/PrefixSizes", kPermission},
     {kClientRpc, "/cairn.v1.Migration/Status", kRoot},
     {kClientRpc, "/cairn.v1.Migration/Cutover", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Migration/Abort", kRoot, kAudited},

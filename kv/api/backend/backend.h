@@ -22,6 +22,7 @@
 #include "kv/api/protocol/wire.h"
 #include "kv/auth/password.h"
 #include "kv/auth/password_queue.h"
+#include "kv/telemetry/usage/load_meter.h"
 #include "raft/replica/metrics.h"
 
 namespace cairn::kv::api {
@@ -70,6 +71,7 @@ struct Backend {
   ResponseHandoff handoff;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
+  usage::LoadMeter load;
   LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
   Worker history_worker{16};  // For calls that scan the whole history and may run for seconds.

@@ -72,4 +72,13 @@ std::optional<grpc::ByteBuffer> ResponseHandoff::MaybeKeep(const grpc::ServerCon
   return Placeholder(placeholder_bytes);
 }
 
+std::optional<std::string_view> ResponseHandoff::GatewayClientOf(const grpc::ServerContext& context) const {
+  const auto& metadata = context.client_metadata();
+  const auto token = metadata.find(kMetadataKey);
+  if (token == metadata.end() || !token->second.starts_with(secret_)) return std::nullopt;
+  const auto client = metadata.find(kClientKey);
+  if (client == metadata.end()) return std::nullopt;
+  return std::string_view(client->second.data(), client->second.size());
+}
+
 }  // namespace cairn::kv::api

@@ -10,6 +10,7 @@
 #include <list>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 
 #include "kv/store/response/response_memory.h"
@@ -22,6 +23,7 @@ namespace cairn::kv::api {
 class ResponseHandoff {
  public:
   static constexpr const char* kMetadataKey = "cairn-handoff";
+  static constexpr const char* kClientKey = "cairn-client-bin";  // The address of the HTTP client.
   // Smaller responses are handed off only while the memory for responses is full.
   static constexpr std::size_t kAlwaysBytes = 4 << 20;
 
@@ -43,6 +45,8 @@ class ResponseHandoff {
   std::optional<grpc::ByteBuffer> MaybeKeep(const grpc::ServerContext& context,
                                             const grpc::ByteBuffer& message, ResponseReservation& share,
                                             std::size_t placeholder_bytes);
+  // The value of kClientKey, if the token proves that the gateway made the call.
+  [[nodiscard]] std::optional<std::string_view> GatewayClientOf(const grpc::ServerContext& context) const;
 
  private:
   const std::string secret_;

@@ -51,6 +51,7 @@ std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& r
     if (std::find(kNames.begin(), kNames.end(), name) == kNames.end() || !IsLegalValue(value)) continue;
     metadata.emplace_back(name, value);
   }
+  metadata.emplace_back(ResponseHandoff::kClientKey, request.client);
   return metadata;
 }
 

@@ -46,6 +46,7 @@ constexpr auto kGatewayRoutes = std::to_array<GatewayRoute>({
     {"cairn/slow-requests", services::kDiagnosis, "SlowRequests"},
     {"cairn/history/resolve", services::kHistory, "Resolve"},
     {"cairn/history/changes", services::kHistory, "Changes"},
+    {"cairn/prefix-sizes", services::kSpace, "PrefixSizes"},
     {"auth/enable", services::kAuth, "AuthEnable"},
     {"auth/disable", services::kAuth, "AuthDisable"},
     {"auth/status", services::kAuth, "AuthStatus"},

@@ -32,7 +32,7 @@ struct BodyReservation {
 
 }  // namespace
 
-void HttpConnection::Start(UniqueFd socket, std::string first_bytes) {
+void HttpConnection::Start(UniqueFd socket, std::string first_bytes, std::string client) {
   ErrorCode error;
   // Asio needs the address family only to open sockets.
   socket_.assign(boost::asio::generic::stream_protocol(AF_UNSPEC, 0), socket.get(), error);
@@ -41,6 +41,7 @@ void HttpConnection::Start(UniqueFd socket, std::string first_bytes) {
   socket_.non_blocking(true, error);
   if (error) return;
   position_ = shared_.table.Insert(shared_from_this());
+  client_ = std::move(client);
   input_ = std::move(first_bytes);
   SetTimeout(shared_.options.read_deadline);
   ProcessInput();
@@ -198,6 +199,7 @@ void HttpConnection::RejectBody() {
 void HttpConnection::CallHandler() {
   state_ = State::kHandling;
   SetTimeout(shared_.options.handler_deadline);
+  parser_->request().client = client_;
   shared_.handler(parser_->request(), std::exchange(body_, {}),
                   HttpExchange(shared_.inbox, weak_from_this(), request_number_));
   parser_.reset();

@@ -44,7 +44,7 @@ class HttpConnection final : public HttpExchange::Sink,
       : shared_(shared), socket_(io), timeout_(io), poll_(io) {}
 
   // Joins the table, which keeps the connection alive until Close().
-  void Start(UniqueFd socket, std::string first_bytes);
+  void Start(UniqueFd socket, std::string first_bytes, std::string client);
   void Close() override;
 
   // As in HttpExchange.
@@ -101,6 +101,7 @@ class HttpConnection final : public HttpExchange::Sink,
   [[nodiscard]] std::size_t OutputBytes() const;
 
   Shared& shared_;
+  std::string client_;
   HttpConnectionTable::Position position_;
   boost::asio::generic::stream_protocol::socket socket_;
   boost::asio::steady_timer timeout_;

@@ -96,6 +96,7 @@ HttpParser::HttpParser() : beast_(std::make_unique<Beast>()) {
 HttpParser::~HttpParser() = default;
 
 const HttpRequest& HttpParser::request() const { return beast_->request; }
+HttpRequest& HttpParser::request() { return beast_->request; }
 
 std::size_t HttpParser::buffered_bytes() const {
   if (!beast_->is_header_done()) return 0;

@@ -27,6 +27,7 @@ class HttpParser {
 
   // Complete once ParseHead() has returned kDone.
   [[nodiscard]] const HttpRequest& request() const;
+  [[nodiscard]] HttpRequest& request();
   // Whether the method is HEAD. Also known after kBad.
   [[nodiscard]] bool is_head_method() const { return is_head_method_; }
   // The status to respond with after kBad.

@@ -32,8 +32,9 @@ class HttpServer::Loop {
 
   [[nodiscard]] const std::shared_ptr<HttpInbox>& inbox() const { return shared_.inbox; }
 
-  void Open(UniqueFd socket, std::string first_bytes) {
-    std::make_shared<HttpConnection>(io_, shared_)->Start(std::move(socket), std::move(first_bytes));
+  void Open(UniqueFd socket, std::string first_bytes, std::string client) {
+    std::make_shared<HttpConnection>(io_, shared_)
+        ->Start(std::move(socket), std::move(first_bytes), std::move(client));
   }
 
   void RequestStop() { stopping_ = true; }
@@ -66,9 +67,10 @@ HttpServer::HttpServer(HttpServerOptions options, HttpHandler handler)
 
 HttpServer::~HttpServer() { Stop(); }
 
-void HttpServer::Add(UniqueFd socket, std::string first_bytes) {
-  loop_->inbox()->Push([this, socket = std::move(socket), first_bytes = std::move(first_bytes)]() mutable {
-    loop_->Open(std::move(socket), std::move(first_bytes));
+void HttpServer::Add(UniqueFd socket, std::string first_bytes, std::string client) {
+  loop_->inbox()->Push([this, socket = std::move(socket), first_bytes = std::move(first_bytes),
+                        client = std::move(client)]() mutable {
+    loop_->Open(std::move(socket), std::move(first_bytes), std::move(client));
   });
 }
 

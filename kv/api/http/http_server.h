@@ -31,7 +31,7 @@ class HttpServer {
   ~HttpServer();  // Calls Stop().
 
   // Takes a connected stream socket of any family, and what has been read from it. Thread-safe.
-  void Add(UniqueFd socket, std::string first_bytes);
+  void Add(UniqueFd socket, std::string first_bytes, std::string client = "");
   // Runs a job on the server's thread, or drops it if the server is stopped or destroyed. Thread-safe;
   // copies of it may outlive the server.
   using Post = std::function<void(absl::AnyInvocable<void()> job)>;

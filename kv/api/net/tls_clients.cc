@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "kv/api/net/remote_address.h"
+
 namespace cairn::kv::api {
 namespace {
 
@@ -62,6 +64,12 @@ std::optional<TlsClients::Client> TlsClients::Find(const std::string& peer) cons
   const absl::ReaderMutexLock lock(&mu_);
   const auto found = by_peer_.find(peer);
   return found == by_peer_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string TlsClients::AddressOf(int socket) const {
+  if (const std::optional<RemoteAddress> remote = RemoteAddressOf(socket)) return remote->with_port;
+  const std::optional<Client> client = Find(AbstractPeerOf(socket));
+  return client ? client->address : "";
 }
 
 }  // namespace cairn::kv::api

@@ -33,6 +33,9 @@ class TlsClients {
   void HandOverAnonymous(UniqueFd socket, absl::FunctionRef<void(UniqueFd)> hand_over);
   // `peer` is the result of grpc::ServerContext::peer().
   [[nodiscard]] std::optional<Client> Find(const std::string& peer) const;
+  // The client's address, whether or not `socket` comes from the relay; empty if it has none. For display
+  // only.
+  [[nodiscard]] std::string AddressOf(int socket) const;
 
  private:
   mutable absl::Mutex mu_;

@@ -1,7 +1,6 @@
 #include "kv/api/net/tls_connection.h"
 
 #include <fmt/format.h>
-#include <netdb.h>
 #include <openssl/err.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -9,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "kv/api/net/remote_address.h"
 #include "kv/tls/address_lookup.h"
 #include "kv/tls/names.h"
 #include "raft/base/status.h"
@@ -43,23 +43,13 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
     peer_ = "unix:" + listener.path;
     return;
   }
-  sockaddr_storage storage{};
-  auto* const address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t length = sizeof(storage);
-  std::array<char, NI_MAXHOST> ip{};
-  std::array<char, NI_MAXSERV> port{};
-  if (::getpeername(client_.get(), address, &length) != 0 ||
-      ::getnameinfo(address, length, ip.data(), ip.size(), port.data(), port.size(),
-                    NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+  const std::optional<RemoteAddress> remote = RemoteAddressOf(client_.get());
+  if (!remote) {
     state_ = State::kClosed;
     return;
   }
-  address_ = ip.data();
-  constexpr std::string_view kMapped = "::ffff:";  // An IPv4 client of a dual-stack listener.
-  if (address_.starts_with(kMapped) && address_.find('.') != std::string::npos)
-    address_.erase(0, kMapped.size());
-  const bool is_ipv6 = address_.find(':') != std::string::npos;
-  peer_ = fmt::format("{}:{}", is_ipv6 ? "[" + address_ + "]" : address_, port.data());
+  address_ = remote->ip;
+  peer_ = remote->with_port;
 }
 
 bool TlsConnection::unstarted() const {

@@ -101,6 +101,7 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kMigration, .name = "Abort", .urgent = true},
     {.service = services::kHistory, .name = "Resolve", .reads = true},
     {.service = services::kHistory, .name = "Changes", .reads = true},
+    {.service = services::kSpace, .name = "PrefixSizes", .allowed_on_learner = true, .reads = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 
@@ -111,7 +112,7 @@ std::string MethodInfo::Path() const { return "/" + std::string(service) + "/" +
 bool MethodInfo::UsesKeys() const {
   return service == services::kKv || service == "etcdserverpb.Watch" || service == services::kLease ||
          service == services::kLock || service == services::kElection || service == services::kSession ||
-         service == services::kHistory;
+         service == services::kHistory || service == services::kSpace;
 }
 
 const std::array<MethodInfo, kMethods>& Methods() { return kTable; }

@@ -26,6 +26,7 @@ inline constexpr std::string_view kSession = "cairn.v1.Session";
 inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 inline constexpr std::string_view kMigration = "cairn.v1.Migration";
 inline constexpr std::string_view kHistory = "cairn.v1.History";
+inline constexpr std::string_view kSpace = "cairn.v1.Space";
 }  // namespace services
 
 // One RPC of the client port.
@@ -46,7 +47,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 65;
+inline constexpr std::size_t kMethods = 66;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

@@ -1,8 +1,10 @@
 #include "kv/api/rpc/call_telemetry.h"
 
 #include "etcd/rpc.pb.h"
+#include "kv/model/errors.h"
 #include "kv/model/wire.h"
 #include "kv/telemetry/trace/tracer.h"
+#include "kv/telemetry/usage/key_prefix.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -29,12 +31,14 @@ std::string_view FirstKeyOfTxn(std::string_view txn) {
 // Returns a prefix of the first key in an encoded KV request; empty for other methods.
 std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) {
   if (method.service != services::kKv) return {};
-  const std::string_view key =
-      method.name == "Txn" ? FirstKeyOfTxn(request) : FirstBytesField(request, kKeyOfOperation);
-  return key.substr(0, kMaxListedKeyBytes);
+  return FirstKeyIn(request, method.name == "Txn").substr(0, kMaxListedKeyBytes);
 }
 
 }  // namespace
+
+std::string_view FirstKeyIn(std::string_view request, bool is_txn) {
+  return is_txn ? FirstKeyOfTxn(request) : FirstBytesField(request, kKeyOfOperation);
+}
 
 bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration) {
   return backend.deps.tracer != nullptr && backend.deps.tracer->Wants(duration);
@@ -52,12 +56,33 @@ void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& 
   backend.deps.tracer->Record(request, [&] { return backend.access.AddressOf(context); });
 }
 
-CallTelemetry::CallTelemetry(const CallState& call) : call_(call) {
+CallTelemetry::CallTelemetry(const CallState& call, LoadRecorder& load)
+    : call_(call), load_(load.shard()), connection_(load.ConnectionOf(call.context)) {
   call.backend.metrics.Started(call.method);
   call.backend.metrics.Received(call.method, call.request_size);
 }
 
 void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.info(), call_.request.bytes()); }
+
+std::string_view CallTelemetry::FirstKey() const {
+  return first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes()) : std::string_view(first_key_);
+}
+
+void CallTelemetry::RecordLoad(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes,
+                               trace::Time now) const {
+  if (call_.info().service == services::kDiagnosis) return;  // `top` would list itself.
+  if (auth.decided()) connection_->last_user = auth.caller().principal.user;
+  const bool rejected = !status.ok() && status.message() == errors::TooManyRequests().message();
+  load_.Add({.user = connection_->last_user,
+             .address = connection_->address,
+             .prefix = usage::PrefixOf(FirstKey())},
+            {.requests = 1,
+             .rejected = rejected ? 1U : 0U,
+             .received_bytes = call_.request_size,
+             .sent_bytes = response_bytes,
+             .waiting = now - call_.began},
+            now);
+}
 
 void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
                               std::size_t response_bytes) const {
@@ -70,6 +95,7 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
     const bool success = status.ok() || (call_.proposed_as_caller && call_.progress.index.has_value());
     metrics.Served(read_only_txn_ ? RpcMetrics::kReadOnlyTxn : call_.method, success, now - call_.began);
   }
+  RecordLoad(auth, status, response_bytes, now);
   if (!ShouldTraceCall(call_.backend, now - call_.began)) return;
   TraceCall(call_.backend, call_.method, call_.context, auth.caller(),
             {.traceparent = call_.metadata.traceparent,
@@ -79,8 +105,7 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
              .code = status.code(),
              .request_bytes = call_.request_size,
              .response_bytes = response_bytes,
-             .key = first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes())
-                                       : std::string_view(first_key_)});
+             .key = FirstKey()});
 }
 
 }  // namespace cairn::kv::api

@@ -5,8 +5,12 @@
 #include <string_view>
 
 #include "kv/api/rpc/call_auth.h"
+#include "kv/api/rpc/load_recorder.h"
 
 namespace cairn::kv::api {
+
+// The first key in an encoded transaction, or else in a range, put or deletion.
+std::string_view FirstKeyIn(std::string_view request, bool is_txn);
 
 // Whether to call TraceCall() for a call of this duration.
 bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration);
@@ -15,17 +19,23 @@ bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration);
 void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context, const Caller& caller,
                trace::Request request);
 
-// Records the metrics and the trace of a unary call.
+// Records the metrics, the load and the trace of a unary call.
 class CallTelemetry {
  public:
-  explicit CallTelemetry(const CallState& call);  // Counts the call as started.
+  CallTelemetry(const CallState& call, LoadRecorder& load);  // Counts the call as started.
 
   void MarkReadOnlyTxn() { read_only_txn_ = true; }
   void SaveFirstKey();  // Copies the key for the slow log, before the request is freed.
   void RecordEnd(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes) const;
 
  private:
+  [[nodiscard]] std::string_view FirstKey() const;
+  void RecordLoad(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes,
+                  trace::Time now) const;
+
   const CallState& call_;
+  usage::LoadMeter::Shard& load_;
+  const std::shared_ptr<ClientConnection> connection_;
   std::string first_key_;
   bool read_only_txn_ = false;
 };

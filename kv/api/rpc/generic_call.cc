@@ -88,6 +88,7 @@ void GenericCall::Dispatch() {
 void GenericCall::StartDriver() {
   driver_ = service_.make_driver(*this);
   if (driver_ == nullptr) return Finish(UnknownMethod(context_.method()));
+  if (is_stream()) load_.emplace(poller_.load(), context_, caller_.principal.user);
   driver_->Start();
 }
 
@@ -167,6 +168,7 @@ void GenericCall::OnReadDone(bool ok) {
           Finish(MessageTooLarge(incoming_.Length(), limit));
         } else {
           driver_->OnRead(incoming_);
+          CountLoad({.requests = 1, .received_bytes = incoming_.Length()});
         }
       } else {
         driver_->OnHalfClosed();
@@ -182,6 +184,7 @@ void GenericCall::Write(const grpc::ByteBuffer& message, FlushMode flush) {
   if (done_ || FinishIfDenied()) return;
   writing_ = true;
   backend().metrics.Sent(method_, message.Length());
+  CountLoad({.sent_bytes = message.Length()});
   grpc::WriteOptions options;
   // The first message is never buffered. It carries the initial metadata, so its write completes only once
   // sent (gRPC 1.51.1, chttp2_transport.cc), and the next write would never start.
@@ -219,6 +222,7 @@ void GenericCall::WriteAndFinish(const grpc::ByteBuffer& message) {
   finishing_ = true;
   if (is_stream()) {
     backend().metrics.Sent(method_, message.Length());
+    CountLoad({.sent_bytes = message.Length()});
     CountEnd(absl::StatusCode::kOk);
   }
   stream_.WriteAndFinish(message, grpc::WriteOptions(), grpc::Status::OK,
@@ -231,6 +235,7 @@ void GenericCall::Finish(const absl::Status& status) {
   if (is_stream()) {
     RecordDenial(status);
     CountEnd(status.code());
+    if (load_ && status == errors::TooManyRequests()) load_->Add({.requests = 1, .rejected = 1});
   }
   if (writing_) {
     finish_after_write_ = status;
@@ -276,6 +281,16 @@ void GenericCall::OnServiceLimited() {
 }
 
 void GenericCall::OnServerStopping() { Abort(errors::Stopped()); }
+
+void GenericCall::CountLoad(const usage::Load& load) {
+  if (load_ && !driver_->counts_own_load()) load_->Add(load);
+}
+
+void GenericCall::OnLoadDue() {
+  if (!load_) return;
+  driver_->OnLoadDue();
+  load_->Flush();
+}
 
 void GenericCall::Abort(const absl::Status& reason) {
   if (finish_called_ || done_) return;

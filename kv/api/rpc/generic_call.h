@@ -32,6 +32,9 @@ class StreamDriver {
   // The client has cancelled or disconnected. The driver is destroyed once TryDetach() succeeds.
   virtual void OnCancelled() {}
   virtual void OnAuthChanged() {}  // Users or roles have changed.
+  virtual void OnLoadDue() {}      // GenericCall::load() is about to be flushed.
+  // Whether the driver adds its requests and bytes to GenericCall::load(), because they differ in their keys.
+  [[nodiscard]] virtual bool counts_own_load() const { return false; }
   // The server aborts the call, for example at shutdown or on losing a required leader. Returns true if the
   // driver will call Finish() itself soon; until then this may be called again.
   [[nodiscard]] virtual bool HandleAbort(const absl::Status& /*reason*/) { return false; }
@@ -77,6 +80,7 @@ class GenericCall final : private Completion, private StreamObserver {
   [[nodiscard]] Backend& backend() { return poller_.backend(); }
   [[nodiscard]] MethodIndex method() const { return method_; }
   [[nodiscard]] grpc::ServerContext& context() { return context_; }
+  [[nodiscard]] StreamLoad& load() { return *load_; }  // Streams only.
   [[nodiscard]] bool finished() const { return finish_called_; }
   [[nodiscard]] bool done() const { return done_; }
   [[nodiscard]] bool reading() const { return reading_; }
@@ -92,6 +96,8 @@ class GenericCall final : private Completion, private StreamObserver {
   void OnServiceLimited() override;
   void OnAuthChanged() override;
   void OnServerStopping() override;
+  void OnLoadDue() override;
+  void CountLoad(const usage::Load& load);
   void OnArrived(bool ok);
   void OnReadDone(bool ok);
   void OnWriteDone(bool ok);
@@ -117,6 +123,7 @@ class GenericCall final : private Completion, private StreamObserver {
   std::unique_ptr<StreamDriver> driver_;
   std::chrono::steady_clock::time_point began_;
   Caller caller_;
+  std::optional<StreamLoad> load_;  // Set for a stream with a driver.
   Requirement requirement_;
   absl::Status barrier_status_;
   bool awaits_barrier_ = false;

@@ -142,6 +142,10 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
       !backend_.HasKeys())
     NotifyStreams(&StreamObserver::OnServiceLimited);
+  if (now >= next_stream_load_) {
+    next_stream_load_ = now + std::chrono::seconds(1);
+    NotifyStreams(&StreamObserver::OnLoadDue);
+  }
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;
     CheckLeader();

@@ -12,6 +12,7 @@
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/rpc/completion_pacer.h"
+#include "kv/api/rpc/load_recorder.h"
 #include "kv/api/rpc/raft_batcher.h"
 #include "kv/api/rpc/response_batch.h"
 
@@ -24,6 +25,7 @@ class StreamObserver {
   virtual void OnServiceLimited() = 0;
   virtual void OnAuthChanged() = 0;
   virtual void OnServerStopping() = 0;
+  virtual void OnLoadDue() = 0;  // Every second.
 
  protected:
   ~StreamObserver() = default;
@@ -55,6 +57,7 @@ class Poller {
   [[nodiscard]] CompletionPacer& reads() { return reads_; }
   [[nodiscard]] CompletionPacer& writes() { return writes_; }
   [[nodiscard]] ResponseBatch& responses() { return responses_; }
+  [[nodiscard]] LoadRecorder& load() { return load_; }
 
   // Call accounting, on the poller's thread or before it starts. A posted call either begins and ends, or is
   // unposted at shutdown.
@@ -112,6 +115,7 @@ class Poller {
   CompletionPacer reads_;
   CompletionPacer writes_;
   ResponseBatch responses_;
+  LoadRecorder load_{backend_};
   EndStreamsCompletion end_streams_{*this};
   EndWithLastCallCompletion end_with_last_call_{*this};
   std::function<void(std::chrono::steady_clock::time_point)> on_tick_;
@@ -130,6 +134,7 @@ class Poller {
   std::unordered_map<grpc::ServerContextBase*, LargeResponse> large_responses_;
   std::uint64_t shortages_ = 0;  // SpillFiles::shortages() at the last tick.
   std::chrono::steady_clock::time_point next_leader_check_{};
+  std::chrono::steady_clock::time_point next_stream_load_{};
   int checks_without_leader_ = 0;
   std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against.
 };

@@ -13,6 +13,7 @@ UnaryCall::UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer*
              .share = ResponseReservation(poller.backend().response_memory)},
       waiter_(state_, poller.completions(), pacer),
       raft_(state_, waiter_, poller.raft()),
+      telemetry_(state_, poller.load()),
       sender_(state_, waiter_, transport),
       task_(Run(handler, request)) {
   task_.Start();

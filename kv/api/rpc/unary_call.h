@@ -102,7 +102,7 @@ class UnaryCall {
   CallAdmission admission_{state_};
   CallAuth auth_{state_};
   RaftSubmitter raft_;
-  CallTelemetry telemetry_{state_};
+  CallTelemetry telemetry_;
   ResponseSender sender_;
 
   alignas(16) std::array<char, 1024> first_block_;  // Fits an ordinary parsed put or get.

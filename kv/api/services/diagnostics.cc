@@ -21,6 +21,7 @@
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
 #include "kv/telemetry/trace/tracer.h"
+#include "kv/telemetry/usage/load_report.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -29,6 +30,7 @@ namespace {
 constexpr std::chrono::milliseconds kPeerProbeTimeout{1000};
 constexpr std::chrono::milliseconds kPeerReportTimeout{2000};  // The peer probes too, and counts watchers.
 constexpr std::chrono::milliseconds kPeerStatusTimeout{500};
+constexpr std::chrono::milliseconds kSizeScanTimeout{2000};  // From the start of the diagnosis.
 
 // REQUIRES: `reports` has the member.
 cairn::v1::MemberReport& ReportFor(diagnosis::Reports& reports, std::uint64_t member) {
@@ -120,6 +122,20 @@ void FetchPeerReports(const Backend& backend, const std::vector<PeerTarget>& pee
   }
 }
 
+bool IsAnyNearQuota(const diagnosis::Reports& reports) {
+  return std::ranges::any_of(
+      reports, [](const auto& each) { return diagnosis::IsNearQuota(each.status().dbsize(), each); });
+}
+
+// Removes users, addresses and keys, also from the reports of peers, whose auth state may be stale.
+void WithholdOrigins(diagnosis::Reports& reports) {
+  for (auto& report : reports) {
+    if (!report.details().has_load()) continue;
+    usage::WithholdNames(*report.mutable_details()->mutable_load());
+    report.mutable_details()->clear_sizes();
+  }
+}
+
 }  // namespace
 
 Task ServeSlowRequests(UnaryCall& call) {
@@ -160,8 +176,12 @@ std::int64_t Diagnostics::LiveBytes() {
   return bytes;
 }
 
-absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
-    const std::optional<Principal>& ask_peers_as) {
+bool Diagnostics::IsRoot(const Principal& client) const {
+  return backend_.access.Check({.principal = client}, AccessLevel::kRoot).ok();
+}
+
+absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal& client, bool ask_peers) {
+  const auto scan_deadline = std::chrono::steady_clock::now() + kSizeScanTimeout;
   if (backend_.draining.load()) return errors::Stopped();
   cairn::v1::DiagnoseResponse response;
   diagnosis::Reports& reports = *response.mutable_members();
@@ -185,19 +205,21 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
     const absl::MutexLock lock(&mu_);
     history_.Describe(TakeSample(backend_), details);
   }
-  if (ask_peers_as) {
-    FetchPeerReports(backend_, peers, *ask_peers_as, reports);
-    diagnosis::Evaluate(response);
+  *details.mutable_load() = backend_.load.Report(std::chrono::steady_clock::now());
+  if (ask_peers) {
+    FetchPeerReports(backend_, peers, client, reports);
+    if (IsRoot(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);
   }
+  if (!IsRoot(client)) WithholdOrigins(reports);
+  if (ask_peers) diagnosis::Evaluate(response);
   return response;
 }
 
 Task Diagnostics::Serve(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DiagnoseRequest>());
-  std::optional<Principal> client;
-  if (!request->local()) client = call.caller().principal;
-  auto job = [client](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, backend.diagnostics->Collect(client));
+  auto job = [client = call.caller().principal,
+              ask_peers = !request->local()](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const auto response, backend.diagnostics->Collect(client, ask_peers));
     return ResultOf(response, backend.deps.reader.current_revision());
   };
   return RespondFromWorker(call, call.backend().diagnostics->client_worker_, std::move(job));
@@ -213,7 +235,7 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const ra
   const absl::Status permitted = backend_.access.Check(caller, rule.level);
   backend_.access.Record(rule, caller, nullptr, permitted);
   CAIRN_RETURN_IF_ERROR(permitted);
-  CAIRN_ASSIGN_OR_RETURN(auto response, Collect(std::nullopt));
+  CAIRN_ASSIGN_OR_RETURN(auto response, Collect(caller.principal, /*ask_peers=*/false));
   FillHeader(backend_, backend_.deps.reader.current_revision(), response);
   return response;
 }

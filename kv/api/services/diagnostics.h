@@ -4,10 +4,10 @@
 
 #include <chrono>
 #include <memory>
-#include <optional>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/rpc/unary_call.h"
+#include "kv/api/services/sizes/size_scan.h"
 #include "kv/telemetry/diagnosis/history.h"
 #include "raft/transport/unary_request.h"
 
@@ -39,7 +39,8 @@ class Diagnostics {
   };
 
   std::int64_t LiveBytes();
-  absl::StatusOr<cairn::v1::DiagnoseResponse> Collect(const std::optional<Principal>& ask_peers_as);
+  absl::StatusOr<cairn::v1::DiagnoseResponse> Collect(const Principal& client, bool ask_peers);
+  [[nodiscard]] bool IsRoot(const Principal& client) const;
   absl::StatusOr<cairn::v1::DiagnoseResponse> CollectForPeer(const raft::UnaryRequest& call);
 
   Backend& backend_;
@@ -48,6 +49,7 @@ class Diagnostics {
   diagnosis::History history_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point next_sample_ ABSL_GUARDED_BY(mu_);
   LiveEstimate live_ ABSL_GUARDED_BY(mu_);
+  SizeScan sizes_{backend_};
   // Two workers, since the jobs of clients wait for those of peers.
   std::unique_ptr<Worker> peer_worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<Worker>(16, 8);
   Worker client_worker_{16, 4};

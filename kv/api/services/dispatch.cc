@@ -19,6 +19,7 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/migration_service.h"
 #include "kv/api/services/session_service.h"
+#include "kv/api/services/sizes/prefix_sizes.h"
 #include "kv/api/services/streams/lease_keep_alive.h"
 #include "kv/api/services/streams/range_stream.h"
 #include "kv/api/services/streams/session_pipeline.h"
@@ -57,6 +58,7 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"cairn.v1.Diagnosis", "SlowRequests", &ServeSlowRequests},
     {"cairn.v1.History", "Resolve", &ServeResolve},
     {"cairn.v1.History", "Changes", &ServeChanges},
+    {"cairn.v1.Space", "PrefixSizes", &ServePrefixSizes},
     {"cairn.v1.Migration", "Status", &ServeMigration},
     {"cairn.v1.Migration", "Cutover", &ServeMigration},
     {"cairn.v1.Migration", "Abort", &ServeMigration},

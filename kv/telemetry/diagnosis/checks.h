@@ -12,6 +12,13 @@ void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
 void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
 void CheckArchive(const Reports& all, const Commands& commands, Findings& out);
 void CheckTls(const Reports& all, const Commands& commands, Findings& out);
+void CheckOverload(const MemberReport& member, const Commands& commands, Findings& out);
+
+// Sentences that name the cause of another finding, with a leading space; empty if it is unknown.
+std::string WatchLagEvidence(const MemberReport& member);
+std::string LargestPrefixEvidence(const Reports& all);
+
+cairn::v1::LoadReport ClusterLoad(const Reports& all);
 
 // Returns a finding for the alarm `type`, with its members and evidence filled in.
 Finding RaisedAlarm(const Reports& all, const std::string& type);

@@ -57,8 +57,9 @@ void CheckWatchers(const MemberReport& member, Findings& out) {
                  .members = {name},
                  .cause = fmt::format("Watchers on {} do not keep up", name),
                  .summary = "Watchers do not keep up",
-                 .evidence = fmt::format("Watchers that stay behind the current revision: {} of {}.",
-                                         member.details().slow_watchers(), member.details().watchers()),
+                 .evidence = fmt::format("Watchers that stay behind the current revision: {} of {}.{}",
+                                         member.details().slow_watchers(), member.details().watchers(),
+                                         WatchLagEvidence(member)),
                  .advice = "Look for a stalled client among its connections. A compaction past a watcher's "
                            "revision cancels the watch.",
                  .command = "ss -tni state established"});
@@ -107,6 +108,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckArchive(all, commands, findings);
     CheckTls(all, commands, findings);
     for (const MemberReport& member : all) CheckWatchers(member, findings);
+    for (const MemberReport& member : all) CheckOverload(member, commands, findings);
     CheckElections(all, commands, findings);
     CheckVersions(all, commands, findings);
   }
@@ -116,6 +118,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
       finding.advice += " After `./dev up`, use `./dev` in place of `cairnctl cluster`.";
   }
   SetFindings(findings, cluster);
+  *cluster.mutable_load() = ClusterLoad(all);
 }
 
 bool IsHealthy(const cairn::v1::DiagnoseResponse& cluster) {

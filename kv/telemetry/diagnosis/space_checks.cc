@@ -70,8 +70,9 @@ void CheckQuota(const Reports& all, const MemberReport& member, const Commands& 
                  .members = {name},
                  .cause = fmt::format("The store of {} uses over 80 % of its quota", name),
                  .summary = "Stores use over 80 % of their quota",
-                 .evidence = fmt::format("{} of {}.{}", Mebibytes(member.status().dbsize()),
-                                         Mebibytes(member.details().quota_bytes()), SizeEvidence(member)),
+                 .evidence = fmt::format("{} of {}.{}{}", Mebibytes(member.status().dbsize()),
+                                         Mebibytes(member.details().quota_bytes()), SizeEvidence(member),
+                                         LargestPrefixEvidence(all)),
                  .advice = remedy.advice,
                  .command = remedy.command});
 }
@@ -128,6 +129,7 @@ void CheckSpace(const Reports& all, const Commands& commands, Findings& out) {
     const Commands::Remedy remedy = QuotaRemedy(all, commands);
     Finding& finding = out.emplace_back(RaisedAlarm(all, "NOSPACE"));
     finding.cause = "The NOSPACE alarm is active, and puts are rejected";
+    finding.evidence += LargestPrefixEvidence(all);
     finding.advice = remedy.advice;
     finding.command = remedy.command;
   }

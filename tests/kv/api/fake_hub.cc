@@ -57,6 +57,7 @@ class FakeHub::Stream final : public WatchStream {
     return message;
   }
 
+  [[nodiscard]] std::vector<Lag> Lags() const override { return {}; }
   void SetAuthorizer(Authorizer /*authorizer*/) override {}
   void Reauthorize() override {}
 

@@ -1,4 +1,4 @@
-cairn_test(kv_diagnosis_test SOURCES diagnosis/history_test.cc diagnosis/rules_test.cc DEPS cairn_diagnosis PCH grpc)
+cairn_test(kv_diagnosis_test SOURCES diagnosis/history_test.cc diagnosis/rules_test.cc usage/usage_test.cc DEPS cairn_diagnosis PCH grpc)
 cairn_test(kv_trace_test
   SOURCES log/limited_warning_test.cc log/log_test.cc log/event_logger_test.cc trace/tracer_test.cc
   DEPS cairn_logging cairn_trace nlohmann_json::nlohmann_json

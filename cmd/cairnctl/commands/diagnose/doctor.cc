@@ -20,7 +20,8 @@ constexpr Usage kDoctorUsage = {
     .details =
         "Checks quorum, peer links, lost data, disks, lag, elections, alarms, backups, certificates, "
         "versions,\n"
-        "watchers and TLS on all members. One endpoint is enough. Changes nothing, and ends within 10 s\n"
+        "load, watchers and TLS on all members. One endpoint is enough. Changes nothing, and ends within 10 "
+        "s\n"
         "whatever the timeout flags.\n"
         "Exit code 0: no problem. 7: at least one. 1: the cluster could not be examined.",
     .examples =

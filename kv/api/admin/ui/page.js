@@ -8,6 +8,7 @@ function logOut() {
   keyBrowser?.close();
   keyBrowser = lastUpdate = null;
   showSlowRequests([], "");
+  clearUsage();
   byId("cluster").hidden = byId("logout").hidden = true;
 }
 
@@ -40,6 +41,7 @@ async function refreshStatus() {
   byId("login").hidden = true;
   byId("cluster").hidden = false;
   showOverview(response);
+  showLoad(response);
   await refreshSlowRequests();
 }
 
@@ -68,6 +70,10 @@ byId("browse").onsubmit = (event) => {
   keyBrowser?.close();
   keyBrowser = new KeyBrowser(byId("prefix").value);
   keyBrowser.open();
+};
+byId("measure").onsubmit = (event) => {
+  event.preventDefault();
+  measureSizes(byId("below").value, Number(byId("depth").value));
 };
 byId("browser").onclick = (event) => {
   const key = event.target.closest("[data-key]")?.dataset.key;

@@ -70,6 +70,7 @@ class RangeStream final : public StreamDriver, private Completion {
     if (!request_->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
       return call_.Finish(MalformedRequest("RangeRequest"));
     }
+    call_.load().SetKey(request_->key());
     if (const absl::Status valid = CheckRange(*request_); !valid.ok()) return call_.Finish(valid);
     if (request_->serializable()) return ReadOnWorker();
     waiting_ = true;

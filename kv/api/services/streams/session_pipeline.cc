@@ -60,7 +60,9 @@ struct Proposed {
   std::size_t bytes;
   std::uint32_t field;  // Field number in ResponseOp.
   std::size_t result_bytes = 0;
-  std::optional<trace::Time> began = std::nullopt;  // The last command of a message is timed for all.
+  trace::Time began = {};
+  bool traced = false;  // The last command of a message is traced for all.
+  usage::ShortName key = {};
 };
 
 struct Encoded {
@@ -159,7 +161,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
           "cairn: a pipeline names its session, and its commands have numbers from 1 on without gaps");
     }
     for (auto op = request.commands().begin(); end_.ok() && op != request.commands().end(); ++op) {
-      end_ = Propose(position, *op, op + 1 == request.commands().end() ? std::optional(began) : std::nullopt);
+      end_ = Propose(position, *op, began, /*traced=*/op + 1 == request.commands().end());
       ++position.sequence;
     }
     next_ = position.sequence;
@@ -176,11 +178,11 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     MaybeRead();
   }
 
+  [[nodiscard]] bool counts_own_load() const override { return true; }
   [[nodiscard]] bool TryDetach() override { return idle(); }
 
  private:
-  absl::Status Propose(const SessionSequence& position, const RequestOp& op,
-                       std::optional<trace::Time> began) {
+  absl::Status Propose(const SessionSequence& position, const RequestOp& op, trace::Time began, bool traced) {
     Backend& backend = call_.backend();
     absl::StatusOr<Encoded> encoded = Encode(op, backend);
     if (!encoded.ok()) return encoded.status();
@@ -194,13 +196,18 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
         backend.access.AsUser(
             call_.caller().principal,
             EncodeInSession(position, encoded->kind, encoded->request, backend.options.wall_clock())),
-        Add({.bytes = bytes, .field = encoded->field, .began = began}));
+        Add({.bytes = bytes,
+             .field = encoded->field,
+             .began = began,
+             .traced = traced,
+             .key = usage::ShortName(FirstKeyIn(encoded->request, op.has_request_txn()))}));
     return absl::OkStatus();
   }
 
   // Bounds the results kept for clients that do not read. A result over budget is treated as lost.
   void OnArrival(Pending& entry) override {
-    if (entry.request.began) Trace(entry.request, *entry.result);
+    CountLoad(entry.request, *entry.result);
+    if (entry.request.traced) Trace(entry.request, *entry.result);
     if (!entry.result->ok()) return;
     auto& result = static_cast<KvResult&>(***entry.result);
     const std::size_t bytes = MemoryBytesOf(result.body);
@@ -214,11 +221,19 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     }
   }
 
+  void CountLoad(const Proposed& command, const Result& result) {
+    call_.load().SetKey(command.key.view());
+    call_.load().Add({.requests = 1,
+                      .received_bytes = command.bytes - kCommandOverheadBytes,
+                      .sent_bytes = result.ok() ? SizeOf(static_cast<const KvResult&>(**result).body) : 0,
+                      .waiting = trace::Clock::now() - command.began});
+  }
+
   void Trace(const Proposed& command, const Result& result) {
     const trace::Time now = trace::Clock::now();
-    if (!ShouldTraceCall(call_.backend(), now - *command.began)) return;
+    if (!ShouldTraceCall(call_.backend(), now - command.began)) return;
     trace::Request request{.traceparent = ReadMetadata(call_.context()).traceparent,
-                           .began = *command.began,
+                           .began = command.began,
                            .ended = now,
                            .progress = {.proposed = true},
                            .request_bytes = command.bytes - kCommandOverheadBytes};

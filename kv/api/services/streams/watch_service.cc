@@ -31,7 +31,10 @@ class WatchDriver final : public StreamDriver, private Completion {
 
   void Start() override {
     stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
-    stream_->SetAuthorizer([this](const KeyRange& range) { return Authorize(range); });
+    stream_->SetAuthorizer([this](const KeyRange& range) {
+      call_.load().SetKey(range.begin);  // The hub asks before each response.
+      return Authorize(range);
+    });
     had_user_ = !NeedsLogin();
     compacted_at_start_ = call_.backend().deps.reader.compacted_revision();
     call_.Read();
@@ -46,6 +49,7 @@ class WatchDriver final : public StreamDriver, private Completion {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }
     stream_->Handle(*request);
+    call_.load().Add({.requests = 1, .received_bytes = message.Length()});
     if (!writing_) Pump();
     MaybeRead();
   }
@@ -71,6 +75,15 @@ class WatchDriver final : public StreamDriver, private Completion {
     if (!writing_) Pump();
   }
 
+  void OnLoadDue() override {
+    if (stream_ == nullptr) return;
+    for (const WatchStream::Lag& lag : stream_->Lags()) {
+      call_.load().SetKey(lag.key);
+      call_.load().Add({.watch_lag = lag.revisions});
+    }
+  }
+
+  [[nodiscard]] bool counts_own_load() const override { return true; }
   [[nodiscard]] bool TryDetach() override { return waker_->DetachUnlessPending(); }
 
  private:
@@ -137,6 +150,7 @@ class WatchDriver final : public StreamDriver, private Completion {
   [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
     const std::optional<EncodedMessage> response = stream_->Take();
     if (!response || discard_responses_) return std::nullopt;
+    call_.load().Add({.sent_bytes = SizeOf(*response)});
     return EncodePieces(*response);
   }
   [[nodiscard]] bool IsLarge(const grpc::ByteBuffer& message) const {

@@ -11,6 +11,7 @@
 #include "cairn/history.pb.h"
 #include "cairn/members.pb.h"
 #include "cairn/session.pb.h"
+#include "cairn/usage.pb.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/v3election.pb.h"
 #include "etcd/v3lock.pb.h"
@@ -26,6 +27,7 @@ std::set<std::string> DefinedMethods() {
   for (const google::protobuf::FileDescriptor* file :
        {etcdserverpb::RangeRequest::descriptor()->file(), v3lockpb::LockRequest::descriptor()->file(),
         v3electionpb::CampaignRequest::descriptor()->file(), cairn::v1::ResolveRequest::descriptor()->file(),
+        cairn::v1::PrefixSizesRequest::descriptor()->file(),
         grpc::health::v1::HealthCheckRequest::descriptor()->file(),
         cairn::v1::ReplaceRequest::descriptor()->file(), cairn::v1::DiagnoseRequest::descriptor()->file(),
         cairn::v1::MigrationRequest::descriptor()->file(),

@@ -41,6 +41,22 @@ TEST(Rules, OutliersAreNoFinding) {
   EXPECT_EQ(FindingsWith("details {leader_changes: 3}"), "");
 }
 
+TEST(Rules, OverloadNeedsManySlowRequestsOrRejections) {
+  EXPECT_EQ(FindingsWith("details {load {total {requests: 1 waiting_seconds: 5}}}"), "");
+  EXPECT_EQ(FindingsWith("details {load {total {requests: 50000 waiting_seconds: 500}}}"), "");
+  EXPECT_EQ(FindingsWith("details {load {total {requests: 200 waiting_seconds: 500}}}"), "warning overload;");
+  EXPECT_EQ(FindingsWith("details {load {total {requests: 9 rejected: 2}}}"), "warning overload;");
+}
+
+TEST(Rules, OverloadAndWatchLagNameDifferentUsers) {
+  const auto cluster =
+      Diagnosed({"details {slow_watchers: 1 load {total {requests: 10 rejected: 2 watch_lag: 900} "
+                 "users {name: 'stalled' watch_lag: 900} users {name: 'flood' requests: 9}}}"});
+  ASSERT_EQ(cluster.findings_size(), 2);
+  EXPECT_THAT(cluster.findings(0).evidence(), testing::EndsWith("user stalled (900 revisions)."));
+  EXPECT_THAT(cluster.findings(1).evidence(), testing::EndsWith("user flood (90 %)."));
+}
+
 TEST(Rules, LagIsMeasuredInTimeAndIncludesTheLog) {
   EXPECT_EQ(FindingsWith("status {raftAppliedIndex: 900000} details {earlier_commit: 100}"), "");
   EXPECT_EQ(FindingsWith("details {earlier_commit: 100 links {to: 2 stream: true match: 99}}"),

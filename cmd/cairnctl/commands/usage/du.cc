@@ -1,0 +1,134 @@
+#include <fmt/format.h>
+
+#include <chrono>
+#include <nlohmann/json.hpp>
+
+#include "cairn/usage.grpc.pb.h"
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/text.h"
+#include "kv/telemetry/usage/size_table.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kDuUsage = {
+    .path = "du",
+    .arguments = "[prefix]",
+    .summary = "Lists the key prefixes that take the most space",
+    .details =
+        "Counts keys, live bytes and history bytes, before compression. Slashes separate the levels.\n"
+        "A member reads all values below the prefix and the whole history, and sends only sums.\n"
+        "With authentication, needs read permission for the prefix.",
+    .examples =
+        "cairnctl du\n"
+        "cairnctl du /registry/ --depth 2\n"
+        "cairnctl du --limit 0 -w json",
+};
+
+constexpr std::size_t kMaxDuPrefixes = 100'000;
+constexpr std::int64_t kMaxDuDepth = 128;
+
+std::string DuLine(const v1::PrefixSize& size, std::string_view name) {
+  return fmt::format("{:>10} {:>9} {:>9}  {}\n", size.keys(), HumanBytes(size.live_bytes()),
+                     HumanBytes(size.history_bytes()), kv::EscapeUnprintable(name));
+}
+
+std::string DuText(const v1::SizeReport& report) {
+  std::string text = fmt::format("{:>10} {:>9} {:>9}  PREFIX\n", "KEYS", "LIVE", "HISTORY");
+  v1::PrefixSize rest = report.total();
+  for (const v1::PrefixSize& size : report.largest()) {
+    text += DuLine(size, size.prefix());
+    rest.set_keys(rest.keys() - size.keys());
+    rest.set_live_bytes(rest.live_bytes() - size.live_bytes());
+    rest.set_history_bytes(rest.history_bytes() - size.history_bytes());
+  }
+  if (kv::usage::BytesOf(rest) > 0) text += DuLine(rest, "(others)");
+  return text + DuLine(report.total(), "(total)");
+}
+
+std::string DuJson(const v1::SizeReport& report) {
+  using nlohmann::ordered_json;
+  const auto figures = [](const v1::PrefixSize& size) -> ordered_json {
+    return {
+        {"keys", size.keys()}, {"live_bytes", size.live_bytes()}, {"history_bytes", size.history_bytes()}};
+  };
+  ordered_json json = {{"total", figures(report.total())},
+                       {"approximate", report.approximate()},
+                       {"prefixes", ordered_json::array()}};
+  for (const v1::PrefixSize& size : report.largest())
+    json["prefixes"].emplace_back(figures(size))["name"] = kv::EscapeInvalidUtf8(size.prefix());
+  return json.dump(-1, ' ', /*ensure_ascii=*/true) + "\n";
+}
+
+std::string DuProgress(const v1::PrefixSize& total, const v1::ScanPosition& next) {
+  if (next.revision() > 0)
+    return fmt::format("Scanning the history: revision {} of {}\n", next.revision(), next.last_revision());
+  return fmt::format("Scanning keys: {} so far, {}\n", total.keys(), HumanBytes(total.live_bytes()));
+}
+
+absl::Status ScanSizes(CommandContext& context, v1::PrefixSizesRequest request, kv::usage::SizeTable& table) {
+  v1::PrefixSizesResponse page;
+  const auto talk = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
+    return v1::Space::NewStub(channel)->PrefixSizes(&call, request, &page);
+  };
+  for (auto shown = std::chrono::steady_clock::now();;) {
+    const absl::Status status =
+        context.client().caller().CallOnChannel(kv::client::CallKind::kRead, context.call_options(), talk);
+    if (absl::IsUnimplemented(status))
+      return absl::UnimplementedError(
+          "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
+    CAIRN_RETURN_IF_ERROR(status);
+    for (const v1::PrefixSize& size : page.sizes()) table.Add(size);
+    if (!page.has_next()) return absl::OkStatus();
+    *request.mutable_from() = page.next();
+    if (const auto now = std::chrono::steady_clock::now(); now - shown >= std::chrono::seconds(1)) {
+      shown = now;
+      context.Err(DuProgress(table.total(), page.next()));
+    }
+  }
+}
+
+class DuCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kDuUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("depth", &depth_, "levels below the prefix; 0 means 1, or 2 without a prefix");
+    flags.Add("limit", &limit_, "maximum number of prefixes listed; 0 for all");
+  }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() > 1) return context.Fail(BadArguments("du takes at most one prefix"));
+    if (depth_ < 0 || depth_ > kMaxDuDepth)
+      return context.Fail(BadArguments(fmt::format("--depth must be from 0 to {}", kMaxDuDepth)));
+    if (limit_ < 0) return context.Fail(BadArguments("--limit cannot be negative"));
+    const bool json = context.options().format == "json";
+    if (!json && context.options().format != "simple")
+      return context.Fail(BadFeature("du supports the output formats simple and json"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+
+    v1::PrefixSizesRequest request;
+    if (!parsed.arguments.empty()) request.set_prefix(parsed.arguments.front());
+    request.set_depth(static_cast<std::uint32_t>(depth_));
+    kv::usage::SizeTable table(kMaxDuPrefixes);
+    if (absl::Status status = ScanSizes(context, request, table); !status.ok()) return context.Fail(status);
+    const v1::SizeReport report =
+        table.Largest(limit_ == 0 ? kMaxDuPrefixes : static_cast<std::size_t>(limit_));
+    if (report.approximate())
+      context.Err(
+          fmt::format("Over {} prefixes: only the total is exact. Lower --depth or give a longer prefix.\n",
+                      kMaxDuPrefixes));
+    return context.Out(json ? DuJson(report) : DuText(report));
+  }
+
+ private:
+  std::int64_t depth_ = 0;
+  std::int64_t limit_ = 30;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewDuCommand() { return std::make_unique<DuCommand>(); }
+
+}  // namespace cairn::ctl

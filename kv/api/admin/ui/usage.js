@@ -1,0 +1,70 @@
+// The load by origin and the stored bytes by prefix, as `cairnctl top` and `cairnctl du` show them.
+
+const LOAD_LISTS = {users: "User", clients: "Client", connections: "Connection", prefixes: "Prefix"};
+const LOAD_ROWS_SHOWN = 5;
+const SIZES_SHOWN = 30;
+const SIZES_KEPT = 20000;
+
+const numberCells = (...texts) => texts.map((text) => make("td", {class: "number"}, text));
+const nameCell = (name) => make("td", {class: "bytes"}, ...(name ? displayBytes(name, KEY_BYTES_SHOWN) : ["–"]));
+
+function loadRow(kind, row) {
+  const requests = number(row.requests);
+  return make("tr", {}, make("th", {}, kind), nameCell(row.name), ...numberCells(
+    threeDigits(requests), threeDigits(number(row.rejected)), byteSize(Math.round(number(row.received_bytes))),
+    byteSize(Math.round(number(row.sent_bytes))), duration(requests && 1e6 * number(row.waiting_seconds) / requests),
+    count(number(row.watch_lag))));
+}
+
+function showLoad({load = {}, members = []}) {
+  const rows = Object.entries(LOAD_LISTS).flatMap(([list, kind]) =>
+    (load[list] ?? []).slice(0, LOAD_ROWS_SHOWN).map((row, i) => loadRow(i ? "" : kind, row)));
+  update(byId("load"), rows);
+  byId("load-table").hidden = rows.length === 0;
+  const missing = members.filter((each) => !each.details?.load).map(({member}) => member.name ?? hexId(member.ID));
+  byId("load-note").textContent = load.needs_root ? "Listing users, clients and prefixes needs the root role." :
+    `${rows.length ? "The heaviest" : "None"} in the cluster in the last five to ten seconds.` +
+    (missing.length ? ` Without ${missing.join(", ")}: unreachable, or an older release.` : "");
+}
+
+// The request of the scan in progress. Replacing it ends that scan.
+let sizeScan = null;
+
+function showSizes(sizes, text) {
+  update(byId("sizes"), sizes.slice(0, SIZES_SHOWN).map(([prefix, {keys, live, history}]) =>
+    make("tr", {}, nameCell(prefix), ...numberCells(count(keys), byteSize(live), byteSize(history)))));
+  byId("sizes-table").hidden = sizes.length === 0;
+  byId("sizes-note").textContent = text;
+}
+
+function addSize({keys = 0, live = 0, history = 0} = {}, size = {}) {
+  return {keys: keys + number(size.keys), live: live + number(size.live_bytes), history: history + number(size.history_bytes)};
+}
+
+async function measureSizes(prefix, depth) {
+  const request = sizeScan = {prefix: prefix && prefixRange(prefix).key, depth};
+  const sizes = new Map();
+  let total = addSize();
+  let caveat = "";
+  do {
+    const page = await call("cairn/prefix-sizes", request).catch((failure) => ({error: failure.message}));
+    if (sizeScan !== request) return;
+    if (page.error) return showSizes([], page.error);
+    for (const size of page.sizes ?? []) {
+      sizes.set(size.prefix, addSize(sizes.get(size.prefix), size));
+      total = addSize(total, size);
+    }
+    const ranked = [...sizes].sort(([, a], [, b]) => b.live + b.history - a.live - a.history);
+    for (const [small] of ranked.slice(SIZES_KEPT)) sizes.delete(small);
+    if (ranked.length > SIZES_KEPT) caveat = " Too many prefixes: only the total is exact.";
+    request.from = page.next;
+    showSizes(ranked, `${page.next ? "Scanning" : "Total"}: ${count(total.keys)} keys, ${byteSize(total.live)} live, ` +
+      `${byteSize(total.history)} of history.${caveat}`);
+  } while (request.from);
+}
+
+function clearUsage() {
+  sizeScan = null;
+  showSizes([], "");
+  showLoad({});
+}

@@ -1,0 +1,161 @@
+#include "kv/api/services/sizes/prefix_sizes.h"
+
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/services/results.h"
+#include "kv/model/errors.h"
+#include "kv/model/key_value.h"
+#include "kv/model/wire.h"
+#include "kv/telemetry/usage/key_prefix.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+using cairn::v1::PrefixSizesRequest;
+using cairn::v1::PrefixSizesResponse;
+
+constexpr std::size_t kSizesPageBytes = 1 << 20;
+// A page of small tombstones can refer to any amount of replaced values.
+constexpr std::size_t kReplacedPageBytes = 16 << 20;
+
+KeyRange KeysWithPrefix(const std::string& prefix) {
+  std::string end = prefix.substr(0, prefix.find_last_not_of('\xff') + 1);
+  if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
+  return {.begin = prefix.empty() ? std::string(1, '\0') : prefix, .end = end, .unbounded = end.empty()};
+}
+
+class SizesPage {
+ public:
+  SizesPage(Reader& reader, const PrefixSizesRequest& request)
+      : reader_(reader),
+        request_(request),
+        range_(KeysWithPrefix(request.prefix())),
+        depth_(request.depth()) {
+    if (depth_ == 0) depth_ = request.prefix().empty() ? usage::kDefaultDepth : 1;
+  }
+
+  absl::Status ScanKeys(const std::atomic<bool>& cancelled) {
+    etcdserverpb::RangeRequest keys;
+    keys.set_key(std::max(range_.begin, request_.from().key()));  // The permission covers only the prefix.
+    keys.set_range_end(range_.unbounded ? std::string(1, '\0') : range_.end);
+    CAIRN_ASSIGN_OR_RETURN(const auto cursor, reader_.OpenRange(keys, {.cancelled = &cancelled}));
+    CAIRN_ASSIGN_OR_RETURN(const RangePiece piece, cursor->Next({.bytes = kSizesPageBytes}));
+    CAIRN_ASSIGN_OR_RETURN(const std::string last_key, CountKeys(piece));
+    if (piece.last) {
+      ContinueAt({.main = kFirstRevision}, cursor->revision());
+    } else {
+      page_.mutable_next()->set_key(last_key + '\0');
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ScanHistory() {
+    const cairn::v1::ScanPosition& position = request_.from();
+    const Revision last = std::min(Revision{position.last_revision()}, reader_.current_revision());
+    const RevisionId from =
+        std::max(RevisionId{.main = Revision{position.revision()}, .sub = position.change()},
+                 RevisionId{.main = Next(reader_.compacted_revision())});
+    if (from.main > last) return absl::OkStatus();
+    const absl::StatusOr<RevisionId> next = CountChanges(from, last);
+    // After a concurrent compaction, the next page skips ahead.
+    if (!next.ok() && next.status() != errors::Compacted()) return next.status();
+    ContinueAt(next.value_or(from), last);
+    return absl::OkStatus();
+  }
+
+  PrefixSizesResponse Finish() && { return std::move(page_); }
+
+ private:
+  // Returns the last key.
+  absl::StatusOr<std::string> CountKeys(const RangePiece& piece) {
+    std::string encoded;
+    for (const Bytes& part : piece.body) encoded += part.view;
+    std::string_view last_key;
+    for (wire::Reader fields(encoded); fields.Next();) {
+      if (fields.field() != etcdserverpb::RangeResponse::kKvsFieldNumber) continue;
+      const std::optional<KeyValueView> kv = DecodeKeyValue(fields.bytes());
+      if (!kv) return absl::DataLossError("store: a record is not a key and value");
+      last_key = kv->key;
+      cairn::v1::PrefixSize& size = RowFor(kv->key);
+      size.set_keys(size.keys() + 1);
+      size.set_live_bytes(size.live_bytes() + fields.bytes().size());
+    }
+    return std::string(last_key);
+  }
+
+  // Each old version is counted at the change that replaced it. Returns where the next page starts.
+  absl::StatusOr<RevisionId> CountChanges(RevisionId from, Revision last) {
+    const HistoryLimits limits{
+        .revisions = SIZE_MAX, .bytes = kSizesPageBytes, .revision_bytes = kSizesPageBytes, .last = last};
+    CAIRN_ASSIGN_OR_RETURN(const HistoryChunk chunk, reader_.ReadHistory(from, &range_, limits));
+    std::size_t counted = 0;
+    for (const auto& revision : chunk.revisions) {
+      for (const Event& event : revision->events) {
+        if (counted >= kReplacedPageBytes) return event.id;
+        CAIRN_ASSIGN_OR_RETURN(const std::size_t bytes, CountChange(event));
+        counted += bytes;
+      }
+    }
+    return chunk.next;
+  }
+
+  absl::StatusOr<std::size_t> CountChange(const Event& event) {
+    if (!event.previous) return std::size_t{0};
+    // Next(), so that a version written in this same revision is found too.
+    CAIRN_ASSIGN_OR_RETURN(const auto replaced, reader_.RecordBefore(Next(event.id.main), *event.previous));
+    const std::size_t bytes = (replaced ? replaced->size() : 0) + (event.deletion ? event.record.size() : 0);
+    cairn::v1::PrefixSize& size = RowFor(event.key);
+    size.set_history_bytes(size.history_bytes() + bytes);
+    return bytes;
+  }
+
+  void ContinueAt(RevisionId next, Revision last) {
+    if (next.main > last) return;
+    page_.mutable_next()->set_revision(next.main.value());
+    page_.mutable_next()->set_change(static_cast<std::uint32_t>(next.sub));
+    page_.mutable_next()->set_last_revision(last.value());
+  }
+
+  cairn::v1::PrefixSize& RowFor(std::string_view key) {
+    const std::string_view prefix = usage::PrefixOf(key, request_.prefix().size(), depth_);
+    if (const auto found = rows_.find(prefix); found != rows_.end()) return *found->second;
+    cairn::v1::PrefixSize& size = *page_.add_sizes();
+    size.set_prefix(std::string(prefix));
+    rows_.emplace(size.prefix(), &size);
+    return size;
+  }
+
+  Reader& reader_;
+  const PrefixSizesRequest& request_;
+  const KeyRange range_;
+  std::size_t depth_;
+  PrefixSizesResponse page_;
+  std::unordered_map<std::string_view, cairn::v1::PrefixSize*> rows_;  // Points into `page_`.
+};
+
+}  // namespace
+
+absl::StatusOr<PrefixSizesResponse> ReadPrefixSizes(Reader& reader, const PrefixSizesRequest& request,
+                                                    const std::atomic<bool>& cancelled) {
+  SizesPage page(reader, request);
+  CAIRN_RETURN_IF_ERROR(request.from().revision() > 0 ? page.ScanHistory() : page.ScanKeys(cancelled));
+  return std::move(page).Finish();
+}
+
+Task ServePrefixSizes(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<PrefixSizesRequest>());
+  CAIRN_RETURN_IF_ERROR(call.Authorize([request](const auth::Rights& rights) {
+    return rights.Allows(auth::Access::kRead, KeysWithPrefix(request->prefix()));
+  }));
+  const auto read = [request, &call](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const auto page, ReadPrefixSizes(backend.deps.reader, *request, call.cancelled()));
+    return ResultOf(page, backend.deps.reader.current_revision());
+  };
+  return RespondFromWorker(call, call.backend().range_worker, read);
+}
+
+}  // namespace cairn::kv::api

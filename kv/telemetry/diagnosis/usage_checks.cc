@@ -1,0 +1,102 @@
+// Overload, and the clients and prefixes behind other findings.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/checks.h"
+#include "kv/telemetry/usage/load_report.h"
+#include "kv/telemetry/usage/size_table.h"
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+using cairn::v1::LoadRow;
+
+// Both must hold: a few slow requests are no overload, and neither are many fast ones.
+constexpr double kOverloadInFlight = 64;
+constexpr double kOverloadWaitSeconds = 0.1;
+
+// Describes the client, user and prefix with the highest `measure`.
+std::string NameOrigins(std::string_view label, const cairn::v1::LoadReport& load, auto measure,
+                        auto describe) {
+  if (load.needs_root()) return " Naming the clients needs the root role.";
+  std::vector<std::string> parts;
+  const auto add = [&](std::string_view kind, const usage::LoadRows& rows) {
+    const auto most = std::ranges::max_element(rows, {}, measure);
+    if (most == rows.end() || most->name().empty() || measure(*most) <= 0) return;
+    parts.push_back(fmt::format("{} {} ({})", kind, ShellWord(most->name()), describe(measure(*most))));
+  };
+  add("client", load.clients());
+  add("connection", load.connections());
+  add("user", load.users());
+  add("prefix", load.prefixes());
+  return parts.empty() ? "" : fmt::format(" {}: {}.", label, fmt::join(parts, ", "));
+}
+
+std::string HeaviestOrigins(const cairn::v1::LoadReport& load) {
+  const auto weight = [](LoadRow row) {
+    row.clear_watch_lag();  // A stalled watcher delays nobody.
+    return usage::WeightOf(row);
+  };
+  const auto share = [&](double part) { return fmt::format("{:.0f} %", 100 * part / weight(load.total())); };
+  return NameOrigins("Most load", load, weight, share);
+}
+
+}  // namespace
+
+void CheckOverload(const MemberReport& member, const Commands& commands, Findings& out) {
+  const LoadRow& total = member.details().load().total();
+  const bool queued =
+      total.waiting_seconds() >= kOverloadInFlight && usage::MeanWaitSeconds(total) >= kOverloadWaitSeconds;
+  // Without a leader, requests wait however few they are.
+  if ((!queued && total.rejected() < 1) || member.status().leader() == 0) return;
+  const std::string name = DisplayName(member);
+  out.push_back(
+      {.check = "overload",
+       .members = {name},
+       .cause = fmt::format("{} gets more requests than it can serve promptly", name),
+       .summary = "Members get more requests than they can serve promptly",
+       .evidence =
+           fmt::format("{:.0f} requests per second wait {:.0f} ms on average, and {:.0f} are rejected.{}",
+                       total.requests(), 1000 * usage::MeanWaitSeconds(total), total.rejected(),
+                       HeaviestOrigins(member.details().load())),
+       .advice = "Slow down or stop the heaviest client, unless another finding explains the delay.",
+       .command = commands.Ctl("top --once")});
+}
+
+std::string WatchLagEvidence(const MemberReport& member) {
+  return NameOrigins(
+      "Furthest behind", member.details().load(),
+      [](const LoadRow& row) { return static_cast<double>(row.watch_lag()); },
+      [](double lag) { return fmt::format("{:.0f} revisions", lag); });
+}
+
+std::string LargestPrefixEvidence(const Reports& all) {
+  const MemberReport& member = *std::ranges::max_element(
+      all, {}, [](const MemberReport& each) { return usage::BytesOf(each.details().sizes().total()); });
+  const cairn::v1::SizeReport& sizes = member.details().sizes();
+  const std::uint64_t total = usage::BytesOf(sizes.total());
+  if (total == 0) return "";
+  std::vector<std::string> parts;
+  for (const cairn::v1::PrefixSize& size : sizes.largest())
+    parts.push_back(fmt::format("{} ({} %)", ShellWord(size.prefix()), 100 * usage::BytesOf(size) / total));
+  if (!sizes.unfinished())
+    return fmt::format(" Largest prefixes, with their history: {}.", fmt::join(parts, ", "));
+  return fmt::format(" Largest prefixes in the {} MiB scanned so far: {}; `cairnctl du` scans all.",
+                     total >> 20, fmt::join(parts, ", "));
+}
+
+cairn::v1::LoadReport ClusterLoad(const Reports& all) {
+  cairn::v1::LoadReport sum;
+  for (const MemberReport& member : all) usage::AddReport(member.details().load(), sum);
+  usage::KeepHeaviest(sum);
+  // A single member with a stale auth state does not hide the others' lists.
+  const auto withholds = [](const MemberReport& each) { return each.details().load().needs_root(); };
+  sum.set_needs_root(sum.users().empty() && std::ranges::any_of(all, withholds));
+  return sum;
+}
+
+}  // namespace cairn::kv::diagnosis
