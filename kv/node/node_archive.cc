@@ -55,10 +55,12 @@ absl::Status NodeArchive::Open(const Settings& settings) {
   std::error_code error;
   // cairnctl reads it from another working directory.
   if (url_.find(':') == std::string::npos) url_ = std::filesystem::absolute(url_, error);
-  CAIRN_ASSIGN_OR_RETURN(objects_,
-                         kv::OpenObjectStore({.url = url_,
-                                              .key_file = settings.archive->key_file,
-                                              .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)}));
+  CAIRN_ASSIGN_OR_RETURN(
+      objects_, kv::OpenObjectStore({.url = url_,
+                                     .key_file = settings.archive->key_file,
+                                     .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
+                                     // Retention frees space only after it has written a manifest.
+                                     .essential_folder = std::string(kv::archive::kManifestFolder)}));
   source_ = std::make_unique<kv::archive::ChangeSource>(kv::archive::ChangeSource::Options());
   return absl::OkStatus();
 }

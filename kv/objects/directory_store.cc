@@ -112,7 +112,8 @@ absl::Status RemovePartialFiles(const std::string& folder, absl::Time before) {
 // The part of a writer that a hung call keeps alive.
 class PendingFile {
  public:
-  PendingFile(const std::string& path, std::uint64_t expected_bytes, std::uint64_t keep_free_bytes)
+  PendingFile(const std::string& path, std::uint64_t expected_bytes,
+              std::optional<std::uint64_t> keep_free_bytes)
       : path_(path), expected_bytes_(expected_bytes), staged_(TemporaryPath(path), keep_free_bytes) {}
 
   absl::Status Write(std::string_view bytes, bool last) {
@@ -196,14 +197,14 @@ absl::StatusOr<ObjectRange> ReadFileRange(const std::string& path, std::uint64_t
 class DirectoryStore final : public ObjectStore {
  public:
   DirectoryStore(const std::string& root, const ObjectStoreOptions& options)
-      : root_(root.ends_with('/') ? root : root + "/"),
-        keep_free_bytes_(options.keep_free_bytes),
-        calls_(root, options.timeout) {}
+      : root_(root.ends_with('/') ? root : root + "/"), options_(options), calls_(root, options.timeout) {}
 
   absl::StatusOr<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
                                                       std::uint64_t expected_bytes) override {
+    std::optional keep = options_.keep_free_bytes;
+    if (!options_.essential_folder.empty() && name.starts_with(options_.essential_folder)) keep.reset();
     return std::make_unique<FileObjectWriter>(
-        calls_, std::make_shared<PendingFile>(root_ + name, expected_bytes, keep_free_bytes_));
+        calls_, std::make_shared<PendingFile>(root_ + name, expected_bytes, keep));
   }
 
   absl::StatusOr<std::unique_ptr<ObjectReader>> Read(const std::string& name) override {
@@ -236,7 +237,7 @@ class DirectoryStore final : public ObjectStore {
 
  private:
   const std::string root_;
-  const std::uint64_t keep_free_bytes_;
+  const ObjectStoreOptions options_;
   TimedCalls calls_;
 };
 

@@ -96,6 +96,7 @@ struct ObjectStoreOptions {
   std::string key_file = {};                   // Empty: objects are not encrypted.
   absl::Duration timeout = absl::Seconds(30);  // The longest time without progress.
   std::uint64_t keep_free_bytes = 0;           // Raised to 512 MiB, or to half of a file system below 1 GiB.
+  std::string essential_folder = {};           // Its objects may use that space.
 };
 
 // Fails only for a bad URL or key file. It does not touch the destination.

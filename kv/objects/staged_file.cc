@@ -56,12 +56,13 @@ absl::Status StagedFile::Expect(std::uint64_t bytes) {
 }
 
 absl::Status StagedFile::CheckSpace(std::uint64_t needed) const {
+  if (!keep_free_bytes_) return absl::OkStatus();
   const std::string directory = std::filesystem::path(path_).parent_path();
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(directory, error);
   if (error) return absl::ErrnoToStatus(error.value(), "cannot measure " + directory);
   if (space.capacity == 0) return absl::OkStatus();  // Some FUSE file systems report no sizes.
-  const std::uint64_t keep = std::max(keep_free_bytes_, std::min(space.capacity / 2, kStagedKeepFreeBytes));
+  const std::uint64_t keep = std::max(*keep_free_bytes_, std::min(space.capacity / 2, kStagedKeepFreeBytes));
   if (space.available >= keep && space.available - keep >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("not enough space in {}: {} bytes are free, the backup needs {}, and {} must stay free",

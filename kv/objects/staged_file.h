@@ -3,6 +3,7 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,8 +17,8 @@ absl::Status RemoveFileIfPresent(const std::string& path);
 // pages, because a member's data may share the disk. It holds no descriptor, whose close() could hang.
 class StagedFile {
  public:
-  // `keep_free_bytes` is raised to 512 MiB, or to half of a file system below 1 GiB.
-  StagedFile(std::string path, std::uint64_t keep_free_bytes)
+  // `keep_free_bytes` is raised to 512 MiB, or to half of a file system below 1 GiB. Unset, none is kept.
+  StagedFile(std::string path, std::optional<std::uint64_t> keep_free_bytes)
       : path_(std::move(path)), keep_free_bytes_(keep_free_bytes) {}
 
   // The steps, in order. Create() also creates the directory, durably.
@@ -32,7 +33,7 @@ class StagedFile {
   absl::Status CheckSpace(std::uint64_t needed) const;
 
   const std::string path_;
-  const std::uint64_t keep_free_bytes_;
+  const std::optional<std::uint64_t> keep_free_bytes_;
   std::uint64_t expected_ = 0;
   std::uint64_t written_ = 0;
   std::uint64_t synced_ = 0;

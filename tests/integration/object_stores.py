@@ -64,7 +64,7 @@ class StoreTest(unittest.TestCase):
         path.write_text(text)
         return str(path)
 
-    def open(self, keys=KEYS, key_file="", timeout=60, **variables):
+    def open(self, keys=KEYS, key_file="", timeout=180, **variables):
         environment = {"HOME": self.home, "AWS_ENDPOINT_URL": self.endpoint, **keys, **variables}
         process = self.enterContext(subprocess.Popen([SHELL, self.url, key_file, str(timeout)], env=environment, text=True,
                                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE))

@@ -84,6 +84,11 @@ class BucketTest(MockTest, Contract):
         self.fails("CANCELLED", store.result)
         self.fails("has not responded for 1s", self.open(timeout=1, AWS_MAX_ATTEMPTS="1").get, "o")
 
+    def test_a_stalled_request_is_repeated(self):
+        self.s3.fail("put", "hang")
+        self.open(timeout=18).put("o")
+        self.assertEqual(self.s3.objects, {"p/o": b"v"})
+
     def test_an_absent_server(self):
         self.endpoint = f"http://127.0.0.1:{free_ports(1)[0]}"
         self.fails("UNAVAILABLE.*connect", self.open(AWS_MAX_ATTEMPTS="1").list)

@@ -153,7 +153,8 @@ absl::StatusOr<HttpResponse> HttpClient::Send(const HttpRequest& request) {
   if (PastFinalDeadline()) return absl::CancelledError("cancelled");
   Handle handle = TakeHandle();
   if (handle == nullptr) return absl::InternalError("libcurl could not start");
-  absl::StatusOr<HttpResponse> response = Transfer(*this, handle.get(), timeout_).Run(request);
+  absl::StatusOr<HttpResponse> response =
+      Transfer(*this, handle.get(), request.short_timeout ? timeout_ / 6 : timeout_).Run(request);
   const absl::MutexLock lock(&mu_);
   // A retry gets a new connection and a new name lookup.
   if (response.ok() && response->status < 500) idle_.push_back(std::move(handle));

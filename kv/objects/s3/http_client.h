@@ -28,6 +28,7 @@ struct HttpRequest {
   bool use_proxy = true;                // That of https_proxy and the like.
   const Credentials* signer = nullptr;  // If set, the request is signed for S3 in `region`.
   std::string region = {};
+  bool short_timeout = false;  // A sixth of the usual one.
 };
 
 struct HttpResponse {

@@ -66,8 +66,12 @@ absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
     CAIRN_ASSIGN_OR_RETURN(const AwsConfig config, AwsConfig::Load(environment_));
     CAIRN_ASSIGN_OR_RETURN(const int attempts, MaxAttempts(config));
     const std::string region = Region(config);
-    absl::StatusOr<HttpResponse> response = Attempt(request, config, region);
-    if (!response.ok() && Region(config) != region) response = Attempt(request, config, Region(config));
+    // One stalled connection should not delay the archive for long. Completing an upload may be slow.
+    const bool short_timeout =
+        attempt == 1 && attempts > 1 && request.method != "POST" && request.body.size() <= 2 << 20;
+    absl::StatusOr<HttpResponse> response = Attempt(request, config, region, short_timeout);
+    if (!response.ok() && Region(config) != region)
+      response = Attempt(request, config, Region(config), short_timeout);
     // A timeout is slow to repeat, and delays the report of an outage.
     const bool transient = absl::IsUnavailable(response.status()) ||
                            (absl::IsDeadlineExceeded(response.status()) && attempt == 1);
@@ -76,7 +80,7 @@ absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
 }
 
 absl::StatusOr<HttpResponse> S3Client::Attempt(const Request& request, const AwsConfig& config,
-                                               const std::string& region) {
+                                               const std::string& region, bool short_timeout) {
   CAIRN_ASSIGN_OR_RETURN(const std::string bucket_url, BucketUrl(config, bucket_, region));
   CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, credentials_.Get(config));
   HttpRequest http{.method = request.method,
@@ -85,7 +89,8 @@ absl::StatusOr<HttpResponse> S3Client::Attempt(const Request& request, const Aws
                    .body = request.body,
                    .ca_file = config.Path(config.Setting("ca_bundle")),
                    .signer = &credentials,
-                   .region = region};
+                   .region = region,
+                   .short_timeout = short_timeout};
   if (!request.query.empty()) http.url += "?" + CanonicalQuery(request.query);
   if (!credentials.token.empty()) http.headers["x-amz-security-token"] = credentials.token;
   CAIRN_ASSIGN_OR_RETURN(HttpResponse response, http_.Send(http));

@@ -29,7 +29,7 @@ class S3Client {
  private:
   absl::StatusOr<HttpResponse> SendWithRetries(const Request& request);
   absl::StatusOr<HttpResponse> Attempt(const Request& request, const AwsConfig& config,
-                                       const std::string& region);
+                                       const std::string& region, bool short_timeout);
   std::string Region(const AwsConfig& config);
 
   const std::string bucket_;

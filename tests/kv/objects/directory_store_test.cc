@@ -99,9 +99,10 @@ TEST_F(DirectoryObjects, DiscardsOnlyOldUnfinishedFilesAndNeverPublishesTheirTai
 }
 
 TEST_F(DirectoryObjects, LeavesFreeSpace) {
-  store_ = OpenObjectStore({.url = root_, .keep_free_bytes = 1ULL << 60}).value();
+  store_ = OpenObjectStore({.url = root_, .keep_free_bytes = 1ULL << 60, .essential_folder = "e/"}).value();
   EXPECT_THAT(store_->Put("o", "v").ToString(), HasSubstr("not enough space"));
   EXPECT_TRUE(std::filesystem::is_empty(root_));
+  EXPECT_TRUE(store_->Put("e/o", "v").ok());
 }
 
 TEST_F(DirectoryObjects, DoesNotMixVersions) {
