@@ -11,8 +11,7 @@ from kubernetes_migration_test import ControlPlane
 from kubernetes_test import PROGRAMS
 from pki import TlsCluster
 
-# Not pods: a controller that sees the replica set first starts more, and may then delete either set.
-KINDS = "configmaps,secrets,serviceaccounts,roles,services,deployments,replicasets,widgets.example.com"
+KINDS = "configmaps,secrets,serviceaccounts,roles,services,deployments,replicasets,pods,widgets.example.com"
 WIDGETS = {"metadata": {"name": "widgets.example.com"}, "spec": {
     "group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
     "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}
@@ -36,23 +35,33 @@ class KubernetesUndoTest(unittest.TestCase):
         return json.loads(ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert,
                               "--key", key, "-w", "json", *arguments))
 
-    def objects(self):
+    def objects(self, owned=True):
         items = json.loads(self.kubectl(f"get {KINDS} -n shop -o json"))["items"]
-        return {(item["kind"], item["metadata"]["name"], item["metadata"]["uid"], str(item.get("data"))) for item in items}
+        return {(item["kind"], item["metadata"]["name"], item["metadata"]["uid"], str(item.get("data"))) for item in items
+                if owned or "ownerReferences" not in item["metadata"]}
 
     def wait_for_pods(self, count):
         wait_for(lambda: len(self.api.list("/api/v1/namespaces/shop/pods")["items"]) == count, f"{count} pods", 120)
 
-    def delete_and_undo(self):
+    def delete_and_undo(self, stop_controllers):
         """Returns the number of transactions."""
-        before = self.objects()
+        # Running controllers may see an object before its owner, or the reverse, and then delete or replace it.
+        before = self.objects(owned=stop_controllers)
         self.kubectl("delete namespace shop")
         self.assertEqual(self.objects(), set())
         self.api.create(f"later-{len(before)}")
         # Version 2 of the namespace is the one that marks it for deletion.
         changes = self.cairnctl("history", "/registry/namespaces/shop")["changes"]
         marked = [change for change in changes if change["after"] and change["after"]["version"] == 2][-1]
+        manager = self.api.manager.process.args
+        if stop_controllers:
+            self.api.manager.kill()
         result = self.cairnctl("undo", "--kubernetes-namespace=shop", f"--to={marked['revision'] - 1}", "--yes")
+        if stop_controllers:
+            self.api.manager.run([*manager, "--leader-elect=false"])
+        replicas = 5 if stop_controllers else 4
+        self.kubectl(f"scale deployment web --replicas={replicas} -n shop")  # Shows that the controllers work on it again.
+        self.wait_for_pods(replicas)
         self.assertEqual(self.kubectl("get namespace shop -o jsonpath={.status.phase}"), "Active")
         wait_for(lambda: self.objects() >= before, lambda: f"{before - self.objects()} to be back")
         self.kubectl(f"get configmap later-{len(before)} -n default")
@@ -67,16 +76,14 @@ class KubernetesUndoTest(unittest.TestCase):
         widget = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "w"}}
         wait_for(lambda: self.api.status("/apis/example.com/v1/namespaces/shop/widgets", widget) == 201, "the widget")
         self.wait_for_pods(3)
-        self.assertEqual(self.delete_and_undo(), 1)
+        self.assertEqual(self.delete_and_undo(stop_controllers=False), 1)
 
-        self.kubectl("scale deployment web --replicas=4 -n shop")  # The controllers have seen the objects again.
-        self.wait_for_pods(4)
         owners = [{"apiVersion": "v1", "kind": "Secret", "name": "token",
                    "uid": self.kubectl("get secret token -n shop -o jsonpath={.metadata.uid}")}]
-        for i in range(150):  # In key order, they would come back before their owner.
+        for i in range(150):
             self.api.write("POST", "/api/v1/namespaces/shop/configmaps",
                            {"metadata": {"name": f"c{i}", "ownerReferences": owners}})
-        self.assertGreater(self.delete_and_undo(), 1)
+        self.assertGreater(self.delete_and_undo(stop_controllers=True), 1)
 
 
 if __name__ == "__main__":
