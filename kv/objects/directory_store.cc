@@ -174,7 +174,9 @@ class FileObjectWriter final : public ObjectWriter {
 
  private:
   absl::Status Flush(bool last) {
-    return AsDestinationError(calls_.Call(&PendingFile::Write, file_, std::exchange(buffer_, {}), last));
+    std::string bytes;
+    bytes.swap(buffer_);  // GCC 12 reports a false overflow in std::exchange().
+    return AsDestinationError(calls_.Call(&PendingFile::Write, file_, std::move(bytes), last));
   }
 
   TimedCalls& calls_;
