@@ -130,6 +130,7 @@ class HistoryTest(HistoryCase):
                               ("2999-01-01T00:00:00Z", b"future")):
             self.assertRegex(self.ctl("undo", *APP, "--yes", "--to", moment, code=1), cause + rb".*revisions 3 to 4, with times")
         for flags, cause in ((("--to", "2026-03-01T14:05:00"), b"no time zone"), ((), b"needs --to"),
+                             (("--to", "2026-03-01T14:05:00"), b"the cluster keeps revisions"),
                              (("--to=",), b"not a moment"), (("--from=3", "--to=4"), b"before --to"),
                              (("--to=3", "--kubernetes-namespace="), b"needs one name")):
             self.assertIn(cause, self.ctl("undo", *APP, "--yes", *flags, code=128))

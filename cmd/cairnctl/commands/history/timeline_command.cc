@@ -7,6 +7,17 @@
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
+namespace {
+
+// The error for a moment outside the span ends with that span.
+void ShowKeptSpan(CommandContext& context, Timeline& timeline) {
+  const absl::Status outside = timeline.Resolve(kv::Revision{INT64_MAX}).status();
+  const std::size_t cause_end = MessageOf(outside).find("; ");
+  if (absl::IsOutOfRange(outside) && cause_end != std::string_view::npos)
+    context.Err(fmt::format("Note: {}\n", MessageOf(outside).substr(cause_end + 2)));
+}
+
+}  // namespace
 
 void TimelineCommand::AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help) {
   flags_ = &flags;
@@ -68,7 +79,13 @@ absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::StartAt(const kv::Mome
 
 int TimelineCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed) {
   const absl::StatusOr<Query> query = QueryOf(parsed.arguments);
-  if (!query.ok()) return context.Fail(query.status());
+  if (!query.ok()) {
+    const int code = context.Fail(query.status());
+    if (MessageOf(query.status()).find("no time zone") == std::string_view::npos) return code;
+    if (const auto timelines = OpenTimelines(context, /*needs_cluster=*/false); timelines.ok())
+      ShowKeptSpan(context, timelines->past());
+    return code;
+  }
   ChangeReport report(context, full_values_ || query->keys.span.end.empty());
   if (!report.json() && context.options().format != "simple")
     return context.Fail(

@@ -120,6 +120,10 @@ class UndoCommand final : public TimelineCommand {
                            PlanUndo(query.keys, points, [&](std::int64_t id) { return leases.Exists(id); }));
     CAIRN_RETURN_IF_ERROR(ShowPlan(points, report));
     context.Err(plan_.steps.empty() ? query.keys.HintIfNothingFound() : WarningsAboutPlan(plan_));
+    if (!plan_.steps.empty() && !query.keys.kubernetes_namespace.empty())
+      context.Err(
+          "Warning: a running kube-controller-manager may delete or replace restored objects that have an "
+          "owner, such as replica sets. Stop it during the undo to keep them.\n");
     const v1::ResolveResponse& member = timelines.cluster->present();
     UndoWriter writer(context, plan_,
                       {.operations = member.max_txn_ops(), .bytes = member.max_request_bytes()});
