@@ -5,6 +5,7 @@
 #include <future>
 
 #include "kv/model/text.h"
+#include "kv/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 
 namespace cairn::node {

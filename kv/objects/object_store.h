@@ -99,7 +99,4 @@ struct ObjectStoreOptions {
   std::string essential_folder = {};           // Its objects may use that space.
 };
 
-// Fails only for a bad URL or key file. It does not touch the destination.
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options);
-
 }  // namespace cairn::kv

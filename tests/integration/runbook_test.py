@@ -1,4 +1,4 @@
-"""The command blocks of docs/runbook.md, the restore of docs/backups.md and the set-up of docs/install.md, run against real processes.
+"""The command blocks of docs/runbook.md, the restore of docs/backups.md and the set-up of docs/install.md, on real processes.
 
 Each host is a directory and two loopback ports. The test takes the place of systemd, and skips chown.
 """

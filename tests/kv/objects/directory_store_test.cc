@@ -7,7 +7,7 @@
 #include <functional>
 #include <thread>
 
-#include "kv/objects/object_store.h"
+#include "kv/objects/open_store.h"
 #include "raft/base/files.h"
 #include "tests/kv/store/temp_directory.h"
 

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "kv/objects/open_store.h"
 #include "tests/kv/objects/memory_objects.h"
 
 namespace cairn::kv {

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "kv/objects/object_store.h"
+#include "kv/objects/open_store.h"
 #include "raft/base/files.h"
 
 namespace cairn::kv {

@@ -228,9 +228,10 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "move-leader", .names = {}},
       {.path = "snapshot save", .names = {}},
       {.path = "snapshot status", .names = {}},
-      {.path = "snapshot restore",
-       .names = {"bump-revision", "data-dir", "initial-advertise-peer-urls", "initial-cluster",
-                 "initial-cluster-token", "mark-compacted", "name", "skip-hash-check", "wal-dir"}},
+      {.path = "snapshot restore",  // The archive and the moment are ours.
+       .names = {"archive", "archive-history", "archive-key-file", "bump-revision", "data-dir",
+                 "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token", "mark-compacted",
+                 "name", "skip-hash-check", "to", "wal-dir"}},
       {.path = "version", .names = {}},
   };
   const std::vector<std::unique_ptr<Command>> commands = AllCommands();

@@ -1,4 +1,4 @@
-#include "kv/objects/object_store.h"
+#include "kv/objects/open_store.h"
 
 #include "kv/objects/directory_store.h"
 #include "kv/objects/encrypted_store.h"
