@@ -47,11 +47,12 @@ absl::Status UploadBase(ObjectStore& objects, const std::string& name, std::uniq
                         const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(const auto object, objects.Write(name, source->file_bytes()));
   std::uint64_t written = 0;
-  CAIRN_RETURN_IF_ERROR(source->CopyTo([&](const std::string& piece) {
+  const auto append = [&](const std::string& piece) {
     CAIRN_RETURN_IF_ERROR(progress("writing a base backup", written, source->file_bytes()));
     written += piece.size();
     return object->Append(piece);
-  }));
+  };
+  CAIRN_RETURN_IF_ERROR(source->CopyTo(append));
   return object->Commit();
 }
 

@@ -139,7 +139,7 @@ void ApplyRandomChange(std::mt19937& random, test::MemberUnderTest& store) {
 TEST_F(Archive, RestoresRevisionsThroughFailuresCompactionsAndLeaderChanges) {
   TakeBase(a_, run_);
   std::mt19937 random(1);
-  objects_.SetFault([&](auto... /*call*/) {
+  objects_.SetFault([&](const auto&... /*call*/) {
     return random() % 25 == 0 ? absl::UnavailableError("down") : absl::OkStatus();
   });
   std::optional<Uploader> run(Lead(a_));
