@@ -12,6 +12,7 @@ from client import Client, Traveller, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
 from rpc import Rpc, outcome
 from snapshot_test import INSTALLED, MIB, MISSED
+from usage_test import UsageCase
 from users import NO_USER, enable, login
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
@@ -89,6 +90,19 @@ class UpgradeTest(unittest.TestCase):
             cluster.wait_ready()
             self.assertEqual(outcome(Rpc(first.client).Range, key=b"k"), NO_USER)
             self.assertEqual(login(first, "root").Range(key=b"k").count, 1)
+
+
+@unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
+class MixedUsageTest(UsageCase):
+    def test_older_members(self):
+        *_, third = self.start(Cluster(RELEASED))
+        third.kill()
+        self.cluster.binary = cairnd_from_environment()
+        third.start()
+        self.cluster.wait_ready()
+        top = self.top_with(lambda: Rpc(third.client).Put(key=b"k"), prefixes=["k"])
+        self.assertCountEqual(top["missing"], [{"name": name, "error": "it runs an older release"} for name in ("n1", "n2")])
+        self.assertIn("older cairnd", self.ctl("du", ok=False))
 
 
 if __name__ == "__main__":

@@ -6,7 +6,6 @@ import os
 import pty
 import select
 import subprocess
-import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
@@ -15,7 +14,6 @@ from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
 
-RELEASED = os.environ.get("RELEASED_CAIRND")
 UNPRINTABLE = b"\x1b[2J\n\xff\xe2\x80\xae/"
 ESCAPED = r"\u001b[2J\n\xff\u202e/"
 
@@ -145,17 +143,6 @@ class TopTest(UsageCase):
             return screen.count(ESCAPED.encode()) >= 2
         wait_for(refreshed, lambda: f"two screens in {screen}")
         self.assertNotIn(b"\x1b[2J", screen)
-
-    @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
-    def test_older_members(self):
-        *_, third = self.start(Cluster(RELEASED))
-        third.kill()
-        self.cluster.binary = cairnd_from_environment()
-        third.start()
-        self.cluster.wait_ready()
-        top = self.top_with(lambda: Rpc(third.client).Put(key=b"k"), prefixes=["k"])
-        self.assertCountEqual(top["missing"], [{"name": name, "error": "it runs an older release"} for name in ("n1", "n2")])
-        self.assertIn("older cairnd", self.ctl("du", ok=False))
 
     def test_doctor_names_a_flood(self):
         cluster = Cluster(cairnd_from_environment(), nodes=1)
