@@ -1,5 +1,8 @@
 #include "kv/follow/source_snapshot.h"
 
+#include <fcntl.h>
+
+#include <tuple>
 #include <utility>
 
 #include "kv/store/range/scratch_file.h"
@@ -7,6 +10,9 @@
 
 namespace cairn::kv::follow {
 namespace {
+
+// The kernel would write gigabytes back at once, and the log's syncs would wait behind them.
+constexpr std::uint64_t kWritebackBytes = 4 << 20;
 
 class DownloadedFile final : public BackupBytesInput {
  public:
@@ -48,6 +54,8 @@ absl::StatusOr<etcd::Snapshot> DownloadSnapshot(Source& source, const Scratch& s
   const auto append = [&](const pb::SnapshotResponse& part) {
     if (file->size() == 0) CAIRN_RETURN_IF_ERROR(file->CheckFreeSpace(part.remaining_bytes()));
     CAIRN_RETURN_IF_ERROR(file->Append(part.blob()));
+    if (file->size() % kWritebackBytes < part.blob().size())
+      std::ignore = ::sync_file_range(file->descriptor(), 0, 0, SYNC_FILE_RANGE_WRITE);
     return progress("downloading", file->size(), file->size() + part.remaining_bytes());
   };
   CAIRN_RETURN_IF_ERROR(source.NewClient(endpoint)->maintenance().Snapshot(endpoint, {}, append));
