@@ -3,7 +3,9 @@
 import argparse
 import concurrent.futures
 import contextlib
+import datetime
 import json
+import math
 import os
 import pathlib
 import re
@@ -33,6 +35,8 @@ def report(name, text):
 
 def distribution(seconds):
     ordered = sorted(seconds)
+    if not ordered:
+        return "no calls"
     return ", ".join(f"{name} {1000 * ordered[round(quantile * (len(ordered) - 1))]:.1f} ms"
                      for name, quantile in (("p50", 0.5), ("p99", 0.99), ("max", 1)))
 
@@ -122,20 +126,29 @@ def measure_lag(etcd, cairn, seconds):
     report("lag", distribution(lags))
 
 
+def time_of_step(cairn, step):
+    logs = "".join(node.log_text() for node in cairn.nodes)
+    return datetime.datetime.fromisoformat(re.search(rf"^(\S+) .* step={step}\b", logs, re.MULTILINE)[1]).timestamp()
+
+
 def measure_cutover(cairn):
     """Probes every member. A probe that fails ends the benchmark."""
     def probe(rpc, method, fields):
-        return repeating(lambda: timed(lambda: rpc.start(method, **fields).result()))
+        return repeating(lambda: (time.time(), timed(lambda: rpc.start(method, **fields).result())))
 
     members = [Rpc(node.client) for node in cairn.nodes]
     requests = {"Put": {"key": b"probe"}, "Range": {"key": b"probe"}, "LeaseKeepAlive": {"ID": members[0].LeaseGrant(TTL=60).ID}}
-    for name, action in (("before", lambda: time.sleep(3)), ("at cut-over", lambda: replace_etcd.cut_over(cairn))):
-        with contextlib.ExitStack() as stack:
-            latencies = {method: [stack.enter_context(probe(rpc, method, fields)) for rpc in members]
-                         for method, fields in requests.items()}
-            seconds = timed(action)
-        for method, by_member in latencies.items():
-            report(f"{method} {name}", distribution(sum(by_member, [])))
+    with contextlib.ExitStack() as stack:
+        calls = {method: [stack.enter_context(probe(rpc, method, fields)) for rpc in members]
+                 for method, fields in requests.items()}
+        time.sleep(3)
+        seconds = timed(replace_etcd.cut_over, cairn)
+        time.sleep(1)
+    verify, hold = time_of_step(cairn, "verify"), time_of_step(cairn, "hold")
+    for name, first, last in (("before", 0, verify), ("in comparison", verify, hold), ("at takeover", hold, math.inf)):
+        for method, by_member in calls.items():
+            report(f"{method} {name}", distribution(took for began, took in sum(by_member, []) if first <= began + took < last))
+    report("writes held", f"{1000 * (time_of_step(cairn, 'leases') - hold):.0f} ms")
     report("migrate cutover", f"{seconds:.1f} s, {peak_memory(cairn)}")
 
 
@@ -150,7 +163,7 @@ def measure_takeover(options, gigabytes, leases):
             seconds = timed(wait_for, lambda: 0 <= replace_etcd.status(cairn)["lag_ms"] < 100, "cairn to catch up", TIMEOUT)
             report("catch-up", f"{seconds:.1f} s")
             measure_lag(etcd, cairn, options.seconds)
-        with writes("puts to cairn", cairn, options.rate):
+        with writes("puts to cairn", cairn, options.forwarded_rate):
             measure_cutover(cairn)
 
 
@@ -169,7 +182,8 @@ def main():
     parser.add_argument("--live-gb", type=float, nargs="*", default=[2], help="database size of each live takeover")
     parser.add_argument("--leases", type=int, nargs="*", default=[100_000], help="lease count of each further live takeover")
     parser.add_argument("--swap-gb", type=float, nargs="*", default=[0.5, 5], help="database size of each conversion")
-    parser.add_argument("--rate", type=int, default=2000, help="puts per second during a live takeover")
+    parser.add_argument("--rate", type=int, default=2000, help="puts per second to etcd while cairn loads and follows")
+    parser.add_argument("--forwarded-rate", type=int, default=500, help="puts per second to cairn during the cut-over")
     parser.add_argument("--seconds", type=float, default=20, help="duration of the lag measurement")
     parser.add_argument("--etcd-members", type=int, default=1, help="size of the etcd cluster in a live takeover")
     options = parser.parse_args()
