@@ -62,6 +62,7 @@ struct RangePiece {
   EncodedMessage body = {};   // Whole fields. If it is empty and not the last, call Next() again.
   bool last = false;          // The last piece ends with `more` and `count`.
   std::size_t collected = 0;  // For an empty piece: bytes buffered for the next one.
+  std::string scanned = {};  // For an empty piece in key order: the last key passed, live or deleted, if any.
 };
 
 // Streams a Range response of any size, all at one revision despite concurrent writes and compactions. After

@@ -101,7 +101,8 @@ class CursorBase : public RangeCursor {
     view_->PinRecordCache();
     const absl::Cleanup unpin = [this] { view_->UnpinRecordCache(); };
     CAIRN_ASSIGN_OR_RETURN(const Progress progress, Advance());
-    if (progress == Progress::kPaused) return RangePiece{.collected = out_.bytes()};
+    if (progress == Progress::kPaused)
+      return RangePiece{.collected = out_.bytes(), .scanned = std::string(walk_ ? walk_->key() : "")};
     if (progress == Progress::kFull) {
       CAIRN_ASSERT(!walk_, "an iterator is open between pieces");
       return RangePiece{.body = std::exchange(out_, MessageWriter(pin_bytes_)).Finish()};
