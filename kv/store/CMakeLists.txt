@@ -5,7 +5,8 @@ cairn_library(cairn_response_memory
 
 cairn_library(cairn_store
   SOURCES schema/alarms_codec.cc attached_keys.cc schema/auth_rows.cc compactor.cc compare.cc count/count_keys.cc
-          count/key_change_log.cc count/rank_cache.cc count/rank_table.cc digest.cc directory/disk_store_directory.cc
+          count/key_change_log.cc count/rank_cache.cc count/rank_table.cc count/refine_ranks.cc count/stored_ranks.cc
+          digest.cc directory/disk_store_directory.cc
           schema/follow_rows.cc schema/format_upgrade.cc generation.cc history.cc index/index_writer.cc index/key_index.cc index/key_table.cc
           schema/lease_rows.cc schema/members_codec.cc range/range_response.cc range/range_cursor.cc range/range_iterator.cc
           range/range_query.cc range/sorted_runs.cc record_cache.cc rocksdb/rocks_bulk_write.cc

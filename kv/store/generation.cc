@@ -10,6 +10,7 @@
 #include "kv/model/key_value.h"
 #include "kv/store/count/key_change_log.h"
 #include "kv/store/count/rank_cache.h"
+#include "kv/store/count/stored_ranks.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
@@ -150,6 +151,7 @@ absl::Status Generation::RollBackPartialRequest() {
       schema::RevisionKey(schema::EndOf(Revision{std::numeric_limits<std::int64_t>::max()}));
   const auto cursor = kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt});
   const std::unique_ptr<WriteBatch> batch = kv().NewBatch();
+  CAIRN_RETURN_IF_ERROR(RollBackRanks(kv(), current(), *batch));
   for (cursor->SeekForPrev(last); cursor->Valid(); cursor->Prev()) {
     CAIRN_PROBE("store_unfinished_request_removed");
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
@@ -236,12 +238,14 @@ absl::Status Generation::RebuildIndex() {
       ResetTail();
       CAIRN_RETURN_IF_ERROR(WriteOldestFrozenTable(index_, kv()));
     }
-    index_.Insert(record.key, {.id = id,
-                               .create = record.create,
-                               .version = record.version,
-                               .lease = record.lease,
-                               .deletion = change.deletion,
-                               .hash = change.deletion ? 0 : Checksum(change.record)});
+    index_.Insert(record.key,
+                  {.id = id,
+                   .create = record.create,
+                   .version = record.version,
+                   .lease = record.lease,
+                   .deletion = change.deletion,
+                   .hash = change.deletion ? 0 : Checksum(change.record)},
+                  change.previous ? std::optional(VersionInfo{}) : std::nullopt);
   }
   return cursor->status();
 }

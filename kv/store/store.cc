@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "kv/store/compactor.h"
+#include "kv/store/count/refine_ranks.h"
+#include "kv/store/count/stored_ranks.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/store_reader.h"
@@ -34,6 +36,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreDirectory& store_directo
   store->SetGeneration(std::move(generation));
   store->FreezeIndex(Freeze::kIfFull);
   store->StartCompaction();  // Resumes an interrupted compaction.
+  store->PostRankRefinement(store->generation());
   return store;
 }
 
@@ -79,6 +82,17 @@ void Store::FreezeIndex(Freeze when) {
     RecordBackgroundError(status);
     // Wakes the applier if it is blocked; it sees the error before its next Apply().
     if (!status.ok()) generation->index().MarkWriteFailed();
+    PostRankRefinement(generation);
+  });
+}
+
+void Store::PostRankRefinement(std::shared_ptr<Generation> generation) {
+  if (generation->state().live_keys < kSpansBeforeStoredRanks * options_.count_span_keys) return;
+  worker_->Post(Worker::Urgency::kWhenIdle, [this, generation = std::move(generation)]() mutable {
+    if (generation->retired() || !background_status().ok()) return;
+    // A failure only makes counts slower, and the engine reports damage itself.
+    if (RefineRanks(generation->kv(), options_.count_span_keys).value_or(false))
+      PostRankRefinement(std::move(generation));
   });
 }
 
@@ -218,6 +232,7 @@ absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
   old->Retire();
   FreezeIndex(Freeze::kIfFull);
   StartCompaction();
+  PostRankRefinement(generation());
   return absl::OkStatus();
 }
 

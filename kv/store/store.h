@@ -80,6 +80,7 @@ class Store {
 
   void SetGeneration(std::shared_ptr<Generation> generation);
   void PostCompaction(std::shared_ptr<Generation> generation);
+  void PostRankRefinement(std::shared_ptr<Generation> generation);
   void NotifyWaiters(Revision done);
   void RecordBackgroundError(const absl::Status& status);
   absl::Status Flush(Generation& generation);

@@ -11,6 +11,7 @@
 #include "kv/model/command.h"
 #include "kv/model/key_value.h"
 #include "kv/model/user_command.h"
+#include "kv/store/count/stored_ranks.h"
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/schema/lease_rows.h"
@@ -37,9 +38,10 @@ enum class Decoder : std::uint8_t {
   kMembers,
   kIndexRow,
   kLease,
-  kRocksManifest
+  kRocksManifest,
+  kRanks
 };
-constexpr std::uint8_t kDecoders = 11;
+constexpr std::uint8_t kDecoders = 12;
 
 bool RunCommand(std::string_view bytes) {
   const absl::StatusOr<kv::Command> command = kv::DecodeCommand(bytes);
@@ -102,6 +104,17 @@ bool RunRocksManifest(std::string_view bytes) {
   const std::optional<std::size_t> hole = kv::FindManifestHole(longer);
   if (hole) CAIRN_ASSERT(*hole + kv::kManifestHeaderBytes <= bytes.size(), "hole={}", *hole);
   return !kv::FindManifestHole(bytes) && !hole;
+}
+
+// Decoding merges short spans, so only the total has to come back.
+bool RunRanks(std::string_view bytes) {
+  const std::optional<kv::StoredRanks> ranks = kv::DecodeRanks(bytes);
+  if (!ranks) return false;
+  const std::optional<kv::StoredRanks> reread = kv::DecodeRanks(kv::EncodeRanks(*ranks));
+  CAIRN_ASSERT(reread && reread->at == ranks->at &&
+                   kv::KeysBetween(reread->table.boundaries()) == kv::KeysBetween(ranks->table.boundaries()),
+               "other ranks came back");
+  return true;
 }
 
 // For rows that have one encoding.
@@ -168,6 +181,8 @@ bool RunStoredBytes(std::string_view input) {
                         kv::schema::DecodeMembers);
     case Decoder::kRocksManifest:
       return RunRocksManifest(bytes);
+    case Decoder::kRanks:
+      return RunRanks(bytes);
     case Decoder::kIndexRow:
       return RunIndexRow(bytes);
     case Decoder::kLease:
@@ -223,6 +238,7 @@ std::vector<std::string> StoredBytesSeeds() {
   add(Decoder::kIndexRow, kv::schema::LatestKey("plain"));
   add(Decoder::kLease, kv::schema::EncodeLease({.ttl_seconds = 60, .deadline = ClusterTime{77'000}}));
   add(Decoder::kRocksManifest, std::string_view("sum.\2\0\1ab", 9));
+  add(Decoder::kRanks, std::string_view("\5\6\1\4\4\1k\7\0", 9));
   return seeds;
 }
 

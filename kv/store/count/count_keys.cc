@@ -10,6 +10,7 @@
 #include "kv/model/errors.h"
 #include "kv/store/count/key_change_log.h"
 #include "kv/store/count/rank_cache.h"
+#include "kv/store/count/stored_ranks.h"
 #include "kv/store/range/range_iterator.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -75,19 +76,67 @@ class KeyCounter {
     for (; it.Valid(); it.Next(), ++rank) {
       if (rank - table.boundaries().back().rank >= table.span_keys())
         table.Append({.key = std::string(it.key()), .rank = rank});
+      if (rank != kSpansBeforeStoredRanks * span_keys_) continue;
+      const KeyRange rest{.begin = std::string(it.key()), .end = range.end, .unbounded = range.unbounded};
+      CAIRN_ASSIGN_OR_RETURN(auto stored, FromStoredRanks(rest));
+      if (stored.empty()) continue;
+      const std::int64_t offset = rank - stored.front().rank;
+      for (RankTable::Boundary& one : std::span(stored).subspan(1)) {
+        one.rank += offset;
+        table.Append(std::move(one));
+      }
+      return table;
     }
     CAIRN_RETURN_IF_ERROR(it.status());
     table.Append({.key = range.end, .unbounded = range.unbounded, .rank = rank});
     return table;
   }
 
+  // Boundaries from one end of `range` to the other, or none if the stored ranks do not help.
+  absl::StatusOr<std::vector<RankTable::Boundary>> FromStoredRanks(const KeyRange& range) {
+    // The writer's view has no snapshot. Its tables are older than this one, so they have all later changes.
+    const std::unique_ptr<KvSnapshot> own = view_.snapshot() == nullptr ? view_.kv().NewSnapshot() : nullptr;
+    const KvSnapshot* const snapshot = own != nullptr ? own.get() : view_.snapshot();
+    CAIRN_ASSIGN_OR_RETURN(const StoredRanks ranks, ReadRanks(view_.kv(), snapshot));
+    const Boundaries inner = ranks.table.Within(range);
+    const RevisionId at = schema::EndOf(revision_);
+    std::vector<RankTable::Boundary> found;
+    if (inner.size() < 2 || ranks.at > at) return found;
+
+    if (inner.front().IsAbove(range.begin)) {
+      CAIRN_ASSIGN_OR_RETURN(const std::int64_t keys, CountOnDisk(snapshot, Before(range, inner), ranks.at));
+      found.push_back({.key = range.begin, .rank = inner.front().rank - keys});
+    }
+    found.insert(found.end(), inner.begin(), inner.end());
+    if (const KeyRange after = After(range, inner); !after.IsEmpty()) {
+      CAIRN_ASSIGN_OR_RETURN(const std::int64_t keys, CountOnDisk(snapshot, after, ranks.at));
+      found.push_back({.key = range.end, .unbounded = range.unbounded, .rank = inner.back().rank + keys});
+    }
+    for (const auto& table : view_.tables()->unwritten)
+      CAIRN_RETURN_IF_ERROR(ShiftRanks(*table, ranks.at, at, found, budget_));
+    return found;
+  }
+
+  absl::StatusOr<std::int64_t> CountOnDisk(const KvSnapshot* snapshot, const KeyRange& range, RevisionId at) {
+    std::int64_t keys = 0;
+    RangeIterator it(view_.kv(), snapshot, range, at, budget_);
+    for (; it.Valid(); it.Next()) ++keys;
+    CAIRN_RETURN_IF_ERROR(it.status());
+    return keys;
+  }
+
+  static KeyRange Before(const KeyRange& range, Boundaries inner) {
+    return {.begin = range.begin, .end = inner.front().key};
+  }
+  static KeyRange After(const KeyRange& range, Boundaries inner) {
+    if (inner.back().unbounded) return {};
+    return {.begin = inner.back().key, .end = range.end, .unbounded = range.unbounded};
+  }
+
   // The keys of the range before and after `inner`.
   absl::StatusOr<std::int64_t> CountEdges(const RankCache::Match& match, Boundaries inner) {
-    const KeyRange before{.begin = range_.begin, .end = inner.front().key};
-    KeyRange after;
-    if (!inner.back().unbounded)
-      after = {.begin = inner.back().key, .end = range_.end, .unbounded = range_.unbounded};
-    CAIRN_ASSIGN_OR_RETURN(const RankTable head, Walk(before));
+    const KeyRange after = After(range_, inner);
+    CAIRN_ASSIGN_OR_RETURN(const RankTable head, Walk(Before(range_, inner)));
     CAIRN_ASSIGN_OR_RETURN(const RankTable tail, Walk(after));
     const std::int64_t keys = KeysBetween(head.boundaries()) + KeysBetween(tail.boundaries());
     if (keys >= kLongWalkSpans * match.table->span_keys() ||

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kv/store/count/stored_ranks.h"
 #include "kv/store/index/key_index.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/probe.h"
@@ -65,6 +66,7 @@ absl::Status WriteOldestFrozenTable(KeyIndex& index, OrderedKv& kv) {
   // Not part of the bulk write, because the applier writes to `meta` concurrently.
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
+  CAIRN_RETURN_IF_ERROR(AdvanceRanks(kv, *frozen, *batch));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   // Dropped last, so that a reader always finds each version in memory, on disk or both.
   index.DropOldestFrozen(std::move(hot_keys));

@@ -80,7 +80,8 @@ struct KeyTable::Entry {
   Entry* next_in_bucket;       // Immutable.
   std::uint32_t tag;           // High hash bits; avoids most key comparisons.
   std::uint32_t key_size;
-  std::uint64_t height;
+  std::uint32_t height;
+  bool existed;  // Before its oldest version.
 
   using Link = std::atomic<Entry*>;
 
@@ -140,7 +141,8 @@ KeyTable::Entry* KeyTable::NewEntry(std::string_view key, std::size_t hash, int 
                                    .next_in_bucket = nullptr,
                                    .tag = Entry::TagOf(hash),
                                    .key_size = static_cast<std::uint32_t>(key.size()),
-                                   .height = links};
+                                   .height = static_cast<std::uint32_t>(links),
+                                   .existed = false};
   for (std::size_t i = 0; i < links; ++i) {
     new (place + sizeof(Entry) + i * sizeof(Entry::Link)) Entry::Link(nullptr);
   }
@@ -211,6 +213,7 @@ void KeyTable::Insert(std::string_view key, const VersionInfo& info,
   } else {
     AddEntry(key, hash, info, replaced);
   }
+  last_inserted_ = info.id;
   size_.fetch_add(1, std::memory_order_relaxed);
 }
 
@@ -225,7 +228,8 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
   if (height > levels) height_.store(height, std::memory_order_relaxed);
   Entry* const entry = NewEntry(key, hash, height);
   entry->newest.store(NewVersion(info, nullptr), std::memory_order_relaxed);
-  if (replaced) entry->predecessor = NewVersion(*replaced, nullptr);
+  entry->existed = replaced.has_value();
+  if (replaced && replaced->id != RevisionId{}) entry->predecessor = NewVersion(*replaced, nullptr);
   std::atomic<Entry*>& bucket = buckets_[BucketOf(hash)];
   entry->next_in_bucket = bucket.load(std::memory_order_relaxed);
   for (int level = 0; level < height; ++level) {
@@ -306,6 +310,11 @@ VersionInfo KeyTable::Iterator::info() const { return version_->info(); }
 std::optional<VersionInfo> KeyTable::Iterator::predecessor() const {
   if (entry_->predecessor == nullptr) return std::nullopt;
   return entry_->predecessor->info();
+}
+
+bool KeyTable::Iterator::IsLiveAt(RevisionId at) const {
+  const Version* const found = version_->AtOrBelow(at);
+  return found == nullptr ? entry_->existed : found->deletion == 0;
 }
 
 void KeyTable::Iterator::Enter(const Entry* entry) {

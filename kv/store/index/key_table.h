@@ -40,8 +40,8 @@ class KeyTable {
   KeyTable(const KeyTable&) = delete;
   KeyTable& operator=(const KeyTable&) = delete;
 
-  // Copies the key. `replaced` is the version before `info`, if known. REQUIRES: `info` is the key's newest
-  // version.
+  // Copies the key. `replaced` is the live version before `info`: nullopt if there was none, and with a zero
+  // ID if its fields are unknown. REQUIRES: `info` is the key's newest version.
   void Insert(std::string_view key, const VersionInfo& info, const std::optional<VersionInfo>& replaced = {});
 
   // The newest version of `key` at or below `at`.
@@ -55,6 +55,8 @@ class KeyTable {
   // For keys that are not in the table.
   void PrefetchInsertPositions(std::span<const std::string_view> keys) const;
 
+  // Not thread-safe while the table grows.
+  [[nodiscard]] RevisionId last_inserted() const { return last_inserted_; }
   // The number of versions.
   [[nodiscard]] std::size_t size() const { return size_.load(std::memory_order_relaxed); }
   // The memory of keys and versions. Excludes the hash table, which has at most 1 MiB.
@@ -73,8 +75,10 @@ class KeyTable {
     [[nodiscard]] bool Valid() const { return entry_ != nullptr; }
     [[nodiscard]] std::string_view key() const;
     [[nodiscard]] VersionInfo info() const;
-    // The version before the key's oldest in this table; nullopt if none was passed to Insert().
+    // The version before the key's oldest in this table; nullopt if there is none or it is unknown.
     [[nodiscard]] std::optional<VersionInfo> predecessor() const;
+    // Whether the key exists after this table's changes up to `at`. REQUIRES: no version was skipped.
+    [[nodiscard]] bool IsLiveAt(RevisionId at) const;
     void Next();
     // Moves to the newest version of the next key.
     void NextKey();
@@ -114,6 +118,7 @@ class KeyTable {
   Entry* head_;                               // Must be initialized after the arena fields.
   std::vector<std::atomic<Entry*>> buckets_;  // The size is a power of two.
   std::atomic<int> height_{1};
+  RevisionId last_inserted_{};
   Rng rng_{0x6b657973};  // A fixed seed keeps runs repeatable; results do not depend on it.
 };
 

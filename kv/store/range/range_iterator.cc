@@ -71,9 +71,10 @@ class RangeIterator::TableSource final : public Source {
 
 class RangeIterator::FamilySource final : public Source {
  public:
-  FamilySource(const View& view, const KeyRange& range, RevisionId at, KeyBudget& budget)
-      : kv_(view.kv()), snapshot_(view.snapshot()), at_(at), budget_(budget) {
-    CursorBounds bounds{.lower = schema::IndexLower(range.begin), .upper = std::nullopt};
+  FamilySource(OrderedKv& kv, const KvSnapshot* snapshot, CacheUse cache, const KeyRange& range,
+               RevisionId at, KeyBudget& budget)
+      : kv_(kv), snapshot_(snapshot), at_(at), budget_(budget) {
+    CursorBounds bounds{.lower = schema::IndexLower(range.begin), .upper = std::nullopt, .cache = cache};
     if (!range.unbounded) bounds.upper = schema::IndexLower(range.end);
     const std::string from = bounds.lower;
     cursor_ = kv_.NewCursor(Family::kIndex, std::move(bounds), snapshot_);
@@ -141,7 +142,16 @@ RangeIterator::RangeIterator(const View& view, KeyRange range, RevisionId at, Ke
   for (const auto& table : tables_->unwritten) {
     if (table->size() > 0) sources_.push_back(std::make_unique<TableSource>(*table, range_, at, budget));
   }
-  sources_.push_back(std::make_unique<FamilySource>(view, range_, at, budget));
+  sources_.push_back(
+      std::make_unique<FamilySource>(view.kv(), view.snapshot(), CacheUse::kFill, range_, at, budget));
+  FindLive();
+}
+
+RangeIterator::RangeIterator(OrderedKv& kv, const KvSnapshot* snapshot, KeyRange range, RevisionId at,
+                             KeyBudget& budget)
+    : range_(std::move(range)) {
+  if (range_.IsEmpty()) return;
+  sources_.push_back(std::make_unique<FamilySource>(kv, snapshot, CacheUse::kBypass, range_, at, budget));
   FindLive();
 }
 

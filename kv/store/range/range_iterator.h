@@ -21,6 +21,8 @@ namespace cairn::kv {
 class RangeIterator {
  public:
   RangeIterator(const View& view, KeyRange range, RevisionId at, KeyBudget& budget);
+  // Reads only the on-disk index, and does not fill the block cache. `snapshot` may be null.
+  RangeIterator(OrderedKv& kv, const KvSnapshot* snapshot, KeyRange range, RevisionId at, KeyBudget& budget);
   ~RangeIterator();
   RangeIterator(const RangeIterator&) = delete;
   RangeIterator& operator=(const RangeIterator&) = delete;

@@ -4,12 +4,15 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "kv/store/count/stored_ranks.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/store/temp_directory.h"
@@ -25,10 +28,11 @@ class RangeCounts : public testing::Test {
   static DatabaseOptions TinySpans(std::uint64_t seed) {
     DatabaseOptions options = SmallOptions();
     options.batch_bytes = 512;
-    options.store.key_index_bytes = 16 << 10;
+    options.store.key_index_bytes = seed % 4 < 2 ? 16 << 10 : 2 << 10;
     options.store.count_span_keys = static_cast<std::int64_t>(1 + seed % 3);
     options.store.count_log_bytes = std::size_t{128} << (2 * (seed % 5));
     options.store.count_cache_bytes = seed % 2 == 0 ? 4 << 10 : 1 << 20;
+    if (seed % 7 < 2) options.store.count_cache_bytes = 0;  // Each count needs the stored ranks.
     return options;
   }
 
@@ -143,6 +147,21 @@ class RangeCounts : public testing::Test {
     return page.ok() ? page.body.count() : -1;
   }
 
+  // With key tables of about 100 keys. `edit` sees the closed store.
+  void Restart(const std::function<void(OrderedKv&, WriteBatch&)>& edit = {}) {
+    if (member_ != nullptr) {
+      EXPECT_TRUE(member_->database().Close().ok());
+    }
+    member_.reset();
+    if (edit) {
+      const OpenedStore store = store_directory_.OpenCurrent().value();
+      const auto batch = store.kv->NewBatch();
+      edit(*store.kv, *batch);
+      EXPECT_TRUE(store.kv->Write(*batch).ok() && store.kv->FlushAll().ok());
+    }
+    member_ = std::make_unique<MemberUnderTest>(store_directory_, TinySpans(9));
+  }
+
   TempDirectory directory_;
   MemoryStoreDirectory store_directory_;
   std::unique_ptr<MemberUnderTest> member_;
@@ -196,6 +215,39 @@ TEST_F(RangeCounts, OnlyTheFirstPageWalksTheRange) {
     EXPECT_EQ(CountFrom(100 * page, 5001, 500), 5000 - 100 * page);
     EXPECT_EQ(CountFrom(0, 0, 500), 5000 + 50 * page);
   }
+}
+
+TEST_F(RangeCounts, TheFirstPageAfterARestartUsesTheStoredRanks) {
+  Restart();
+  Fill(0, 3000);
+  member_->Delete(Key(1000), Key(1500));  // Spans several key tables.
+  member_->Delete(Key(2000));
+  Fill(2001, 2005);
+  Restart();
+  EXPECT_EQ(CountFrom(100, 0, 300), 2399);
+}
+
+TEST_F(RangeCounts, RanksThatAnEarlierReleaseLeftStaleAreRebuilt) {
+  Restart();
+  Fill(0, 500);
+  std::string stale;
+  Restart([&](OrderedKv& kv, WriteBatch&) { stale = kv.Get(Family::kMeta, kRanksRow).value()->bytes(); });
+  Fill(500, 3000);
+  Restart([&](OrderedKv&, WriteBatch& batch) { batch.Put(Family::kMeta, kRanksRow, stale); });
+  EXPECT_EQ(CountFrom(100, 0, 300), 2900);
+}
+
+TEST_F(RangeCounts, RanksOfARequestThatIsRolledBackAreRebuilt) {
+  Restart();
+  Fill(0, 1000);
+  std::string state;
+  Restart(
+      [&](OrderedKv& kv, WriteBatch&) { state = kv.Get(Family::kMeta, schema::kStateRow).value()->bytes(); });
+  member_->Delete(Key(200), Key(800));
+  // As after a crash before the request's last batch.
+  Restart([&](OrderedKv&, WriteBatch& batch) { batch.Put(Family::kMeta, schema::kStateRow, state); });
+  Fill(1000, 1001);
+  EXPECT_EQ(CountFrom(100, 0, 300), 901);
 }
 
 TEST_F(RangeCounts, ARevisionOlderThanTheChangeLogIsWalkedOnce) {
