@@ -17,8 +17,32 @@ constexpr std::size_t kObjectsPerTxn = 100;  // Within etcd's limits of 128 oper
 constexpr std::size_t kObjectBytesMin = 2 << 10;
 constexpr std::size_t kObjectBytesMax = 8 << 10;
 constexpr std::size_t kEventBytes = 512;
-constexpr std::size_t kValueOffsets = 4
-                                      << 20;  // Values in one block rarely overlap, so it does not compress.
+constexpr std::size_t kValueOffsets = 4 << 20;  // Values in one block rarely overlap.
+
+std::string RandomBytes(std::size_t size, Rng& rng) {
+  std::string bytes(size, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(rng.Next());
+  return bytes;
+}
+
+// Repeats one layout of field names, with unique data in between. The constants are fitted to the pods that
+// kube-apiserver stores (docs/benchmarking.md).
+std::string BytesLikePods(std::size_t size, Rng rng) {
+  constexpr std::size_t kNames = 90;
+  constexpr std::size_t kNameBytes = 18;
+  constexpr std::size_t kFields = 252;
+  constexpr std::size_t kFieldsPerUnique = 4;
+  constexpr std::size_t kUniqueBytes = 8;
+  const std::string names = RandomBytes(kNames * kNameBytes, rng);
+  std::vector<std::size_t> layout(kFields);
+  for (std::size_t& name : layout) name = rng.Below(kNames);
+  std::string bytes;
+  for (std::size_t field = 0; bytes.size() < size; ++field) {
+    bytes.append(names, layout[field % kFields] * kNameBytes, kNameBytes);
+    if (field % kFieldsPerUnique == 0) bytes += RandomBytes(kUniqueBytes, rng);
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -26,10 +50,7 @@ ObjectTable::ObjectTable(const LoadOptions& options)
     : permanent_(static_cast<std::size_t>(options.key_space)),
       namespaces_((permanent_ + kObjectsPerNamespace - 1) / kObjectsPerNamespace),
       revisions_(permanent_ + static_cast<std::size_t>(options.clients)),
-      random_bytes_(kValueOffsets + kObjectBytesMax, '\0') {
-  Rng rng(options.seed);
-  for (char& byte : random_bytes_) byte = static_cast<char>(rng.Next());
-}
+      value_bytes_(BytesLikePods(kValueOffsets + kObjectBytesMax, Rng(options.seed))) {}
 
 absl::Status ObjectTable::Populate(kv::client::Kv& store, const kv::client::CallOptions& call) {
   Rng rng(permanent_);
@@ -76,11 +97,11 @@ std::string ObjectTable::KeyOf(std::size_t object) const {
 
 std::string_view ObjectTable::ObjectValue(Rng& rng) const {
   const std::size_t size = rng.Between(kObjectBytesMin, kObjectBytesMax);
-  return std::string_view(random_bytes_).substr(rng.Below(kValueOffsets), size);
+  return std::string_view(value_bytes_).substr(rng.Below(kValueOffsets), size);
 }
 
 std::string_view ObjectTable::EventValue(Rng& rng) const {
-  return std::string_view(random_bytes_).substr(rng.Below(kValueOffsets), kEventBytes);
+  return std::string_view(value_bytes_).substr(rng.Below(kValueOffsets), kEventBytes);
 }
 
 }  // namespace cairn::bench

@@ -41,7 +41,7 @@ class ObjectTable {
   const std::size_t permanent_;
   const std::size_t namespaces_;
   std::vector<std::atomic<std::int64_t>> revisions_;
-  std::string random_bytes_;  // Values are substrings of it.
+  std::string value_bytes_;  // Values are substrings of it.
 };
 
 }  // namespace cairn::bench
