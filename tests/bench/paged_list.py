@@ -10,6 +10,7 @@ import argparse
 import math
 import pathlib
 import random
+import signal
 import statistics
 import sys
 import threading
@@ -48,6 +49,17 @@ def page(client, prefix, keys, first=0, revision=0):
     return 1000 * elapsed
 
 
+def page_after_restart(cluster, keys, signal_number):
+    node = cluster.nodes[0]
+    node.signal(signal_number)
+    node.wait()
+    node.start()
+    cluster.wait_ready()
+    with Client(node) as client:
+        client.status()  # Connects.
+        return page(client, LARGE, keys)
+
+
 def churn(node, keys, stop):
     """Creates and deletes keys in the listed range, in up to 200 transactions a second."""
     rng = random.Random(1)
@@ -80,12 +92,14 @@ def measure(program, keys, seconds):
         fill(client, SMALL, keys // 10)
         fill(client, LARGE, keys)
         cold = page(client, LARGE, keys)
+        killed, stopped = (page_after_restart(cluster, keys, number) for number in (signal.SIGKILL, signal.SIGTERM))
         rounds = [(page(client, LARGE, keys), page(client, SMALL, keys // 10)) for _ in range(15)]
         large, small = (statistics.median(times) for times in zip(*rounds))
         pages = math.ceil(keys / PAGE)
         step = min(pages, math.ceil(pages * large / 2 / 1000 / seconds))
         total = listing(cluster.nodes[0], client, keys, step)
-    return [(f"cold first page of {keys} keys", cold), (f"page of {keys} keys", large), (f"page of {keys // 10} keys", small),
+    return [(f"cold first page of {keys} keys", cold), ("first page after a crash", killed), ("first page after a restart", stopped),
+            (f"page of {keys} keys", large), (f"page of {keys // 10} keys", small),
             ("all pages beside writes" + (f", sampled 1 in {step}" if step > 1 else ""), total)]
 
 

@@ -12,10 +12,11 @@ foreach(source codec framing snapshot/snapshot_codec wire_convert)
 endforeach()
 # The decoders without RocksDB.
 set(fuzz_stored_sources stored_bytes.cc)
-foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_directory.cc)
+foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_directory.cc
+               count/rank_table.cc count/stored_ranks.cc index/key_table.cc)
   list(APPEND fuzz_stored_sources ${CMAKE_SOURCE_DIR}/kv/store/${source})
 endforeach()
-set(fuzz_stored_deps cairn_kv_model cairn_core cairn_proto_etcd cairn_proto_command)
+set(fuzz_stored_deps cairn_kv_model cairn_core cairn_proto_etcd cairn_proto_command absl::hash)
 # The reader without what makes and restores stores.
 set(fuzz_backup_sources backup_file.cc)
 foreach(source backup_format backup_reader sha256)
