@@ -14,22 +14,31 @@ namespace {
 constexpr std::uint32_t kDeleted = 2;
 constexpr std::uint32_t kPrevKvs = 3;
 
+absl::Status DeleteKey(ApplyContext& context, std::string_view key, const VersionInfo& live, bool prev_kv,
+                       MessageWriter& out) {
+  if (prev_kv) CAIRN_RETURN_IF_ERROR(AppendRecord(context, kPrevKvs, live, out));
+  CAIRN_RETURN_IF_ERROR(context.writer.Delete(key, live));
+  return context.writer.SplitIfLarge();
+}
+
 }  // namespace
 
 absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std::string_view range_end,
                                 bool prev_kv, MessageWriter& out) {
   Writer& writer = context.writer;
+  if (range_end.empty()) {  // An iterator would seek in every level of the on-disk index.
+    CAIRN_ASSIGN_OR_RETURN(const auto live, writer.view().Lookup(key, writer.including_request()));
+    if (live) CAIRN_RETURN_IF_ERROR(DeleteKey(context, key, *live, prev_kv, out));
+    out.Int(kDeleted, live ? 1 : 0);
+    return absl::OkStatus();
+  }
   std::int64_t deleted = 0;
   // The iterator is already past the key being deleted, so it never sees its own deletions.
   KeyBudget unlimited = KeyBudget::Unlimited();
   RangeIterator it(writer.view(), KeyRange::FromRequest(key, range_end), writer.including_request(),
                    unlimited);
-  for (; it.Valid(); it.Next()) {
-    if (prev_kv) CAIRN_RETURN_IF_ERROR(AppendRecord(context, kPrevKvs, it.info(), out));
-    CAIRN_RETURN_IF_ERROR(writer.Delete(it.key(), it.info()));
-    ++deleted;
-    CAIRN_RETURN_IF_ERROR(writer.SplitIfLarge());
-  }
+  for (; it.Valid(); it.Next(), ++deleted)
+    CAIRN_RETURN_IF_ERROR(DeleteKey(context, it.key(), it.info(), prev_kv, out));
   CAIRN_RETURN_IF_ERROR(it.status());
   out.Int(kDeleted, deleted);
   return absl::OkStatus();

@@ -21,7 +21,7 @@ namespace cairn::kv {
 class RecordCache {
  public:
   // Larger rows are not cached.
-  static constexpr std::size_t kMaxRow = 4 << 10;
+  static constexpr std::size_t kMaxRow = 16 << 10;
 
   // Uses about `bytes` of memory, allocated lazily, plus any blocks pinned by older Contents.
   explicit RecordCache(std::size_t bytes);

@@ -114,6 +114,13 @@ absl::StatusOr<std::vector<StampRun>> StoreReader::ReadStamps(Revision first, Re
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
   const std::shared_ptr<Generation> generation = generation_();
   // Records are immutable, so no view is needed.
+  if (replaced.main < revision && revision > generation->compacted()) {  // The cache keeps compacted rows.
+    const auto cache = generation->records().Pin();
+    if (const std::string_view row = cache->Find(replaced); !row.empty()) {
+      CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row));
+      return Own(change.record);
+    }
+  }
   CAIRN_ASSIGN_OR_RETURN(const auto pinned,
                          generation->kv().Get(Family::kRevisions, schema::RevisionKey(replaced)));
   if (pinned == nullptr) return std::nullopt;
