@@ -70,6 +70,15 @@ const SessionState* FindOwnSession(const ApplyContext& context, SessionId id) {
   return session->owner == UserIdIn(context) ? session : nullptr;
 }
 
+// Null if it is not cached. Most requests arrive in order, and need no search.
+const std::string* FindResponse(const SessionState& session, std::uint64_t sequence) {
+  if (session.responses.empty()) return nullptr;
+  const auto& [last, response] = *session.responses.rbegin();
+  if (sequence >= last) return sequence == last ? &response : nullptr;
+  const auto found = session.responses.find(sequence);
+  return found == session.responses.end() ? nullptr : &found->second;
+}
+
 CacheBudget CacheBudgetOf(const SessionTable& sessions) {
   return sessions.response_bytes() < kTotalCacheBytes ? kDefaultCacheBudget : kMinCacheBudget;
 }
@@ -150,14 +159,15 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, 
     if (Sabotaged("apply-what-the-session-has-forgotten")) return DispatchCommand(context, envelope->command);
     return RejectedResult(context, errors::SequenceAcknowledged());
   }
-  if (const auto found = session->responses.find(position.sequence); found != session->responses.end()) {
+  if (const std::string* cached = FindResponse(*session, position.sequence)) {
     if (Sabotaged("apply-a-repeated-request-again")) return DispatchCommand(context, envelope->command);
     RefreshSessionDeadline(context, position.session);
-    return ReplayCachedResponse(found->second);
+    return ReplayCachedResponse(*cached);
   }
   // The preceding command was lost; the client will retry it.
   if (position.in_order && position.sequence - 1 > acknowledged &&
-      !session->responses.contains(position.sequence - 1) && !Sabotaged("apply-a-pipeline-out-of-order")) {
+      FindResponse(*session, position.sequence - 1) == nullptr &&
+      !Sabotaged("apply-a-pipeline-out-of-order")) {
     return RejectedResult(context, errors::SequenceOutOfOrder());
   }
   if (!HasCacheSpace(sessions, *session, acknowledged)) return RejectedResult(context, errors::SessionFull());

@@ -23,6 +23,14 @@ constexpr std::size_t kMaxPendingBytes = std::size_t{16} << 20;
 // The number of entries whose keys are prefetched together. The data must fit in one core's cache.
 constexpr std::size_t kPrefetchEntries = 64;
 
+// Another thread received the command, at least one log sync ago.
+void PrefetchCommand(std::string_view command) {
+  constexpr std::size_t kLineBytes = 64;
+  constexpr std::size_t kMostBytes = 512;
+  for (std::size_t at = 0; at < std::min(command.size(), kMostBytes); at += kLineBytes)
+    __builtin_prefetch(&command[at]);
+}
+
 }  // namespace
 
 KvStateMachine::KvStateMachine(Store& store, const Options& options)
@@ -66,6 +74,7 @@ void KvStateMachine::PrefetchKeys(std::span<const raft::ApplyItem> items) {
   if (items.size() == 1) return;
   std::vector<std::string_view> keys;
   keys.reserve(items.size());
+  for (const raft::ApplyItem& item : items) PrefetchCommand(item.entry.payload.bytes());
   for (const raft::ApplyItem& item : items) {
     if (item.entry.kind != raft::EntryKind::kCommand) continue;
     const std::string_view key = KeyOfCommand(item.entry.payload.bytes());

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
@@ -29,7 +30,7 @@ struct Event {
 // read the history.
 struct RevisionEvents {
   Revision revision;
-  std::vector<Event> events;
+  absl::InlinedVector<Event, 1> events;
   bool complete = true;
   // If not complete: a range that covers all changed keys, or nullopt if unknown.
   std::optional<KeyRange> within = {};

@@ -19,9 +19,7 @@ std::size_t BytesSize(std::string_view value) {
 
 void AppendKeyValue(std::string& out, const KeyValueView& kv) {
   wire::AppendBytes(out, kKey, kv.key);
-  wire::AppendInt(out, kCreate, kv.create.value());
-  wire::AppendInt(out, kMod, kv.mod.value());
-  wire::AppendInt(out, kVersion, kv.version);
+  wire::AppendInts(out, kCreate, {kv.create.value(), kv.mod.value(), kv.version});
   wire::AppendBytes(out, kValue, kv.value);
   wire::AppendInt(out, kLease, kv.lease.value());
 }

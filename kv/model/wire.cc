@@ -1,6 +1,9 @@
 #include "kv/model/wire.h"
 
+#include <array>
 #include <cstring>
+
+#include "raft/base/assert.h"
 
 namespace cairn::kv::wire {
 namespace {
@@ -34,6 +37,22 @@ inline std::size_t ConsumeVarint(std::string_view& bytes, std::uint64_t& value) 
 }
 
 }  // namespace
+
+void AppendInts(std::string& out, std::uint32_t first, std::initializer_list<std::int64_t> values) {
+  constexpr std::size_t kOneByteTags = 16;
+  CAIRN_ASSERT(first + values.size() <= kOneByteTags, "{} fields from {}", values.size(), first);
+  std::array<char, kOneByteTags * (1 + VarintSize(UINT64_MAX))> buffer;
+  char* end = buffer.data();
+  for (const std::int64_t value : values) {
+    const std::uint32_t field = first++;
+    if (value == 0) continue;
+    *end++ = static_cast<char>(field << 3);
+    auto rest = static_cast<std::uint64_t>(value);
+    for (; rest >= 0x80; rest >>= 7) *end++ = static_cast<char>(rest | 0x80);
+    *end++ = static_cast<char>(rest);
+  }
+  out.append(buffer.data(), static_cast<std::size_t>(end - buffer.data()));
+}
 
 std::optional<std::uint64_t> TakeVarint(std::string_view& bytes) {
   std::uint64_t value = 0;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,10 @@ inline void AppendInt(std::string& out, std::uint32_t field, std::int64_t value)
   AppendTag(out, field, Type::kVarint);
   AppendVarint(out, static_cast<std::uint64_t>(value));
 }
+
+// AppendInt() for consecutive fields from `first`, with one check of the capacity. REQUIRES: at most
+// field 15.
+void AppendInts(std::string& out, std::uint32_t first, std::initializer_list<std::int64_t> values);
 
 // Omits an empty value.
 inline void AppendBytes(std::string& out, std::uint32_t field, std::string_view value) {

@@ -66,28 +66,31 @@ absl::Status Writer::PutRecord(const KeyValueView& kv, const std::optional<Versi
     CAIRN_ASSIGN_OR_RETURN(replaced_hash, HashOfRecord(*previous));
   }
   const VersionInfo info{.create = kv.create, .version = kv.version, .lease = kv.lease};
-  std::string stored = schema::ChangeHead(schema::ChangeKind::kPut, IdOf(previous));
-  const std::size_t head = stored.size();
-  stored.reserve(head + KeyValueSize(kv));
-  AppendKeyValue(stored, kv);
+  row_.assign(schema::ChangeHead(schema::ChangeKind::kPut, IdOf(previous)));
+  const std::size_t head = row_.size();
+  const std::size_t size = head + KeyValueSize(kv);
+  if (size >= RecordArena::kSharedBelow)
+    row_.shrink_to_fit();  // The event keeps it, and growth would double it.
+  row_.reserve(size);
+  AppendKeyValue(row_, kv);
   if (!previous) ++live_keys_added_;
   const LeaseId old_lease = previous ? previous->lease : LeaseId{0};
   if (old_lease != kv.lease) {
     if (!Sabotaged("leave-key-with-its-old-lease")) Detach(old_lease, kv.key);
     Attach(kv.lease, kv.key);
   }
-  sum_added_ += AppendChange(kv.key, std::move(stored), head, info, previous) - replaced_hash;
+  sum_added_ += AppendChange(kv.key, head, info, previous) - replaced_hash;
   return absl::OkStatus();
 }
 
 absl::Status Writer::Delete(std::string_view key, const VersionInfo& previous) {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t hash, HashOfRecord(previous));
-  std::string stored = schema::ChangeHead(schema::ChangeKind::kDeletion, previous.id);
-  const std::size_t head = stored.size();
-  AppendKeyValue(stored, {.key = key, .value = {}, .mod = Next(state_.revision)});
+  row_.assign(schema::ChangeHead(schema::ChangeKind::kDeletion, previous.id));
+  const std::size_t head = row_.size();
+  AppendKeyValue(row_, {.key = key, .value = {}, .mod = Next(state_.revision)});
   --live_keys_added_;
   Detach(previous.lease, key);
-  AppendChange(key, std::move(stored), head, {.deletion = true}, previous);
+  AppendChange(key, head, {.deletion = true}, previous);
   sum_added_ -= hash;
   return absl::OkStatus();
 }
@@ -190,23 +193,24 @@ absl::Status Writer::CommitPendingAttachments(std::span<const LeaseId> ids) {
   return absl::OkStatus();
 }
 
-std::uint64_t Writer::AppendChange(std::string_view key, std::string value, std::size_t head,
-                                   const VersionInfo& info, const std::optional<VersionInfo>& previous) {
+std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const VersionInfo& info,
+                                   const std::optional<VersionInfo>& previous) {
   const Revision revision = Next(state_.revision);
   if (!open_) {
     open_.emplace();
-    open_->events = std::make_shared<RevisionEvents>(RevisionEvents{.revision = revision, .events = {}});
+    open_->events = arena_.MakeShared<RevisionEvents>();
+    open_->events->revision = revision;
   }
   VersionInfo version = info;
   version.id = {.main = revision, .sub = open_->changes++};
   // One checksum serves both the watch payload and the state digest.
-  const std::uint64_t checksum = Checksum(std::string_view(value).substr(head));
+  const std::uint64_t checksum = Checksum(std::string_view(row_).substr(head));
   if (!info.deletion) version.hash = checksum;
-  batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), value);
-  generation_->records().Insert(version.id, value);
+  batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), row_);
+  generation_->records().Insert(version.id, row_);
   generation_->index().Insert(key, version, previous);
   if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
-  Payload record = Retain(std::move(value), head, checksum);
+  Payload record = Retain(head, checksum);
   const std::string_view retained_key = DecodeKeyValue(record.bytes())->key;
   Event event{.id = version.id,
               .deletion = info.deletion,
@@ -218,10 +222,10 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::string value, std:
   return checksum;
 }
 
-Payload Writer::Retain(std::string value, std::size_t head, std::uint64_t checksum) {
-  if (value.size() < RecordArena::kSharedBelow)
-    return arena_.Copy(std::string_view(value).substr(head), checksum);
-  auto owner = std::make_shared<const std::string>(std::move(value));
+Payload Writer::Retain(std::size_t head, std::uint64_t checksum) {
+  if (row_.size() < RecordArena::kSharedBelow)
+    return arena_.Copy(std::string_view(row_).substr(head), checksum);
+  auto owner = std::make_shared<const std::string>(std::exchange(row_, {}));
   const std::string_view record = std::string_view(*owner).substr(head);
   return Payload::FromParts(std::move(owner), record, checksum);
 }
@@ -237,7 +241,7 @@ void Writer::CollectEvent(Event event) {
   collected.complete = false;
   collected.within = KeyRange::FromRequest(collected.events.front().key, {});
   for (const Event& change : collected.events) Include(*collected.within, change.key);
-  collected.events = {};
+  collected.events.clear();  // Also frees the memory.
 }
 
 absl::Status Writer::SplitIfLarge() {

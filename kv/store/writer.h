@@ -160,11 +160,11 @@ class Writer {
   void Attach(LeaseId lease, std::string_view key);
   void Detach(LeaseId lease, std::string_view key);
   void CollectEvent(Event event);
-  // The record that starts at `head` in `value`, for the watchers and for later reads of this batch.
-  Payload Retain(std::string value, std::size_t head, std::uint64_t checksum);
-  // Returns the record's hash.
-  std::uint64_t AppendChange(std::string_view key, std::string value, std::size_t head,
-                             const VersionInfo& info, const std::optional<VersionInfo>& previous);
+  // The record that starts at `head` in `row_`, for the watchers and for later reads of this batch.
+  Payload Retain(std::size_t head, std::uint64_t checksum);
+  // Adds the change in `row_`. Returns the record's hash.
+  std::uint64_t AppendChange(std::string_view key, std::size_t head, const VersionInfo& info,
+                             const std::optional<VersionInfo>& previous);
   [[nodiscard]] absl::StatusOr<std::uint64_t> HashOfRecord(const VersionInfo& info) const;
   void StampRevision();
   absl::Status WriteBatchOut();
@@ -177,6 +177,7 @@ class Writer {
   std::vector<Event> pending_;  // The changes in `batch_`, ascending.
   View view_;
   RecordArena arena_;
+  std::string row_;  // The change being written. Small ones reuse its memory.
 
   schema::State state_;  // As of the last complete entry.
   Revision compacted_;

@@ -95,7 +95,7 @@ absl::StatusOr<WatchScanResult> SelectEvents(WatchResponseBuilder& builder, cons
       builder.AdvanceTo({.main = revision});
       return WatchScanResult::kComplete;
     }
-    const std::vector<Event>& events = part.slot->events();
+    const std::span<const Event> events = part.slot->events();
     for (std::size_t i = part.first; i < events.size() && i <= part.last; ++i) {
       if (!Matches(watcher, events[i])) continue;
       if (!watcher.fragment && added >= limits.fragment_bytes) {

@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "kv/model/event.h"
@@ -28,7 +29,7 @@ class RevisionSlot {
   RevisionSlot& operator=(const RevisionSlot&) = delete;
 
   [[nodiscard]] Revision revision() const { return events_->revision; }
-  [[nodiscard]] const std::vector<Event>& events() const { return events_->events; }
+  [[nodiscard]] std::span<const Event> events() const { return events_->events; }
   // The index of the first event whose sub revision is at least `sub`.
   [[nodiscard]] std::size_t IndexOf(std::int64_t sub) const;
   // As in RevisionEvents.

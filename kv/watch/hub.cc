@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/store/record_arena.h"
 #include "kv/watch/hub_state.h"
 #include "kv/watch/stream.h"
 #include "raft/base/assert.h"
@@ -67,7 +68,7 @@ class RingHub final : public Hub {
     std::vector<SlotRef> slots;
     slots.reserve(revisions.size());
     for (const auto& revision : revisions) {
-      slots.push_back(std::make_shared<RevisionSlot>(revision, state_.previous_budget));
+      slots.push_back(slot_arena_.MakeShared<RevisionSlot>(revision, state_.previous_budget));
     }
     Wakes wakes;
     {
@@ -189,6 +190,7 @@ class RingHub final : public Hub {
   }
 
   HubState state_;
+  RecordArena slot_arena_;  // Applier only.
 };
 
 }  // namespace

@@ -30,7 +30,9 @@ class RangeIndex {
   template <typename Found>
   void ForEachContaining(std::string_view key, const Found& found) {
     // The table is keyed by std::string_view; Debian's absl::string_view is a distinct type.
-    if (const auto single = singles_.find(key); single != singles_.end()) found(*single->second);
+    if (!singles_.empty()) {
+      if (const auto single = singles_.find(key); single != singles_.end()) found(*single->second);
+    }
     if (!ranges_.empty()) ranges_.ForEachContaining(key, found);
   }
 

@@ -15,6 +15,8 @@
 namespace cairn::kv {
 namespace {
 
+constexpr std::size_t kPrefetchedKeys = 32;
+
 // Writes all versions of one key and leaves `it` at the next key.
 absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
   const std::string_view key = it.key();
@@ -55,7 +57,9 @@ absl::Status WriteOldestFrozenTable(KeyIndex& index, OrderedKv& kv) {
   const std::unique_ptr<BulkWrite> rows = kv.NewBulkWrite();
   KeyTable::Iterator it(*frozen->table);
   std::shared_ptr<KeyTable> hot_keys;
-  for (it.SeekToFirst(); it.Valid();) {
+  it.SeekToFirst();
+  for (std::size_t keys = 0; it.Valid(); ++keys) {
+    if (keys % kPrefetchedKeys == 0) it.PrefetchVersions(kPrefetchedKeys);
     if (IsHotKey(it)) {
       if (hot_keys == nullptr) hot_keys = std::make_shared<KeyTable>(frozen->table->bytes());
       hot_keys->Insert(it.key(), it.info());

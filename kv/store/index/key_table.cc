@@ -63,6 +63,11 @@ struct KeyTable::Version {
             .deletion = deletion != 0,
             .hash = hash};
   }
+  static void Prefetch(const Version* maybe) {
+    if (maybe == nullptr) return;
+    __builtin_prefetch(maybe);
+    __builtin_prefetch(&maybe->jump);
+  }
   // Returns the newest version at or below `at`, starting at this one, or null.
   [[nodiscard]] const Version* AtOrBelow(RevisionId at) const {
     const Version* found = this;
@@ -111,6 +116,7 @@ KeyTable::KeyTable(std::size_t expected_bytes)
     : head_(NewEntry({}, 0, kHeightMax)),
       buckets_(
           std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMaxBuckets))) {
+  last_.fill(head_);
   bytes_ = 0;  // Excludes the head, so that an empty table is never full.
 }
 
@@ -203,8 +209,9 @@ KeyTable::Entry* KeyTable::FindNotBefore(std::string_view key, Entry** before) c
 
 void KeyTable::Insert(std::string_view key, const VersionInfo& info,
                       const std::optional<VersionInfo>& replaced) {
+  if (size() == 0) first_inserted_ = info.id;
   const std::size_t hash = HashOfKey(key);
-  if (Entry* const entry = Find(key, hash); entry != nullptr) {
+  if (Entry* const entry = key > last_[0]->key() ? nullptr : Find(key, hash); entry != nullptr) {
     const Version* const newest = entry->newest.load(std::memory_order_relaxed);
     CAIRN_ASSERT(newest->id() < info.id, "version {}.{} inserted after {}.{}", info.id.main, info.id.sub,
                  newest->main, newest->sub);
@@ -219,11 +226,10 @@ void KeyTable::Insert(std::string_view key, const VersionInfo& info,
 
 void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info,
                         const std::optional<VersionInfo>& replaced) {
-  Entry* before[kHeightMax];
-  (void)FindNotBefore(key, before);
+  std::array<Entry*, kHeightMax> before = last_;
+  if (key <= last_[0]->key()) (void)FindNotBefore(key, before.data());
   const int height = RandomHeight();
   const int levels = height_.load(std::memory_order_relaxed);
-  for (int level = levels; level < height; ++level) before[level] = head_;
   // Readers that see the new height early find null links in the head and go one level down.
   if (height > levels) height_.store(height, std::memory_order_relaxed);
   Entry* const entry = NewEntry(key, hash, height);
@@ -236,6 +242,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
     entry->links()[level].store(before[level]->next(level), std::memory_order_relaxed);
     // Release: a reader that sees the entry also sees its fields and links.
     before[level]->links()[level].store(entry, std::memory_order_release);
+    if (before[level] == last_[level]) last_[level] = entry;
   }
   bucket.store(entry, std::memory_order_release);
 }
@@ -271,9 +278,7 @@ void KeyTable::FilterAbsent(std::vector<std::string_view>& keys) const {
       return false;
     }
     if (probe.entry->Is(probe.key, probe.hash)) {
-      const Version* const newest = probe.entry->newest.load(std::memory_order_acquire);
-      __builtin_prefetch(newest);
-      __builtin_prefetch(&newest->jump);
+      Version::Prefetch(probe.entry->newest.load(std::memory_order_acquire));
       return false;
     }
     probe.entry = probe.entry->next_in_bucket;
@@ -313,8 +318,23 @@ std::optional<VersionInfo> KeyTable::Iterator::predecessor() const {
 }
 
 bool KeyTable::Iterator::IsLiveAt(RevisionId at) const {
-  const Version* const found = version_->AtOrBelow(at);
+  const Version* const found = at < table_->first_inserted_ ? nullptr : version_->AtOrBelow(at);
   return found == nullptr ? entry_->existed : found->deletion == 0;
+}
+
+void KeyTable::Iterator::PrefetchVersions(std::size_t keys) const {
+  std::vector<const Version*> lists;
+  lists.reserve(keys);
+  for (const Entry* entry = entry_; entry != nullptr && lists.size() < keys; entry = entry->next(0)) {
+    Entry::Prefetch(entry->next(static_cast<int>(entry->height) - 1));
+    Version::Prefetch(entry->predecessor);
+    Version::Prefetch(lists.emplace_back(entry->newest.load(std::memory_order_acquire)));
+  }
+  Interleave(lists, [](const Version*& version) {
+    version = version->older;
+    Version::Prefetch(version);
+    return version != nullptr;
+  });
 }
 
 void KeyTable::Iterator::Enter(const Entry* entry) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -79,6 +80,8 @@ class KeyTable {
     [[nodiscard]] std::optional<VersionInfo> predecessor() const;
     // Whether the key exists after this table's changes up to `at`. REQUIRES: no version was skipped.
     [[nodiscard]] bool IsLiveAt(RevisionId at) const;
+    // Prefetches all versions of the next `keys` keys, so that the CPU cache misses overlap.
+    void PrefetchVersions(std::size_t keys) const;
     void Next();
     // Moves to the newest version of the next key.
     void NextKey();
@@ -118,8 +121,10 @@ class KeyTable {
   Entry* head_;                               // Must be initialized after the arena fields.
   std::vector<std::atomic<Entry*>> buckets_;  // The size is a power of two.
   std::atomic<int> height_{1};
+  RevisionId first_inserted_{};  // Set before any entry is visible.
   RevisionId last_inserted_{};
-  Rng rng_{0x6b657973};  // A fixed seed keeps runs repeatable; results do not depend on it.
+  std::array<Entry*, kHeightMax> last_{};  // On each level, so that ascending keys need no search.
+  Rng rng_{0x6b657973};                    // A fixed seed keeps runs repeatable; results do not depend on it.
 };
 
 }  // namespace cairn::kv

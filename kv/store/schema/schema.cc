@@ -147,13 +147,9 @@ absl::StatusOr<std::string_view> UserKeyOf(std::string_view row, std::string& sc
 
 std::string EncodeVersion(const VersionInfo& info) {
   std::string out;
-  wire::AppendInt(out, 1, info.id.main.value());
-  wire::AppendInt(out, 2, info.id.sub);
-  wire::AppendInt(out, 3, info.create.value());
-  wire::AppendInt(out, 4, info.version);
-  wire::AppendInt(out, 5, info.lease.value());
-  wire::AppendInt(out, 6, info.deletion ? 1 : 0);
-  wire::AppendInt(out, 7, static_cast<std::int64_t>(info.hash));
+  wire::AppendInts(out, 1,
+                   {info.id.main.value(), info.id.sub, info.create.value(), info.version, info.lease.value(),
+                    info.deletion ? 1 : 0, static_cast<std::int64_t>(info.hash)});
   return out;
 }
 

@@ -113,9 +113,9 @@ absl::StatusOr<std::vector<NumberedResponse>> DecodeResponses(std::string_view v
 
 std::string EncodeResponse(const CachedResponse& response) {
   std::string out;
-  wire::AppendInt(out, 1, static_cast<std::int64_t>(response.acknowledged));
-  wire::AppendInt(out, 2, response.revision.value());
-  wire::AppendInt(out, 3, static_cast<std::int64_t>(response.status.code()));
+  wire::AppendInts(out, 1,
+                   {static_cast<std::int64_t>(response.acknowledged), response.revision.value(),
+                    static_cast<std::int64_t>(response.status.code())});
   wire::AppendBytes(out, 4, MessageOf(response.status));
   wire::AppendBytes(out, 5, response.body);
   return out;

@@ -73,7 +73,7 @@ TEST_F(History, PrevKvSkipsVersionsOfTheSameRevision) {
   nested()->mutable_request_delete_range()->set_key("new");
   ASSERT_TRUE(member_.Txn(txn).ok());
   const HistoryChunk chunk = Read({.main = Revision{6}}, nullptr, {.revisions = 10, .bytes = kMuch});
-  const std::vector<Event>& events = chunk.revisions.at(0)->events;
+  const std::span<const Event> events = chunk.revisions.at(0)->events;
   ASSERT_EQ(events.size(), 4U);
   EXPECT_EQ(before(*events[0].previous), "a=1@2");
   EXPECT_EQ(events[1].previous, std::nullopt);

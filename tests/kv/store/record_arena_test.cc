@@ -31,5 +31,22 @@ TEST(RecordArena, AFullBlockIsFreedWithItsLastRecord) {
   EXPECT_TRUE(block.expired());
 }
 
+TEST(RecordArena, ObjectsAreAlignedOutliveItAndAreDestroyedOneByOne) {
+  const auto held = std::make_shared<int>(1);
+  std::vector<std::shared_ptr<std::shared_ptr<int>>> objects;
+  {
+    RecordArena arena;
+    for (std::size_t i = 0; i < 1000; ++i) {
+      arena.Copy(std::string(i, 'x'), 0);
+      objects.push_back(arena.MakeShared<std::shared_ptr<int>>(held));
+    }
+  }
+  for (; !objects.empty(); objects.pop_back()) {
+    ASSERT_EQ(reinterpret_cast<std::uintptr_t>(objects.back().get()) % alignof(std::shared_ptr<int>), 0U);
+    ASSERT_EQ(*objects.back(), held);
+    ASSERT_EQ(held.use_count(), std::ssize(objects) + 1);
+  }
+}
+
 }  // namespace
 }  // namespace cairn::kv
