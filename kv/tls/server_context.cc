@@ -33,8 +33,7 @@ absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy) {
   SSL_CTX_set_num_tickets(raw, 0);
   // HTTP and gRPC frame their requests, so a close without close_notify truncates none unnoticed.
   SSL_CTX_set_options(raw, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
-  SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                            SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_read_ahead(raw, 1);
   SSL_CTX_set_alpn_select_cb(raw, &SelectProtocol, nullptr);
   return context;

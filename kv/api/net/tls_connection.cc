@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "kv/api/net/direct_tls.h"
 #include "kv/api/net/remote_address.h"
 #include "kv/tls/address_lookup.h"
 #include "kv/tls/names.h"
@@ -52,6 +53,10 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
   peer_ = remote->with_port;
 }
 
+TlsConnection::~TlsConnection() {
+  if (stream_ != nullptr) stream_->Close(/*send_close_notify=*/false);
+}
+
 bool TlsConnection::unstarted() const {
   return state_ == State::kHandshake && BIO_number_written(SSL_get_wbio(session_.get())) == 0;
 }
@@ -59,7 +64,7 @@ bool TlsConnection::unstarted() const {
 std::uint32_t TlsConnection::client_interest() const {
   if (state_ == State::kLinger) return EPOLLIN;
   if (state_ == State::kLookup) return 0;
-  const bool reads = !relaying() || (to_server_.empty() && !client_ended_);
+  const bool reads = !relaying() || (to_server_.empty() && !client_ended_ && !direct_);
   return EventIf(reads, read_needs_write_ ? EPOLLOUT : EPOLLIN) | EventIf(!to_client_.empty(), EPOLLOUT);
 }
 
@@ -73,7 +78,7 @@ void TlsConnection::OnClientReady(std::uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) state_ = State::kClosed;
   if (state_ == State::kDetect) return Detect();
   if (relaying() && !to_client_.empty()) RelayToClient();
-  if (relaying() && ((events & EPOLLIN) != 0 || read_needs_write_)) RelayToServer();
+  if (relaying() && (events & EPOLLIN) != 0) RelayToServer();
 }
 
 void TlsConnection::OnServerReady(std::uint32_t events) {
@@ -132,7 +137,11 @@ void TlsConnection::CollectLookups() {
 
 void TlsConnection::Detect() {
   state_ = State::kDetect;
-  to_server_ += Decrypt();
+  if (stream_ == nullptr) stream_ = TlsStream::Open(*session_, client_.get());
+  if (stream_ == nullptr) return Reject("out of memory");
+  do {
+    to_server_ += Decrypt();
+  } while (more_buffered_ && ClassifyFirstBytes(to_server_) == Protocol::kNeedMore);
   if (state_ != State::kDetect) return;
   const Protocol protocol = ClassifyFirstBytes(to_server_);
   if (protocol == Protocol::kNeedMore && !client_ended_) return;
@@ -144,7 +153,7 @@ void TlsConnection::Detect() {
   if (!ConnectServer(protocol)) return Reject("the limit of open files is reached");
   state_ = State::kRelay;
   deadline_ = Clock::time_point::max();
-  RelayToServer();
+  if (!direct_) RelayToServer();
 }
 
 bool TlsConnection::ConnectServer(Protocol protocol) {
@@ -162,25 +171,30 @@ bool TlsConnection::ConnectServer(Protocol protocol) {
          .common_name = leaf == nullptr ? std::nullopt : std::optional(tls::CommonNameOf(*leaf))});
     if (registration_ == nullptr) return false;
   }
-  host_->HandOver(listener_, protocol, std::move(theirs), std::exchange(to_server_, {}));
+  HandOver(protocol, std::move(theirs));
   return true;
 }
 
+void TlsConnection::HandOver(Protocol protocol, UniqueFd server_end) {
+  const auto hand_over = [&] {
+    host_->HandOver(listener_, protocol, std::move(server_end), std::exchange(to_server_, {}));
+  };
+  if (protocol != Protocol::kHttp2) return hand_over();
+  direct_ = OfferDirectTls(server_end.get(), stream_, hand_over);
+  if (!direct_) return;
+  // Makes the server's end readable once, for input that OpenSSL holds already.
+  ::shutdown(server_.get(), SHUT_WR);
+  more_buffered_ = false;
+}
+
 std::string_view TlsConnection::Decrypt() {
-  const std::span<char> buffer = host_->scratch();
-  std::size_t size = 0;
-  do {
-    std::size_t got = 0;
-    ERR_clear_error();
-    const int result = SSL_read_ex(session_.get(), buffer.data() + size, buffer.size() - size, &got);
-    const int error = SSL_get_error(session_.get(), result);
-    if (result == 1) size += got;
-    more_buffered_ = result == 1 && SSL_has_pending(session_.get()) == 1;
-    read_needs_write_ = error == SSL_ERROR_WANT_WRITE;
-    if (error == SSL_ERROR_ZERO_RETURN) client_ended_ = true;
-    if (error == SSL_ERROR_SSL || error == SSL_ERROR_SYSCALL) state_ = State::kClosed;
-  } while (more_buffered_ && size < buffer.size());
-  return {buffer.data(), size};
+  const std::span<char> scratch = host_->scratch();
+  const iovec buffer{.iov_base = scratch.data(), .iov_len = scratch.size()};
+  const ssize_t got = stream_->Read({&buffer, 1});
+  if (got < 0 && !WouldBlock()) state_ = State::kClosed;
+  if (got == 0) client_ended_ = true;
+  more_buffered_ = got > 0 && stream_->has_buffered_input();
+  return {scratch.data(), got > 0 ? static_cast<std::size_t>(got) : 0};
 }
 
 void TlsConnection::RelayToServer() {
@@ -197,21 +211,20 @@ void TlsConnection::RelayToServer() {
 
 void TlsConnection::RelayToClient() {
   std::string_view bytes = to_client_;
-  ERR_clear_error();
   if (bytes.empty()) {
     const std::span<char> buffer = host_->scratch();
     const ssize_t got = ::recv(server_.get(), buffer.data(), buffer.size(), 0);
     if (got < 0 && WouldBlock()) return;
     if (got <= 0) {
-      SSL_shutdown(session_.get());
+      stream_->Close(/*send_close_notify=*/true);
       return Linger();
     }
     bytes = {buffer.data(), static_cast<std::size_t>(got)};
   }
-  std::size_t sent = 0;
-  while (!bytes.empty() && SSL_write_ex(session_.get(), bytes.data(), bytes.size(), &sent) == 1)
-    bytes.remove_prefix(sent);
-  if (!bytes.empty() && SSL_get_error(session_.get(), 0) != SSL_ERROR_WANT_WRITE) state_ = State::kClosed;
+  const iovec buffer{.iov_base = const_cast<char*>(bytes.data()), .iov_len = bytes.size()};
+  const ssize_t sent = stream_->Write({&buffer, 1});
+  if (sent >= 0) bytes.remove_prefix(static_cast<std::size_t>(sent));
+  if (sent < 0 && !WouldBlock()) state_ = State::kClosed;
   std::string(bytes).swap(to_client_);
 }
 
@@ -229,8 +242,9 @@ void TlsConnection::Recheck() {
   std::shared_ptr<const tls::Credentials> current = listener_.tls->current();
   if (current == credentials_) return;
   credentials_ = std::move(current);
-  if (const absl::Status trusted = credentials_->RecheckClient(*session_); !trusted.ok())
-    Reject(MessageOf(trusted));
+  absl::Status trusted;
+  stream_->WithSessionLocked([&] { trusted = credentials_->RecheckClient(*session_); });
+  if (!trusted.ok()) Reject(MessageOf(trusted));
 }
 
 void TlsConnection::Drain() {
@@ -248,6 +262,7 @@ void TlsConnection::Reject(std::string_view cause) {
 
 // Closing with unread input would reset the connection, and the client would lose responses or our alert.
 void TlsConnection::Linger() {
+  if (stream_ != nullptr) stream_->Close(/*send_close_notify=*/false);
   registration_.reset();
   server_.reset();
   ::shutdown(client_.get(), SHUT_WR);

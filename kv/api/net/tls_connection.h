@@ -11,6 +11,7 @@
 #include "kv/api/net/first_bytes.h"
 #include "kv/api/net/listen_address.h"
 #include "kv/api/net/tls_clients.h"
+#include "kv/api/net/tls_stream.h"
 #include "kv/tls/source.h"
 #include "raft/base/unique_fd.h"
 
@@ -18,7 +19,8 @@ namespace cairn::kv::api {
 
 // One accepted TLS connection: handshake, protocol detection, and then a relay between the client's socket
 // and a socket pair whose other end the gRPC or HTTP server has. It buffers at most one read in each
-// direction, so backpressure passes through. Never blocks; not thread-safe.
+// direction, so backpressure passes through. If gRPC reads and writes the stream itself (direct_tls.h), the
+// pair only signals that one side has closed. Never blocks; not thread-safe.
 class TlsConnection {
  public:
   using Clock = std::chrono::steady_clock;
@@ -39,6 +41,7 @@ class TlsConnection {
 
   // `deadline` is for the handshake and the first bytes. `host` and `listener` outlive this.
   TlsConnection(Host& host, const ListenAddress& listener, UniqueFd socket, Clock::time_point deadline);
+  ~TlsConnection();
   TlsConnection(const TlsConnection&) = delete;
   TlsConnection& operator=(const TlsConnection&) = delete;
 
@@ -68,6 +71,7 @@ class TlsConnection {
   void CollectLookups();
   void Detect();
   bool ConnectServer(Protocol protocol);
+  void HandOver(Protocol protocol, UniqueFd server_end);
   void RelayToServer();
   void RelayToClient();
   std::string_view Decrypt();  // In the host's scratch space.
@@ -84,6 +88,7 @@ class TlsConnection {
   std::string peer_;                                     // With its port.
   std::shared_ptr<const tls::Credentials> credentials_;  // Used in the client's last verification.
   tls::HandshakeState handshake_{.serves_http = listener_.serves_http};
+  std::shared_ptr<TlsStream> stream_;  // Set after the handshake. Outlives the session, whose BIO it is.
   tls::Owned<SSL> session_;
   std::vector<std::shared_future<bool>> lookups_;  // One match suffices.
   State state_ = State::kHandshake;
@@ -91,8 +96,9 @@ class TlsConnection {
   std::string to_server_;
   std::string to_client_;
   bool more_buffered_ = false;     // OpenSSL holds input that the socket will not signal again.
-  bool read_needs_write_ = false;  // OpenSSL has a message of its own to send first.
+  bool read_needs_write_ = false;  // The handshake has a message to send first.
   bool client_ended_ = false;
+  bool direct_ = false;  // The server reads and writes stream_.
 };
 
 }  // namespace cairn::kv::api

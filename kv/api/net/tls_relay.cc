@@ -88,7 +88,7 @@ class ConnectionLoop final : private TlsConnection::Host {
   }
 
   void Run() {
-    sigset_t signals;  // OpenSSL writes without MSG_NOSIGNAL.
+    sigset_t signals;  // A handshake writes without MSG_NOSIGNAL.
     sigemptyset(&signals);
     sigaddset(&signals, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &signals, nullptr);
