@@ -5,37 +5,65 @@
 // The leases end SECONDS from now, and each has KEYS keys below "lease/". Prints how long it took.
 
 #include <absl/strings/numbers.h>
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
+#include <grpcpp/grpcpp.h>
 
-#include <atomic>
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <thread>
+#include <memory>
+#include <string>
 #include <vector>
 
-#include "kv/client/client.h"
+#include "etcd/rpc.grpc.pb.h"
 
 namespace {
 
-using cairn::kv::client::Client;
-namespace pb = cairn::kv::client::pb;
+namespace pb = etcdserverpb;
 using Clock = std::chrono::steady_clock;
 
-constexpr int kThreads = 64;
+constexpr int kInFlight = 1000;
 
-// Its time to live is what is left until `end`, so that all deadlines are in one second.
-absl::Status GrantOne(Client& client, Clock::time_point end, int number, int keys) {
-  const auto ttl = std::chrono::ceil<std::chrono::seconds>(end - Clock::now());
-  if (ttl.count() < 2) return absl::DeadlineExceededError("the leases end before all are granted");
-  const absl::StatusOr<pb::LeaseGrantResponse> lease = client.lease().Grant(ttl);
-  if (!lease.ok()) return lease.status();
-  for (int key = 0; key < keys; ++key) {
-    pb::PutRequest put;
-    put.set_key(fmt::format("lease/{}/{}", number, key));
-    put.set_lease(lease->id());
-    if (const absl::Status status = client.kv().Put(put).status(); !status.ok()) return status;
+// Makes one concurrent call for each response. `start(i, context, queue)` starts a call.
+template <typename Response>
+grpc::Status CallAll(std::vector<Response>& responses, auto start) {
+  grpc::CompletionQueue queue;
+  std::vector<grpc::ClientContext> contexts(responses.size());
+  std::vector<grpc::Status> statuses(responses.size());
+  for (std::size_t i = 0; i < responses.size(); ++i) {
+    contexts[i].set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
+    start(i, &contexts[i], &queue)->Finish(&responses[i], &statuses[i], &queue);
   }
-  return absl::OkStatus();
+  void* tag = nullptr;
+  bool ok = false;
+  for (std::size_t i = 0; i < responses.size(); ++i) queue.Next(&tag, &ok);
+  const auto failed = std::ranges::find_if_not(statuses, &grpc::Status::ok);
+  return failed == statuses.end() ? grpc::Status::OK : *failed;
+}
+
+// Their time to live is what is left until `end`, so that all deadlines are in one second.
+grpc::Status GrantSome(const std::shared_ptr<grpc::Channel>& channel, Clock::time_point end, int first,
+                       int count, int keys) {
+  pb::LeaseGrantRequest grant;
+  grant.set_ttl(std::chrono::ceil<std::chrono::seconds>(end - Clock::now()).count());
+  if (grant.ttl() < 2) return {grpc::DEADLINE_EXCEEDED, "the leases end before all are granted"};
+  pb::Lease::Stub lease(channel);
+  pb::KV::Stub kv(channel);
+  std::vector<pb::LeaseGrantResponse> granted(static_cast<std::size_t>(count));
+  grpc::Status status = CallAll(granted, [&](std::size_t /*i*/, auto* context, auto* queue) {
+    return lease.AsyncLeaseGrant(context, grant, queue);
+  });
+  std::vector<pb::PutResponse> written(granted.size());
+  for (int key = 0; key < keys && status.ok(); ++key) {
+    status = CallAll(written, [&](std::size_t i, auto* context, auto* queue) {
+      pb::PutRequest put;
+      put.set_key(fmt::format("lease/{}/{}", first + static_cast<int>(i), key));
+      put.set_lease(granted[i].id());
+      return kv.AsyncPut(context, put, queue);
+    });
+  }
+  return status;
 }
 
 int Main(int argc, char** argv) {
@@ -47,29 +75,20 @@ int Main(int argc, char** argv) {
     fmt::print(stderr, "usage: lease_grants ENDPOINTS LEASES SECONDS KEYS\n");
     return 2;
   }
-  const auto endpoints = cairn::kv::client::ParseEndpoints(argv[1]);
-  if (!endpoints.ok()) {
-    fmt::print(stderr, "{}\n", endpoints.status().ToString());
-    return 2;
-  }
+  std::vector<std::shared_ptr<grpc::Channel>> channels;
+  for (const auto endpoint : absl::StrSplit(argv[1], ','))
+    channels.push_back(grpc::CreateChannel(std::string(endpoint), grpc::InsecureChannelCredentials()));
   const Clock::time_point start = Clock::now();
-  const Clock::time_point end = start + std::chrono::seconds(seconds);
-  std::atomic<int> next{0};
-  std::atomic<bool> failed{false};
-  std::vector<std::thread> threads;
-  for (std::size_t i = 0; i < kThreads; ++i) {
-    threads.emplace_back([&, i] {
-      Client client(*endpoints, {.own_connection = true}, i % endpoints->size());
-      for (int number = next++; number < leases && !failed; number = next++) {
-        const absl::Status status = GrantOne(client, end, number, keys);
-        if (status.ok() || failed.exchange(true)) continue;
-        fmt::print(stderr, "lease {}: {}\n", number, status.ToString());
-      }
-    });
+  for (int first = 0; first < leases; first += kInFlight) {
+    std::ranges::rotate(channels, channels.begin() + 1);
+    const grpc::Status status = GrantSome(channels.front(), start + std::chrono::seconds(seconds), first,
+                                          std::min(kInFlight, leases - first), keys);
+    if (status.ok()) continue;
+    fmt::print(stderr, "leases from {}: {}\n", first, status.error_message());
+    return 1;
   }
-  for (std::thread& thread : threads) thread.join();
   fmt::print("{:.1f}\n", std::chrono::duration<double>(Clock::now() - start).count());
-  return failed ? 1 : 0;
+  return 0;
 }
 
 }  // namespace
