@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,16 +38,38 @@ std::unique_ptr<KvResult> UndecodableLeaseRequest(const ApplyContext& context) {
                         absl::InvalidArgumentError("the body of the lease request cannot be decoded"));
 }
 
-// Deletes all keys of an expired lease, or returns false and deletes none if they exceed `budget`.
-absl::StatusOr<bool> DeleteKeysWithinBudget(Writer& writer, LeaseId id, std::size_t& budget) {
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<std::vector<std::string>> keys,
-                         ListAttached(writer, id, budget));
-  if (!keys) return false;
-  for (const std::string& key : *keys) {
-    budget -= key.size() + kAttachedOverhead;
-    CAIRN_RETURN_IF_ERROR(DeleteAttachedKey(writer, id, key));
+// The number of leases whose keys are prefetched together.
+constexpr std::size_t kPrefetchLeases = 64;
+
+void PrefetchAttached(Writer& writer, std::span<const std::vector<std::string>> leases) {
+  std::vector<std::string_view> keys;
+  for (const auto& attached : leases.first(std::min(kPrefetchLeases, leases.size())))
+    keys.insert(keys.end(), attached.begin(), attached.end());
+  writer.PrefetchKeys(std::move(keys));
+}
+
+void EndExpiredLease(ApplyContext& context, LeaseId id) {
+  context.writer.RemoveLease(id);
+  context.writer.EndRevision();
+  ++context.leases.revoked;
+  ++context.leases.expired;
+}
+
+// Expires the first lease, and as many of the following ones as the budget allows.
+absl::Status ExpireWithinBudget(ApplyContext& context, std::span<const LeaseId> ids) {
+  if (ids.empty()) return absl::OkStatus();
+  Writer& writer = context.writer;
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t bytes, DeleteAttached(writer, ids.front()));
+  EndExpiredLease(context, ids.front());
+  ids = ids.subspan(1);
+  CAIRN_ASSIGN_OR_RETURN(const auto keys,
+                         ListAttached(writer, ids, kExpiredLeaseBytes - std::min(kExpiredLeaseBytes, bytes)));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (i % kPrefetchLeases == 0) PrefetchAttached(writer, std::span(keys).subspan(i));
+    for (const std::string& key : keys[i]) CAIRN_RETURN_IF_ERROR(DeleteAttachedKey(writer, ids[i], key));
+    EndExpiredLease(context, ids[i]);
   }
-  return true;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -114,20 +137,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
     if (due && named.insert(id).second) ended.push_back(id);
   }
   CAIRN_RETURN_IF_ERROR(writer.CommitPendingAttachments(ended));
-  std::size_t budget = kExpiredLeaseBytes;
-  for (std::size_t i = 0; i < ended.size(); ++i) {
-    if (i == 0) {
-      CAIRN_ASSIGN_OR_RETURN(const std::size_t bytes, DeleteAttached(writer, ended[i]));
-      budget -= std::min(budget, bytes);
-    } else {
-      CAIRN_ASSIGN_OR_RETURN(const bool expired, DeleteKeysWithinBudget(writer, ended[i], budget));
-      if (!expired) break;
-    }
-    writer.RemoveLease(ended[i]);
-    writer.EndRevision();
-    ++context.leases.revoked;
-    ++context.leases.expired;
-  }
+  CAIRN_RETURN_IF_ERROR(ExpireWithinBudget(context, ended));
   ExpireSessions(context, request->sessions());
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

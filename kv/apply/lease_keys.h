@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstddef>
-#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,14 +17,12 @@ namespace cairn::kv {
 // size in bytes.
 absl::StatusOr<std::size_t> DeleteAttached(Writer& writer, LeaseId id);
 
-// Returns the lease's keys, or nullopt if they exceed `max_bytes`.
-absl::StatusOr<std::optional<std::vector<std::string>>> ListAttached(const Writer& writer, LeaseId id,
-                                                                     std::size_t max_bytes);
+// Returns the keys of each lease, up to the first lease with which they would exceed `max_bytes` in all.
+absl::StatusOr<std::vector<std::vector<std::string>>> ListAttached(const Writer& writer,
+                                                                   std::span<const LeaseId> ids,
+                                                                   std::size_t max_bytes);
 
 // Deletes one key without splitting the batch.
 absl::Status DeleteAttachedKey(Writer& writer, LeaseId id, std::string_view key);
-
-// Per-key overhead included in these sizes.
-inline constexpr std::size_t kAttachedOverhead = 64;
 
 }  // namespace cairn::kv

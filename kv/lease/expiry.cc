@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cairn/command.pb.h"
+#include "kv/lease/expiry_order.h"
 #include "kv/model/command.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
@@ -29,7 +30,7 @@ struct Due {
 class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::Proposer> {
  public:
   Proposer(raft::Group& group, std::function<LeaseState()> state, const LeaseExpiryOptions& options)
-      : group_(group), state_(std::move(state)), options_(options) {}
+      : group_(group), state_(std::move(state)), options_(options), order_(options.leases_per_entry) {}
 
   void Step(steady_clock::time_point now) {
     if (!group_.status().is_leader()) return;
@@ -52,12 +53,13 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   }
 
  private:
-  [[nodiscard]] Due FindDue(const LeaseState& state) const {
+  [[nodiscard]] Due FindDue(const LeaseState& state) {
     const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
     const std::uint64_t grace = Sabotaged("end-leases-at-their-deadline") ? 0 : timeout;
     if (state.expiry_suspended || state.time.value() < grace) return {};
     const ClusterTime by{state.time.value() - grace};
-    return {.leases = state.leases->DueBy(by, options_.leases_per_entry),
+    absl::MutexLock lock(&mu_);
+    return {.leases = order_.Next(*state.leases, by),
             .sessions = state.sessions->DueBy(by, options_.leases_per_entry)};
   }
 
@@ -109,6 +111,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   ClusterTime seen_time_;                            // Used only by Step()'s thread.
   std::optional<steady_clock::time_point> seen_at_;  // When Step() first saw `seen_time_`.
   absl::Mutex mu_;
+  ExpiryOrder order_ ABSL_GUARDED_BY(mu_);
   bool in_flight_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
 };

@@ -107,6 +107,7 @@ class RocksBatch final : public WriteBatch {
     if (family == Family::kRevisions) last_deleted_ = key;
   }
   void DeleteRange(Family family, std::string_view from, std::string_view to) override {
+    CAIRN_ASSERT(family != Family::kLease, "RocksDB would use the insert hints of rows for range tombstones");
     Check(batch_.DeleteRange(Handle(family), ToSlice(from), ToSlice(to)));
     // DeletionFront can split tables only between point keys.
     if (from < to) Delete(family, from);

@@ -2,6 +2,7 @@
 
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/memtablerep.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
@@ -78,6 +79,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     result.write_buffer_size = options.memtable_bytes / 2;
     result.target_file_size_base = 16 << 20;  // A file's block index must fit in a cache shard.
     table.block_size = 8 << 10;
+  } else if (family == Family::kLease) {
+    // Mass expiry deletes both kinds of rows in ascending order.
+    result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
   } else if (family == Family::kSession) {
     // Written by every session request but read only on opening, so the memtable need not be sorted.
     result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();

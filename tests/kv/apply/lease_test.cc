@@ -219,6 +219,29 @@ TEST_F(Leases, EachExpiryHasItsOwnRevision) {
   EXPECT_EQ(member_.reader().sizes().keys, 0U);
 }
 
+TEST_F(Leases, ManyExpireWithoutTheKeysOfLeasesBetweenThem) {
+  // Adjacent IDs, which share a cursor; then descending ones, and ones that change their sign.
+  for (const auto& [first, step] : {std::pair{1001, 2}, {3001, -2}, {-101, 2}}) {
+    std::size_t kept = member_.reader().sizes().keys;
+    std::vector<std::int64_t> ending;
+    for (std::int64_t i = 0; i < 180; ++i) {
+      const std::int64_t id = first + i * step;
+      const std::size_t keys = i % 31 == 0 ? 20 : static_cast<std::size_t>(i % 3);
+      member_.Grant(id, 1);
+      for (std::size_t key = 0; key < keys; ++key) member_.PutWithLease(fmt::format("{}/{}", id, key), id);
+      if (i % 2 == 0) {
+        ending.push_back(id);
+      } else {
+        kept += keys;
+      }
+    }
+    const Revision before = revision();
+    member_.SetTime(ClusterTime{static_cast<std::uint64_t>(before.value()) * 1000});
+    EXPECT_EQ(member_.Expire(ending).revision, Revision{before.value() + 61});  // One for each with keys.
+    EXPECT_EQ(member_.reader().sizes().keys, kept);
+  }
+}
+
 TEST_F(Leases, AreCounted) {
   for (std::int64_t id = 1; id <= 3; ++id) member_.Grant(id, 1);
   member_.Grant(1, 1);

@@ -87,7 +87,7 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
         const auto to = static_cast<Family>(rng.Below(kFamilies));
         const std::string key = RandomKey(rng);
         const std::string other = RandomKey(rng);
-        const std::uint64_t kind = rng.Below(8);
+        const std::uint64_t kind = rng.Below(to == Family::kLease ? 7 : 8);  // It has no range deletions.
         for (WriteBatch* batch : {a.get(), b.get()}) {
           if (kind < 5) batch->Put(to, key, std::to_string(step));
           if (kind >= 5 && kind < 7) batch->Delete(to, key);
