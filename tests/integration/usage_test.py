@@ -111,7 +111,8 @@ class TopTest(UsageCase):
             puts = [{"request_put": {"key": key, "value": bytes(size)}} for key, size in ((b"a/1", 100_000), (b"b/1", 1))]
             rpc.Pipeline(session=rpc.Open(ttl=60).id, first=1, commands=puts)
             rpc.RangeStream(key=b"Z/", range_end=b"c")
-        rows = by_name(self.top_with(load, prefixes=["a/", "b/", "Z/"])["prefixes"])
+            rpc.Range(key=b"\0", range_end=b"\0")
+        rows = by_name(self.top_with(load, prefixes=["a/", "b/", "Z/", "(all keys)"])["prefixes"])
         self.assertGreater(rows["a/"]["received_bytes_per_second"], 100 * rows["b/"]["received_bytes_per_second"])
         self.assertGreaterEqual(rows["Z/"]["sent_bytes_per_second"], 10_000)
 
@@ -154,10 +155,11 @@ class TopTest(UsageCase):
         self.start(cluster)
         rpc = Rpc(node.client)
 
-        def overloaded():
-            for call in [rpc.start("Put", key=b"flood/%d" % i) for i in range(1000)]:
+        def overloaded(keys=b"flood/%d"):
+            for call in [rpc.start("Put", key=keys % i) for i in range(1000)]:
                 call.result()
             return self.evidence("overload")
+        self.assertNotIn("prefix", wait_for(lambda: overloaded(b"flat%d"), "an overload", 120))
         self.assertRegex(wait_for(overloaded, "an overload", 120), r"client 127.0.0.1 \(100 %\), connection .*, prefix flood/")
 
 
@@ -194,6 +196,20 @@ class DuTest(UsageCase):
         revision = rpc.DeleteRange(**prefix("a")).header.revision
         self.assertEqual(rpc.PrefixSizes(**{"from": {"revision": revision, "last_revision": revision}}).next.change, 16)
         self.assertEqual(self.report("du")["total"]["history_bytes"] >> 20, 20)
+
+    def test_a_page_ends_among_deleted_keys(self):
+        rpc = Rpc(self.start(nodes=1, extra=["--max-txn-ops=1000"])[0].client)
+        for i in range(70):
+            rpc.Txn(success=[{"request_put": {"key": b"b/%d/%d" % (i, n)}} for n in range(1000)])
+        self.assertEqual(self.report("du")["total"]["keys"], 70_000)
+        rpc.DeleteRange(**prefix("b"))
+        rpc.Put(key=b"a")
+        rpc.Put(key=b"c")
+        first = rpc.PrefixSizes()
+        self.assertEqual([size.prefix for size in first.sizes], [b"a"])
+        second = rpc.PrefixSizes(**{"from": {"key": first.next.key}})
+        self.assertTrue(b"b/" < first.next.key < second.next.key < b"c" and not second.sizes, second)
+        self.assertEqual(self.report("du")["total"]["keys"], 2)
 
     def test_permissions(self):
         node, = self.start(nodes=1, extra=FAST)

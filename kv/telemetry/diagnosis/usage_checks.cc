@@ -19,6 +19,9 @@ using cairn::v1::LoadRow;
 constexpr double kOverloadInFlight = 64;
 constexpr double kOverloadWaitSeconds = 0.1;
 
+// With a smaller share, an origin is one of many and not the cause.
+constexpr double kMinNamedShare = 0.05;
+
 // Describes the client, user and prefix with the highest `measure`.
 std::string NameOrigins(std::string_view label, const cairn::v1::LoadReport& load, auto measure,
                         auto describe) {
@@ -27,6 +30,7 @@ std::string NameOrigins(std::string_view label, const cairn::v1::LoadReport& loa
   const auto add = [&](std::string_view kind, const usage::LoadRows& rows) {
     const auto most = std::ranges::max_element(rows, {}, measure);
     if (most == rows.end() || most->name().empty() || measure(*most) <= 0) return;
+    if (measure(*most) < kMinNamedShare * measure(load.total())) return;
     parts.push_back(fmt::format("{} {} ({})", kind, ShellWord(most->name()), describe(measure(*most))));
   };
   add("client", load.clients());

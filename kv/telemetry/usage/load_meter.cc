@@ -41,7 +41,9 @@ void LoadMeter::Shard::Add(const Origin& origin, const Load& load, Time now) {
   period.users.Add(origin.user, load);
   period.clients.Add(origin.address.substr(0, origin.address.rfind(':')), load);
   period.connections.Add(origin.address, load);
-  if (!origin.prefix.empty()) period.prefixes.Add(origin.prefix, load);
+  // etcd's clients begin a range over all keys at the key "\0".
+  const bool all_keys = origin.prefix.size() == 1 && origin.prefix.front() == '\0';
+  if (!origin.prefix.empty()) period.prefixes.Add(all_keys ? "(all keys)" : origin.prefix, load);
 }
 
 void LoadMeter::Shard::AddTo(cairn::v1::LoadReport& report, Time now) const {

@@ -19,6 +19,7 @@ using cairn::v1::PrefixSizesRequest;
 using cairn::v1::PrefixSizesResponse;
 
 constexpr std::size_t kSizesPageBytes = 1 << 20;
+constexpr std::uint64_t kSizesPageKeys = 32 << 10;  // Scanned, whether live or deleted.
 // A page of small tombstones can refer to any amount of replaced values.
 constexpr std::size_t kReplacedPageBytes = 16 << 20;
 
@@ -42,13 +43,18 @@ class SizesPage {
     etcdserverpb::RangeRequest keys;
     keys.set_key(std::max(range_.begin, request_.from().key()));  // The permission covers only the prefix.
     keys.set_range_end(range_.unbounded ? std::string(1, '\0') : range_.end);
-    CAIRN_ASSIGN_OR_RETURN(const auto cursor, reader_.OpenRange(keys, {.cancelled = &cancelled}));
-    CAIRN_ASSIGN_OR_RETURN(const RangePiece piece, cursor->Next({.bytes = kSizesPageBytes}));
+    CAIRN_ASSIGN_OR_RETURN(RangePiece piece, FirstPiece(keys, kSizesPageKeys, cancelled));
+    const std::string scanned = piece.scanned;
+    if (piece.collected > 0) {  // A paused cursor withholds its keys, so read again up to where it stopped.
+      keys.set_range_end(scanned + '\0');
+      CAIRN_ASSIGN_OR_RETURN(piece, FirstPiece(keys, KeyBudget::kUnlimited, cancelled));
+    }
     CAIRN_ASSIGN_OR_RETURN(const std::string last_key, CountKeys(piece));
-    if (piece.last) {
-      ContinueAt({.main = kFirstRevision}, cursor->revision());
+    if (piece.last && scanned.empty()) {
+      ContinueAt({.main = kFirstRevision}, reader_.current_revision());
     } else {
-      page_.mutable_next()->set_key(last_key + '\0');
+      const bool full = !piece.last && !last_key.empty();
+      page_.mutable_next()->set_key((full ? last_key : scanned) + '\0');
     }
     return absl::OkStatus();
   }
@@ -70,6 +76,16 @@ class SizesPage {
   PrefixSizesResponse Finish() && { return std::move(page_); }
 
  private:
+  // Returns a piece that is the last, or has passed at least one key.
+  absl::StatusOr<RangePiece> FirstPiece(const etcdserverpb::RangeRequest& keys, std::uint64_t max_keys,
+                                        const std::atomic<bool>& cancelled) {
+    CAIRN_ASSIGN_OR_RETURN(const auto cursor, reader_.OpenRange(keys, {.cancelled = &cancelled}));
+    while (true) {
+      CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor->Next({.bytes = kSizesPageBytes, .keys = max_keys}));
+      if (piece.last || !piece.body.empty() || !piece.scanned.empty()) return piece;
+    }
+  }
+
   // Returns the last key.
   absl::StatusOr<std::string> CountKeys(const RangePiece& piece) {
     std::string encoded;
