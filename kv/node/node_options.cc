@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "cairn_version.h"
+#include "kv/apply/command_keys.h"
 #include "kv/apply/command_priority.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"
@@ -30,6 +31,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.origin = RandomNonZero();
   options.tick = kTick;
   options.priority_of = kv::PriorityOfCommand;
+  options.keys_of = kv::KeysOfCommand;
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
   options.max_pending_bytes = std::max(options.max_pending_bytes, 2 * options.max_payload_bytes);
   options.core.max_uncommitted_bytes =

@@ -244,6 +244,7 @@ Stream::Action Stream::NextAction() {
     if (const auto postponed = progress_.TakePostponed()) StartProgress(*postponed);
     return action;
   }
+  if (may_catch_up_ && NextIsBehind() && !may_catch_up_()) return action;
   if (!builder_) {
     if (ready_.empty() || paused_ticks_ > 0) {
       parked_ = true;
@@ -471,6 +472,12 @@ std::shared_ptr<WakeGate> Stream::TakeWake() {
   if (!parked_ || !HasOutput()) return nullptr;
   parked_ = false;
   return gate_;
+}
+
+bool Stream::NextIsBehind() const {
+  if (builder_) return builder_->behind();
+  if (ready_.empty() || paused_ticks_ > 0) return false;
+  return !ready_.front().waiting_hook.is_linked() && hub_.IsBehind(ready_.front());
 }
 
 bool Stream::HasOutput() const {

@@ -41,6 +41,7 @@ class Stream final : public WatchStream {
   [[nodiscard]] std::vector<Lag> Lags() const override;
   void SetAuthorizer(Authorizer authorizer) override { authorizer_ = std::move(authorizer); }
   void Reauthorize() override;
+  void SetCatchUpGate(CatchUpGate gate) override { may_catch_up_ = std::move(gate); }
 
   // Hub: a waiting watcher of this stream has something to send at `revision`.
   void MakeReady(Watcher& watcher, Revision revision);
@@ -79,11 +80,13 @@ class Stream final : public WatchStream {
   void Enqueue(Watcher& watcher, Revision next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Detach(Watcher& watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void StartProgress(Revision readable) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  [[nodiscard]] bool NextIsBehind() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   [[nodiscard]] bool HasOutput() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
 
   HubState& hub_;
   const std::shared_ptr<WakeGate> gate_;
   Authorizer authorizer_;
+  CatchUpGate may_catch_up_;
 
   std::deque<EncodedMessage> notices_;  // In request order.
   // The response being built. Its watcher is in no list until it is complete.

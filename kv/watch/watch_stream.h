@@ -48,6 +48,11 @@ class WatchStream {
   virtual void SetAuthorizer(Authorizer authorizer) = 0;
   // Authorizes every watch again, including idle ones. Call Take() afterwards.
   virtual void Reauthorize() = 0;
+
+  // Asked before each step for a watch that is behind, under the hub's lock. If it returns false, Take()
+  // returns nullopt, and the caller must repeat it later without waiting for `wake`.
+  using CatchUpGate = std::function<bool()>;
+  virtual void SetCatchUpGate(CatchUpGate gate) = 0;
 };
 
 }  // namespace cairn::kv

@@ -4,7 +4,10 @@ cairn_library(cairn_replica
     runtime/apply_worker.cc
     requests/client_requests.cc
     cluster_clock.cc
-    requests/forward_queue.cc
+    fairness/delay_window.cc
+    fairness/flow_scheduler.cc
+    fairness/quiet_flows.cc
+    requests/leader_queue.cc
     group.cc
     runtime/inbox.cc
     log_retention.cc

@@ -13,6 +13,7 @@
 #include "raft/base/payload.h"
 #include "raft/base/types.h"
 #include "raft/core/member_config.h"
+#include "raft/replica/fairness/flow.h"
 
 namespace cairn::raft {
 
@@ -52,6 +53,7 @@ struct Requests {
   struct Proposal {
     Payload command;
     ProposeDone done;
+    Flow flow = {};
   };
   std::vector<Proposal> proposals;
   std::vector<ReadDone> reads;

@@ -6,6 +6,7 @@
 
 #include "raft/base/types.h"
 #include "raft/core/options.h"
+#include "raft/replica/fairness/flow.h"
 #include "raft/replica/priority.h"
 
 namespace cairn::raft {
@@ -25,13 +26,14 @@ struct ReplicaOptions {
   std::chrono::milliseconds request_timeout{5000};
 
   PriorityOf priority_of = AllOrdinary;
+  KeysOf keys_of = OneKey;
 
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.
   std::size_t max_pending_bytes = 64 << 20;   // Their payload bytes.
   std::size_t max_pending_reads = 65536;      // Local reads; more fail with kOverloaded.
   // Limits local proposals sent to the leader (possibly this member) and not yet committed. The rest stay
-  // queued, where urgent proposals can overtake them.
+  // queued, where urgent proposals and quiet flows can overtake them.
   std::size_t max_sent_bytes = 8 << 20;
 
   // Limits on committed but unapplied entries, and on log writes in flight. Above any of them, a leader

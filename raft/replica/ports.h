@@ -133,6 +133,7 @@ class ApplyPort {
 struct ForwardedProposals {
   Term term;
   std::vector<std::pair<ProposalId, Payload>> proposals;
+  std::vector<Flow> flows = {};  // One for each proposal, or none from an older member.
 };
 struct ForwardRejected {
   Term term;

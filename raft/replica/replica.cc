@@ -62,7 +62,7 @@ Replica::~Replica() = default;
 
 // ---- Clients ----
 
-void Replica::Propose(Payload command, ProposeDone done) {
+void Replica::Propose(Payload command, ProposeDone done, Flow flow) {
   if (IsRejecting()) return clients_.proposals.Reject(std::move(done), RejectionReason());
   if (LeaderlessForLong()) {
     return clients_.proposals.Reject(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
@@ -75,10 +75,12 @@ void Replica::Propose(Payload command, ProposeDone done) {
   }
   const Priority priority = options_.priority_of(command.bytes());
   // A follower's backlog is no reason to reject: the leader decides on admission.
-  if (priority == Priority::kOrdinary && leader_ == self_ && TooFarBehind()) {
+  if (priority == Priority::kOrdinary && leader_ == self_ && TooFarBehind() && !admission_.IsQuiet(flow)) {
     return clients_.proposals.Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
   }
-  clients_.proposals.Add(std::move(command), std::move(done), tick_ + timeout_ticks_, priority);
+  const std::size_t cost = admission_.Arrived(flow, command);
+  clients_.proposals.Add(std::move(command), std::move(done), tick_ + timeout_ticks_,
+                         {.priority = priority, .flow = flow, .cost = cost});
 }
 
 void Replica::ReadBarrier(ReadDone done) {
@@ -296,8 +298,8 @@ void Replica::UpdateLeader(MonotonicTime now) {
     if (leader == self_) clock_.StartLeading(core_.status().time, now);
     clients_.transfers.LeaderIs(*leader);
     clients_.reads.Retry();
-    admission_.NewLeader();
   }
+  admission_.NewLeader();
   if (!leader && leader_) leaderless_since_ = tick_;
   leader_ = leader;
   term_ = term;
@@ -306,8 +308,8 @@ void Replica::UpdateLeader(MonotonicTime now) {
 void Replica::ProposeWaiting(MonotonicTime now) {
   sent_ |= admission_.Admit({.now = now,
                              .tick = tick_,
-                             .leader = leader_,
-                             .term = term_,
+                             .applied = backlog_.applied(),
+                             .log_end = log_end_,
                              .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),
                              .too_far_behind = TooFarBehind()});
 }

@@ -56,7 +56,7 @@ class Replica final : public ReplicaEvents {
   ~Replica() override;
 
   // Client requests. A later Run() or the applier calls `done`.
-  void Propose(Payload command, ProposeDone done);
+  void Propose(Payload command, ProposeDone done, Flow flow = {});
   void ReadBarrier(ReadDone done);
   void TransferLeadership(std::optional<NodeId> to, TransferDone done);
   void ChangeMembership(MembershipChange change, ProposeDone done);

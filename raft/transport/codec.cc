@@ -92,6 +92,7 @@ class FrameWriter {
       ids.Add(id);
       Write(payload, *body.mutable_payloads());
     }
+    for (const Flow flow : message.flows) body.add_flows(flow.Pack());
   }
 
   void Write(const ForwardRejected& message, wire::PeerMessage& out) {
@@ -322,6 +323,9 @@ class MessageReader {
     for (std::size_t i = 0; i < ids.size(); ++i) {
       out.proposals.emplace_back(ids[i], std::move(payloads[i]));
     }
+    if (!in.flows().empty() && in.flows_size() != in.ids().origin_of_size())
+      return Malformed("the numbers of flows and proposals differ");
+    for (const std::uint64_t flow : in.flows()) out.flows.push_back(Flow::Unpack(flow));
     return out;
   }
 

@@ -11,7 +11,7 @@ foreach(source codec framing snapshot/snapshot_codec wire_convert)
   list(APPEND fuzz_wire_sources ${CMAKE_SOURCE_DIR}/raft/transport/${source}.cc)
 endforeach()
 # The decoders without RocksDB.
-set(fuzz_stored_sources stored_bytes.cc)
+set(fuzz_stored_sources stored_bytes.cc ${CMAKE_SOURCE_DIR}/kv/apply/command_keys.cc)
 foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_directory.cc
                count/rank_table.cc count/stored_ranks.cc index/key_table.cc)
   list(APPEND fuzz_stored_sources ${CMAKE_SOURCE_DIR}/kv/store/${source})
@@ -59,6 +59,6 @@ cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
 cairn_test(fuzz_smoke_test
   SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stamps.cc stored_bytes.cc
           etcd_files.cc etcd_recovery.cc jwt_claims.cc objects.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
-  DEPS cairn_api cairn_backup cairn_convert_core cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
+  DEPS cairn_api cairn_apply cairn_backup cairn_convert_core cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
        cairn_objects ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
   PCH grpc)

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "etcd/kv.pb.h"
+#include "kv/apply/command_keys.h"
 #include "kv/model/command.h"
 #include "kv/model/key_value.h"
 #include "kv/model/user_command.h"
@@ -44,6 +45,7 @@ enum class Decoder : std::uint8_t {
 constexpr std::uint8_t kDecoders = 12;
 
 bool RunCommand(std::string_view bytes) {
+  CAIRN_ASSERT(kv::KeysOfCommand(bytes) > 0, "a command without a cost");
   const absl::StatusOr<kv::Command> command = kv::DecodeCommand(bytes);
   CAIRN_ASSERT(command.ok() == (bytes.size() >= 2), "size={}", bytes.size());
   if (!command.ok()) return false;

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "kv/apply/command_keys.h"
 #include "kv/apply/command_priority.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -99,6 +100,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   applied_ = restored.applied;
   raft::ReplicaOptions options = options_.replica;
   options.priority_of = kv::PriorityOfCommand;
+  options.keys_of = kv::KeysOfCommand;
   options.core.self = id_;
   options.core.seed = env_.rng.Next();
   options.origin = id_.value() * 1'000'000 + start_;
@@ -392,7 +394,9 @@ void SimProcess::SetPeers(std::vector<Peer> peers) {
 
 void SimProcess::Propose(Payload command, raft::ProposeDone done) {
   Post([command = std::move(command), done = std::move(done)](Replica& replica) mutable {
-    replica.Propose(std::move(command), std::move(done));
+    // Arbitrary flows, so that the fair queues reorder proposals.
+    const raft::Flow flow = raft::Flow::Unpack(command.checksum() & 0x1'0000'0003);
+    replica.Propose(std::move(command), std::move(done), flow);
   });
 }
 

@@ -1,4 +1,4 @@
 cairn_library(cairn_api_async
   SOURCES completion_queue.cc worker.cc
-  DEPS cairn_api_net cairn_transport gRPC::grpc++
+  DEPS cairn_api_net cairn_replica cairn_transport gRPC::grpc++
   PCH grpc)

@@ -2,11 +2,21 @@
 
 #include <pthread.h>
 
+#include <chrono>
 #include <utility>
 
 #include "kv/api/net/batch_scheduling.h"
 
 namespace cairn::kv::api {
+namespace {
+
+// A job's cost is its duration, which covers the keys that it scans as well as the bytes that it returns.
+constexpr std::uint64_t kJobQuantumMicros = 100;
+
+}  // namespace
+
+Worker::Worker(std::size_t max_waiting, std::size_t max_threads)
+    : max_waiting_(max_waiting), max_threads_(max_threads), jobs_(kJobQuantumMicros) {}
 
 Worker::~Worker() {
   std::vector<std::thread> threads;
@@ -18,10 +28,11 @@ Worker::~Worker() {
   for (std::thread& thread : threads) thread.join();
 }
 
-bool Worker::Run(absl::AnyInvocable<void()> job) {
+bool Worker::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
   const absl::MutexLock lock(&mu_);
   if (jobs_.size() >= max_waiting_) return false;
-  jobs_.push_back(std::move(job));
+  jobs_.Push(flow, kJobQuantumMicros, {.run = std::move(job), .flow = flow});
+  waiting_.store(jobs_.size(), std::memory_order_relaxed);
   if (jobs_.size() > idle_ && threads_.size() < max_threads_) {
     pthread_setname_np(threads_.emplace_back([this] { Loop(); }).native_handle(), "cairn-worker");
   }
@@ -31,17 +42,21 @@ bool Worker::Run(absl::AnyInvocable<void()> job) {
 void Worker::Loop() {
   BatchScheduling::ResetThread();
   for (;;) {
-    absl::AnyInvocable<void()> job;
+    Job job;
     {
       const absl::MutexLock lock(&mu_);
       ++idle_;
       mu_.Await(absl::Condition(this, &Worker::HasJobOrStopping));
       --idle_;
       if (jobs_.empty()) return;
-      job = std::move(jobs_.front());
-      jobs_.pop_front();
+      job = jobs_.Pop();
+      waiting_.store(jobs_.size(), std::memory_order_relaxed);
     }
-    job();
+    const auto began = std::chrono::steady_clock::now();
+    job.run();
+    const auto micros = (std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1);
+    const absl::MutexLock lock(&mu_);
+    jobs_.Charge(job.flow, static_cast<std::uint64_t>(micros));
   }
 }
 

@@ -4,25 +4,32 @@
 #include <absl/functional/any_invocable.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <cstddef>
-#include <deque>
 #include <thread>
 #include <vector>
 
+#include "raft/replica/fairness/fair_queue.h"
+
 namespace cairn::kv::api {
 
-// A thread pool with a bounded queue, for work that would block a poller. Threads start on demand; with one
-// thread, jobs run in order.
+// A thread pool with a bounded queue, for work that would block a poller. Threads start on demand; flows
+// share their time equally, and the jobs of one flow start in order.
 class Worker {
  public:
-  explicit Worker(std::size_t max_waiting, std::size_t max_threads = 1)
-      : max_waiting_(max_waiting), max_threads_(max_threads) {}
+  explicit Worker(std::size_t max_waiting, std::size_t max_threads = 1);
   ~Worker();  // Runs the queued jobs, then joins.
 
   // Returns false if the queue is full. Thread-safe.
-  bool Run(absl::AnyInvocable<void()> job);
+  bool Run(absl::AnyInvocable<void()> job, raft::Flow flow = {});
+  [[nodiscard]] std::size_t waiting() const { return waiting_.load(std::memory_order_relaxed); }
 
  private:
+  struct Job {
+    absl::AnyInvocable<void()> run;
+    raft::Flow flow;
+  };
+
   void Loop();
   [[nodiscard]] bool HasJobOrStopping() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return stopping_ || !jobs_.empty();
@@ -30,8 +37,9 @@ class Worker {
 
   const std::size_t max_waiting_;
   const std::size_t max_threads_;
+  std::atomic<std::size_t> waiting_{0};  // A copy of jobs_.size().
   absl::Mutex mu_;
-  std::deque<absl::AnyInvocable<void()>> jobs_ ABSL_GUARDED_BY(mu_);
+  raft::FairQueue<Job> jobs_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::size_t idle_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::thread> threads_ ABSL_GUARDED_BY(mu_);

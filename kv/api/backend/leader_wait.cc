@@ -4,11 +4,13 @@
 
 namespace cairn::kv::api {
 
-void LeaderWait::Propose(const Limit& limit, Payload command, raft::ProposeDone done) {
+void LeaderWait::Propose(const Limit& limit, raft::Flow flow, Payload command, raft::ProposeDone done) {
   Retry(
       limit,
-      [this, command = std::move(command)](raft::ProposeDone attempted) {
-        group_.Propose(command, std::move(attempted));
+      [this, flow, command = std::move(command)](raft::ProposeDone attempted) {
+        raft::Requests requests;
+        requests.proposals.push_back({.command = command, .done = std::move(attempted), .flow = flow});
+        group_.Submit(std::move(requests));
       },
       std::move(done));
 }

@@ -54,7 +54,7 @@ class LeaderWait {
            });
     });
   }
-  void Propose(const Limit& limit, Payload command, raft::ProposeDone done);
+  void Propose(const Limit& limit, raft::Flow flow, Payload command, raft::ProposeDone done);
   void ReadBarrier(const Limit& limit, raft::ReadDone done);
 
   void Tick(std::chrono::steady_clock::time_point now);

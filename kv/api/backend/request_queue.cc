@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/protocol/errors.h"
+#include "kv/model/errors.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -45,9 +46,26 @@ bool RequestQueue::TryEnter(std::size_t bytes, raft::Priority priority) {
   return TryReserve(bytes, priority, RequestsInFlight());
 }
 
-bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& cancelled, Wake wake) {
-  if (waiting() >= options_.max_waiting_requests) return false;
+void RequestQueue::WakeRemoved(Queue& queue, Waiter waiter, absl::Status status) {
+  waiting_memory_bytes_ -= waiter.memory_bytes;
+  --queue.size;
+  waiter.wake(std::move(status));
+}
+
+bool RequestQueue::MaybeDisplaceFor(raft::Flow flow, std::size_t bytes) {
+  const absl::MutexLock lock(&mu_);
+  // The limit is on the number of requests, so the flow that has reached it is in the longer queue.
+  Queue& queue = small_.size > large_.size ? small_ : large_;
+  std::optional<Waiter> displaced = queue.waiters.DisplaceFor(flow, raft::CostOf(bytes, 1));
+  if (!displaced) return false;
+  WakeRemoved(queue, *std::move(displaced), errors::TooManyRequests());
+  return true;
+}
+
+bool RequestQueue::Wait(raft::Flow flow, ReceivedMessage& request, const std::atomic<bool>& cancelled,
+                        Wake wake) {
   const std::size_t bytes = request.bytes().size();
+  if (waiting() >= options_.max_waiting_requests && !MaybeDisplaceFor(flow, bytes)) return false;
   const bool spill = bytes >= kSpilledRequestBytes &&
                      waiting_memory_bytes_.load() + bytes > options_.max_request_bytes_in_flight;
   if (spill) {
@@ -61,10 +79,11 @@ bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& cance
   {
     const absl::MutexLock lock(&mu_);
     Queue& queue = QueueFor(bytes);
-    queue.waiters.push_back({.bytes = bytes,
-                             .memory_bytes = spill ? 0 : bytes,
-                             .cancelled = &cancelled,
-                             .wake = std::move(wake)});
+    queue.waiters.Push(flow, raft::CostOf(bytes, 1),
+                       {.bytes = bytes,
+                        .memory_bytes = spill ? 0 : bytes,
+                        .cancelled = &cancelled,
+                        .wake = std::move(wake)});
     ++queue.size;
   }
   AdmitWaiting();  // The last request in flight may have left meanwhile.
@@ -79,12 +98,9 @@ void RequestQueue::Leave(std::size_t bytes) {
 
 bool RequestQueue::MaybeAdmitFirst(Queue& queue) {
   if (queue.waiters.empty()) return false;
-  Waiter& first = queue.waiters.front();
+  const Waiter& first = queue.waiters.front();
   if (!TryReserve(first.bytes, raft::Priority::kOrdinary, RequestsInFlight() + 1)) return false;
-  waiting_memory_bytes_ -= first.memory_bytes;
-  --queue.size;
-  first.wake(absl::OkStatus());
-  queue.waiters.pop_front();
+  WakeRemoved(queue, queue.waiters.Pop(), absl::OkStatus());
   return true;
 }
 
@@ -101,17 +117,8 @@ void RequestQueue::Tick() {
   AdmitWaiting();  // Streams give back their bytes without Leave().
   const absl::MutexLock lock(&mu_);
   for (Queue* const queue : {&small_, &large_}) {
-    std::deque<Waiter> staying;
-    for (Waiter& waiter : queue->waiters) {
-      if (!*waiter.cancelled) {
-        staying.push_back(std::move(waiter));
-        continue;
-      }
-      waiting_memory_bytes_ -= waiter.memory_bytes;
-      --queue->size;
-      waiter.wake(RequestCanceled());
-    }
-    queue->waiters = std::move(staying);
+    for (Waiter& waiter : queue->waiters.RemoveIf([](const Waiter& each) { return each.cancelled->load(); }))
+      WakeRemoved(*queue, std::move(waiter), RequestCanceled());
   }
 }
 

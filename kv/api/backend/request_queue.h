@@ -7,17 +7,17 @@
 
 #include <atomic>
 #include <cstddef>
-#include <deque>
 
 #include "kv/api/backend/call_count.h"
 #include "kv/api/backend/options.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/store/response/spill_files.h"
+#include "raft/replica/fairness/fair_queue.h"
 #include "raft/replica/priority.h"
 
 namespace cairn::kv::api {
 
-// Admits unary requests up to the limits on requests in flight; the others wait in order of arrival. Small
+// Admits unary requests up to the limits on requests in flight; the others wait in a fair queue. Small
 // and large requests have a queue each, so that a bulk load does not delay a small write. Thread-safe.
 class RequestQueue {
  public:
@@ -32,9 +32,10 @@ class RequestQueue {
   // False: the request has to Wait().
   [[nodiscard]] bool TryEnter(std::size_t bytes, raft::Priority priority);
   // Queues the request and moves it out of gRPC's buffers: to memory, or to a file once waiting requests
-  // exceed the in-flight byte limit. Returns false, without calling `wake`, if there is no space. `cancelled`
-  // must stay valid until `wake` is called.
-  [[nodiscard]] bool Wait(ReceivedMessage& request, const std::atomic<bool>& cancelled, Wake wake);
+  // exceed the in-flight byte limit. Returns false, without calling `wake`, if there is no space and no
+  // heavier flow to take it from. `cancelled` must stay valid until `wake` is called.
+  [[nodiscard]] bool Wait(raft::Flow flow, ReceivedMessage& request, const std::atomic<bool>& cancelled,
+                          Wake wake);
   // Must be called for every admitted request.
   void Leave(std::size_t bytes);
 
@@ -44,19 +45,21 @@ class RequestQueue {
 
  private:
   struct Waiter {
-    std::size_t bytes;
-    std::size_t memory_bytes;
-    const std::atomic<bool>* cancelled;
+    std::size_t bytes = 0;
+    std::size_t memory_bytes = 0;
+    const std::atomic<bool>* cancelled = nullptr;
     Wake wake;
   };
   struct Queue {
-    std::deque<Waiter> waiters;        // Guarded by mu_.
-    std::atomic<std::size_t> size{0};  // Invariant: waiters.size().
+    raft::FairQueue<Waiter> waiters{raft::kCostQuantum};  // Guarded by mu_.
+    std::atomic<std::size_t> size{0};                     // Invariant: waiters.size().
   };
 
   [[nodiscard]] Queue& QueueFor(std::size_t bytes);
   [[nodiscard]] bool TryReserve(std::size_t bytes, raft::Priority priority, std::size_t requests);
   [[nodiscard]] std::size_t RequestsInFlight() const;
+  [[nodiscard]] bool MaybeDisplaceFor(raft::Flow flow, std::size_t bytes);
+  void WakeRemoved(Queue& queue, Waiter waiter, absl::Status status);
   void AdmitWaiting();
   bool MaybeAdmitFirst(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

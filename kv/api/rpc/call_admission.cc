@@ -59,7 +59,7 @@ Awaitable CallAdmission::WaitForSlot(CallWaiter& waiter) {
     has_slot_ = status.ok();
     waiter.Wake(std::move(status));
   };
-  const bool queued = call_.backend.requests.Wait(call_.request, call_.cancelled, wake);
+  const bool queued = call_.backend.requests.Wait(call_.flow, call_.request, call_.cancelled, wake);
   return queued ? waiter.Wait() : waiter.Fail(errors::TooManyRequests());
 }
 

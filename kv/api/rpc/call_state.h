@@ -33,6 +33,7 @@ struct CallState {
   SessionSequence session = {};
   ReceivedMessage request = {};
 
+  raft::Flow flow = {};  // Until the call is authenticated, with the last user of its connection.
   std::atomic<bool> cancelled{false};
   bool proposed_as_caller = false;  // If so, the applier checks the caller's permissions.
   trace::Progress progress = {};

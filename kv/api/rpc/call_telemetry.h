@@ -24,6 +24,7 @@ class CallTelemetry {
  public:
   CallTelemetry(const CallState& call, LoadRecorder& load);  // Counts the call as started.
 
+  [[nodiscard]] ClientConnection& connection() const { return *connection_; }
   void MarkReadOnlyTxn() { read_only_txn_ = true; }
   void SaveFirstKey();  // Copies the key for the slow log, before the request is freed.
   void RecordEnd(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes) const;

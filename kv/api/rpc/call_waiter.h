@@ -41,6 +41,11 @@ class CallWaiter final : private Completion {
     call_.result = std::move(result);
     completions_.Push(*this);
   }
+  // Waits only for the turn of the call's flow.
+  Awaitable Yield() {
+    Wake(absl::OkStatus());
+    return Wait();
+  }
   // Replaces Wait() for an operation that could not start.
   Awaitable Fail(absl::Status status) {
     status_ = std::move(status);
@@ -51,7 +56,7 @@ class CallWaiter final : private Completion {
   void OnCompletion() override {
     CAIRN_ASSERT(suspended_ != nullptr, "woken without waiting");
     if (call_.result != nullptr) call_.share.MergeFrom(call_.result->reservation);
-    if (pacer_ != nullptr && !std::exchange(in_pacer_, true)) return pacer_->Deliver(*this);
+    if (pacer_ != nullptr && !std::exchange(in_pacer_, true)) return pacer_->Deliver(call_.flow, *this);
     in_pacer_ = false;
     if (call_.progress.confirmed && !call_.progress.resumed) call_.progress.resumed = trace::Clock::now();
     std::exchange(suspended_, nullptr).resume();

@@ -1,43 +1,59 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
-#include <deque>
 
 #include "kv/api/async/completion_queue.h"
+#include "raft/replica/fairness/fair_queue.h"
+#include "raft/replica/fairness/quiet_flows.h"
 
 namespace cairn::kv::api {
 
-// Delivers completions in order, in bounded batches. gRPC reads no socket while its queue has events, so a
-// poller that sent ten thousand responses at once would miss heartbeats for longer than an election timeout
-// (ADR 16). Poller thread only.
+// Delivers completions in bounded batches, and shares their time equally between flows. gRPC reads no socket
+// while its queue has events, so a poller that sent ten thousand responses at once would miss heartbeats for
+// longer than an election timeout (ADR 16). Poller thread only.
 class CompletionPacer {
  public:
-  static constexpr std::size_t kBatchSize = 128;  // A few milliseconds of work.
+  using Clock = std::chrono::steady_clock;
+  using Now = Clock::time_point (*)();
 
-  // Delivers at once unless the current batch is used up. `completion` must not move until delivered.
-  void Deliver(Completion& completion) {
-    waiting_.push_back(&completion);
-    DeliverUpToLimit();
-  }
-  void BeginBatch() {
-    left_ = kBatchSize;
-    DeliverUpToLimit();
-  }
+  // A batch ends at either limit.
+  static constexpr std::size_t kBatchSize = 128;
+  static constexpr std::chrono::milliseconds kBatchTime{1};
+
+  // Beyond those, this many completions of quiet flows need not wait for the next batch.
+  static constexpr std::size_t kQuietReserve = 16;
+
+  // Counts each completion in `quiet`, which the owner advances. Null: no flow is quiet.
+  explicit CompletionPacer(raft::QuietFlows* quiet = nullptr, Now now = [] { return Clock::now(); });
+
+  // Delivers at once if has_budget(), or from the reserve. `completion` must not move until delivered.
+  void Deliver(raft::Flow flow, Completion& completion);
+  void BeginBatch();
+
+  // Whether nothing waits and the batch is not used up. If so, the caller may also do its work without a
+  // completion, and Charge() for it.
+  [[nodiscard]] bool has_budget() const { return empty() && !used_up(); }
+  void Charge(raft::Flow flow, Clock::duration time);
 
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
 
  private:
-  void DeliverUpToLimit() {
-    while (left_ > 0 && !waiting_.empty()) {
-      Completion* const completion = waiting_.front();
-      waiting_.pop_front();
-      --left_;
-      completion->OnCompletion();
-    }
-  }
+  struct Waiting {
+    raft::Flow flow;
+    Completion* completion = nullptr;
+  };
 
-  std::deque<Completion*> waiting_;  // At most one per pending call.
+  [[nodiscard]] bool used_up() const { return left_ == 0 || time_left_ <= Clock::duration::zero(); }
+  void Run(const Waiting& next);
+
+  raft::QuietFlows* const quiet_;
+  const Now now_;
+  raft::FairQueue<Waiting> waiting_;  // At most one per pending call.
+  Clock::time_point waiting_since_;   // For the next batch.
   std::size_t left_ = kBatchSize;
+  std::size_t reserve_left_ = kQuietReserve;
+  Clock::duration time_left_ = kBatchTime;
 };
 
 }  // namespace cairn::kv::api

@@ -81,6 +81,7 @@ class GenericCall final : private Completion, private StreamObserver {
   [[nodiscard]] MethodIndex method() const { return method_; }
   [[nodiscard]] grpc::ServerContext& context() { return context_; }
   [[nodiscard]] StreamLoad& load() { return *load_; }  // Streams only.
+  [[nodiscard]] raft::Flow flow() const { return load_ ? load_->flow() : raft::Flow(); }
   [[nodiscard]] bool finished() const { return finish_called_; }
   [[nodiscard]] bool done() const { return done_; }
   [[nodiscard]] bool reading() const { return reading_; }

@@ -14,8 +14,12 @@ struct grpc_auth_context;
 namespace cairn::kv::api {
 
 struct ClientConnection {
+  // Returns the flow of an authenticated call, and keeps it in `last_flow`.
+  raft::Flow FlowOf(std::string_view user);
+
   std::string address;
   std::string last_user;  // For calls that are rejected before they are authenticated.
+  raft::Flow last_flow;   // For calls that wait before they are authenticated.
 };
 
 // Counts the load of one poller's calls. Poller thread only.
@@ -46,7 +50,10 @@ class StreamLoad {
  public:
   // `user` must outlive this object.
   StreamLoad(LoadRecorder& recorder, const grpc::ServerContext& context, std::string_view user)
-      : shard_(recorder.shard()), connection_(recorder.ConnectionOf(context)), user_(user) {}
+      : shard_(recorder.shard()),
+        connection_(recorder.ConnectionOf(context)),
+        user_(user),
+        flow_(connection_->FlowOf(user)) {}
   ~StreamLoad() { Flush(); }
   StreamLoad(const StreamLoad&) = delete;
   StreamLoad& operator=(const StreamLoad&) = delete;
@@ -54,11 +61,13 @@ class StreamLoad {
   void SetKey(std::string_view key);  // For the load that is added from now on.
   void Add(const usage::Load& load) { pending_.Add(load); }
   void Flush();
+  [[nodiscard]] raft::Flow flow() const { return flow_; }
 
  private:
   usage::LoadMeter::Shard& shard_;
-  const std::shared_ptr<const ClientConnection> connection_;
+  const std::shared_ptr<ClientConnection> connection_;
   const std::string_view user_;
+  const raft::Flow flow_;
   std::string prefix_;
   usage::Load pending_;
 };

@@ -3,6 +3,7 @@
 #include <grpc/support/time.h>
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,9 @@ constexpr int kEventsBeforeRaft = 128;
 // The next batch of responses waits until all arrivals are read and counted against the limits, but for at
 // most this many events.
 constexpr int kEventsBeforeResponses = 1024;
+// gRPC handles one socket in each poll, which may yield no event. Beside a quiet flow, arrivals count as read
+// only after this many such polls in a row.
+constexpr int kIdlePollsWithQuietFlows = 8;
 
 // How long a busy poller holds a response for others to join it. An idle one holds none.
 constexpr std::chrono::microseconds kMaxResponseDelay{500};
@@ -99,7 +103,6 @@ void Poller::Run() {
   raft::InlineExecutor inline_executor;
   BatchScheduling scheduling;
   int events_before_raft = kEventsBeforeRaft;
-  int events_before_responses = kEventsBeforeResponses;
   std::chrono::steady_clock::time_point flush_by;
   for (;;) {
     void* tag = nullptr;
@@ -107,7 +110,7 @@ void Poller::Run() {
     // Work for Raft from clients and peers is submitted together once the queue is empty.
     const bool has_raft_work = !raft_.empty() || inline_executor.has_scheduled_turn();
     const bool holding = !responses_.empty();
-    const bool busy = has_raft_work || holding || !reads_.empty() || !writes_.empty();
+    const bool busy = has_raft_work || holding || HasPacedWork();
     const auto next = queue_->AsyncNext(&tag, &ok, busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<raft::CompletionTag*>(tag)->Complete(ok);
@@ -116,17 +119,15 @@ void Poller::Run() {
       if (!raft_.empty()) raft_.Flush();
       inline_executor.TakeTurn();
     }
-    if (next == grpc::CompletionQueue::TIMEOUT || --events_before_responses == 0) {
-      events_before_responses = kEventsBeforeResponses;
-      reads_.BeginBatch();
-      writes_.BeginBatch();
-    }
+    MaybeBeginBatches(next == grpc::CompletionQueue::TIMEOUT);
     const auto now = std::chrono::steady_clock::now();
     if (!holding) flush_by = now + kMaxResponseDelay;
     // A wake-up delivers a whole batch of Raft's results, so no more are imminent.
     if (next == grpc::CompletionQueue::TIMEOUT || completions_.Owns(tag) || now >= flush_by)
       responses_.Flush();
-    BatchScheduling::ReportInFlight(registered_calls_, now);
+    // Long reads bring few packets, so there is nothing to batch.
+    const std::size_t long_reads = std::min(registered_calls_, backend_.range_worker.waiting());
+    BatchScheduling::ReportInFlight(registered_calls_ - long_reads, now);
     scheduling.Update(now);
     if (now < next_tick) continue;
     Tick(now);
@@ -135,8 +136,18 @@ void Poller::Run() {
   }
 }
 
+void Poller::MaybeBeginBatches(bool idle) {
+  idle_polls_ = idle ? idle_polls_ + 1 : 0;
+  const int needed = quiet_.any() && HasPacedWork() ? kIdlePollsWithQuietFlows : 1;
+  if (idle_polls_ < needed && ++polls_in_batch_ < kEventsBeforeResponses) return;
+  idle_polls_ = polls_in_batch_ = 0;
+  for (CompletionPacer* pacer : {&reads_, &writes_, &catch_up_}) pacer->BeginBatch();
+}
+
 void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
+  const auto milliseconds = now.time_since_epoch() / std::chrono::milliseconds(1);
+  quiet_.Advance(raft::MonotonicTime{static_cast<std::uint64_t>(milliseconds)});
   CancelStalledResponses(now);
   ReauthorizeStreams();
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||

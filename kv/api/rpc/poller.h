@@ -56,6 +56,7 @@ class Poller {
   // Pace the registered calls; separately, so that a health probe does not wait behind a burst of writes.
   [[nodiscard]] CompletionPacer& reads() { return reads_; }
   [[nodiscard]] CompletionPacer& writes() { return writes_; }
+  [[nodiscard]] CompletionPacer& catch_up() { return catch_up_; }  // For watches that are behind.
   [[nodiscard]] ResponseBatch& responses() { return responses_; }
   [[nodiscard]] LoadRecorder& load() { return load_; }
 
@@ -101,6 +102,11 @@ class Poller {
   };
 
   void Run();
+  [[nodiscard]] bool HasPacedWork() const {
+    return !reads_.empty() || !writes_.empty() || !catch_up_.empty();
+  }
+  // Called after each poll; `idle` if that found no event.
+  void MaybeBeginBatches(bool idle);
   void ShutdownIfIdle();
   void Tick(std::chrono::steady_clock::time_point now);
   void CheckLeader();
@@ -112,8 +118,10 @@ class Poller {
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   CompletionQueue completions_{*queue_};
   RaftBatcher raft_{backend_.deps.group};
-  CompletionPacer reads_;
-  CompletionPacer writes_;
+  raft::QuietFlows quiet_;
+  CompletionPacer reads_{&quiet_};
+  CompletionPacer writes_{&quiet_};
+  CompletionPacer catch_up_;
   ResponseBatch responses_;
   LoadRecorder load_{backend_};
   EndStreamsCompletion end_streams_{*this};
@@ -125,6 +133,8 @@ class Poller {
   // Calls owned by the queue. Their events start new operations, so the queue stays open until this is 0.
   std::size_t posted_ = 0;
   std::size_t registered_calls_ = 0;
+  int polls_in_batch_ = 0;
+  int idle_polls_ = 0;  // Since the last event or batch.
   bool ending_ = false;
   std::unordered_set<StreamObserver*> streams_;
   struct LargeResponse {

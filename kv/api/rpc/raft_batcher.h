@@ -16,8 +16,8 @@ class RaftBatcher {
 
   explicit RaftBatcher(raft::Group& group) : group_(group) {}
 
-  void Propose(Payload command, raft::ProposeDone done) {
-    waiting_.proposals.push_back({.command = std::move(command), .done = std::move(done)});
+  void Propose(raft::Flow flow, Payload command, raft::ProposeDone done) {
+    waiting_.proposals.push_back({.command = std::move(command), .done = std::move(done), .flow = flow});
     FlushIfFull();
   }
   void ReadBarrier(raft::ReadDone done) {

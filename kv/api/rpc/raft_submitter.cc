@@ -9,12 +9,13 @@ Awaitable RaftSubmitter::Propose(Payload command) {
   call_.progress.proposed = true;
   call_.progress.index.reset();
   if (call_.progress.resumed) call_.progress.submitted = trace::Clock::now();
-  batch_.Propose(std::move(command), [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-    Payload submitted = std::exchange(in_flight_, {});
-    if (!ShouldRetry(result.status())) return OnApplied(std::move(result));
-    call_.backend.leader_wait.Propose(RetryLimit(), std::move(submitted),
-                                      [this](auto later) { OnApplied(std::move(later)); });
-  });
+  batch_.Propose(call_.flow, std::move(command),
+                 [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+                   Payload submitted = std::exchange(in_flight_, {});
+                   if (!ShouldRetry(result.status())) return OnApplied(std::move(result));
+                   call_.backend.leader_wait.Propose(RetryLimit(), call_.flow, std::move(submitted),
+                                                     [this](auto later) { OnApplied(std::move(later)); });
+                 });
   // An applied write cannot be undone, and a client whose deadline has just passed may still get the result.
   return waiter_.Wait().IgnoreCancellation();
 }

@@ -16,6 +16,7 @@ UnaryCall::UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer*
       telemetry_(state_, poller.load()),
       sender_(state_, waiter_, transport),
       task_(Run(handler, request)) {
+  state_.flow = telemetry_.connection().last_flow;
   task_.Start();
 }
 
@@ -53,6 +54,7 @@ Task UnaryCall::Serve(Handler handler, const grpc::ByteBuffer& request) {
     authenticated = auth_.Authenticate(/*after_barrier=*/true);
   }
   if (!authenticated->ok()) co_return *authenticated;
+  state_.flow = telemetry_.connection().FlowOf(caller().principal.user);
 
   CAIRN_CO_RETURN_IF_ERROR(co_await handler(*this));
   co_return auth_.Reauthorize();
@@ -89,7 +91,7 @@ bool UnaryCall::IsTooLargeToPropose() const {
 }
 
 Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job) {
-  const bool queued = worker.Run([this, job] {
+  const auto run = [this, job] {
     state_.progress.resumed = trace::Clock::now();
     if (backend().stopping.load()) return waiter_.Wake(errors::Stopped());
     if (absl::Status status = CheckCancelled(); !status.ok()) return waiter_.Wake(std::move(status));
@@ -102,8 +104,8 @@ Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvRe
         return waiter_.Wake(std::move(status));
     }
     waiter_.Wake(absl::OkStatus(), std::make_unique<KvResult>(*std::move(value)));
-  });
-  return queued ? waiter_.Wait() : waiter_.Fail(errors::TooManyRequests());
+  };
+  return worker.Run(run, state_.flow) ? waiter_.Wait() : waiter_.Fail(errors::TooManyRequests());
 }
 
 absl::Status UnaryCall::Respond(Revision revision, const EncodedMessage& body) {

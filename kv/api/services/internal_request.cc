@@ -58,7 +58,7 @@ void InternalRequest::ProposeAsRoot(CommandKind kind, const google::protobuf::Me
 
 void InternalRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {
   Begin(std::move(next));
-  call_.backend().leader_wait.Propose(limit, std::move(command),
+  call_.backend().leader_wait.Propose(limit, call_.flow(), std::move(command),
                                       [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> response) {
                                         Complete(Unwrap(std::move(response)));
                                       });

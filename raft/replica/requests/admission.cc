@@ -1,6 +1,6 @@
 #include "raft/replica/requests/admission.h"
 
-#include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -9,12 +9,13 @@
 namespace cairn::raft {
 namespace {
 
-// Limits the local proposals of one turn. They form one write, which a slow disk must complete before it
-// counts as stalled.
-constexpr std::size_t kProposedBytes = 4 << 20;
-
-// Limits one ForwardedProposals message.
+// Limits one ForwardedProposals message. One proposal always fits.
 constexpr std::size_t kMaxForwardBytes = 1 << 20;
+
+// The delay that a member's sent proposals may add. It is longer than the log's, so that the leader has flows
+// to choose from.
+constexpr std::uint64_t kSendDelayMs = 150;
+constexpr std::uint64_t kSendDelayWithQuietFlowsMs = 20;
 
 // Backoff before retrying a leader that rejected a forward.
 constexpr std::uint64_t kRejectedPauseTicks = 4;
@@ -28,9 +29,27 @@ Priority PriorityOfBatch(const ForwardedProposals& batch, PriorityOf priority_of
 
 }  // namespace
 
+std::size_t Admission::Arrived(Flow flow, const Payload& command) {
+  const std::size_t cost = CostOf(command.size(), parts_.options.keys_of(command.bytes()));
+  quiet_.Record(flow, cost);
+  return cost;
+}
+
 void Admission::Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t tick) {
   const Priority priority = PriorityOfBatch(batch, parts_.options.priority_of);
-  queue(priority).forwards.Add(from, std::move(batch), tick);
+  batch.flows.resize(batch.proposals.size());
+  for (std::size_t i = 0; i < batch.proposals.size(); ++i) {
+    auto& [id, payload] = batch.proposals[i];
+    const std::size_t cost = Arrived(batch.flows[i], payload);
+    // It may arrive with a third of its timeout left (Replica::Tick()), and needs part of that to commit.
+    leader_queue_.Add(priority, {.id = id,
+                                 .payload = std::move(payload),
+                                 .flow = batch.flows[i],
+                                 .cost = cost,
+                                 .from = from,
+                                 .term = batch.term,
+                                 .deadline = tick + timeout_ticks_ / 6 + 1});
+  }
 }
 
 void Admission::Rejected(const ForwardRejected& rejected, bool by_our_leader, std::uint64_t tick) {
@@ -46,90 +65,83 @@ void Admission::Rejected(const ForwardRejected& rejected, bool by_our_leader, st
   if (queued_again && by_our_leader) paused_until_ = tick + kRejectedPauseTicks;
 }
 
+void Admission::NewLeader() {
+  paused_until_ = 0;
+  parts_.own.ResetWindow();
+  leader_queue_.NewLeader();
+}
+
 bool Admission::Admit(const Turn& turn) {
-  // Reserve a share, so that urgent proposals cannot starve ordinary ones.
-  const std::size_t reserved = turn.too_far_behind ? turn.budget.entries : turn.budget.entries / 4;
-  LogBudget urgent{.entries = turn.budget.entries - reserved};
-  AdmitPriority(Priority::kUrgent, turn, urgent);
-  LogBudget ordinary{.entries = reserved + urgent.entries, .bytes = turn.budget.bytes};
-  AdmitPriority(Priority::kOrdinary, turn, ordinary);
+  quiet_.Advance(turn.now);
+  parts_.own.BeginTurn(turn.now, quiet_.any() ? kSendDelayWithQuietFlowsMs : kSendDelayMs);
+  DeliverRejections(turn.tick);  // First, so that requeued proposals precede the later ones of their flows.
+  if (const std::optional<NodeId> leader = parts_.core.leader(); leader && turn.tick >= paused_until_) {
+    for (const Priority priority : {Priority::kUrgent, Priority::kOrdinary})
+      parts_.core.is_leader() ? QueueOwn(priority) : ForwardTo(*leader, priority);
+  }
+  if (parts_.core.is_leader()) Append(turn);
+  DeliverRejections(turn.tick);
   return std::exchange(sent_, false);
 }
 
-// The source that goes first may use the whole budget, so local and forwarded proposals alternate.
-void Admission::AdmitPriority(Priority priority, const Turn& turn, LogBudget& budget) {
-  bool& own_first = queue(priority).own_first;
-  const std::size_t before = budget.entries;
-  if (own_first) AdmitOwn(priority, turn, budget);
-  AdmitForwarded(priority, turn, budget);
-  if (!own_first) AdmitOwn(priority, turn, budget);
-  if (budget.entries != before) own_first = !own_first;
+bool Admission::MaySend(Priority priority) {
+  const std::optional<PendingProposals::Next> next = parts_.own.Peek(priority);
+  if (!next || priority == Priority::kUrgent) return next.has_value();
+  const std::size_t limit = parts_.options.max_sent_bytes;
+  if (parts_.own.sent_bytes() < limit && !parts_.own.window_full()) return true;
+  return parts_.own.sent_bytes() < BoundFor(Priority::kUrgent, limit) && quiet_.Contains(next->flow);
 }
 
-void Admission::AdmitForwarded(Priority priority, const Turn& turn, LogBudget& budget) {
-  ForwardQueue& waiting = queue(priority).forwards;
-  if (waiting.empty()) return;
-  // Followers time out on queued proposals and send more, so this queue needs its own bound.
-  const bool piled_up = budget.empty() && waiting.bytes() > parts_.options.max_unapplied_bytes;
-  const bool full = piled_up || (priority == Priority::kOrdinary && turn.too_far_behind);
-  // An ordinary proposal may arrive with a third of its timeout left (Replica::Tick()), and needs part of
-  // that to commit.
-  const std::uint64_t timeout = priority == Priority::kOrdinary ? timeout_ticks_ / 6 : turn.tick;
-  const std::uint64_t rejected_before = full ? turn.tick + 1 : turn.tick - std::min(turn.tick, timeout);
-  // Return before reading the clock: ClusterClock::Propose() permanently discards time above its cap.
-  if (parts_.core.is_leader() && budget.empty() && waiting.waits_since() >= rejected_before) return;
-  const ClusterTime time = parts_.core.is_leader() ? parts_.clock.TimeForProposal(turn.now) : ClusterTime{};
-  for (auto& [to, rejected] : waiting.ProposeTo(parts_.core, time, rejected_before, budget)) {
-    sent_ = true;
-    parts_.peers.Send(to, std::move(rejected));
+void Admission::QueueOwn(Priority priority) {
+  const NodeId self = parts_.options.core.self;
+  while (MaySend(priority)) {
+    RoutedProposal proposal = parts_.own.Send(priority, parts_.core.term(), self);
+    proposal.from = self;
+    proposal.deadline -= timeout_ticks_ / 3;  // As in Replica::Tick().
+    leader_queue_.Add(priority, std::move(proposal));
   }
 }
 
-void Admission::AdmitOwn(Priority priority, const Turn& turn, LogBudget& budget) {
-  const std::size_t urgent = parts_.own.urgent_queued();
-  const std::size_t most = priority == Priority::kUrgent ? urgent : Sendable();
-  if (most == 0 || !turn.leader || turn.tick < paused_until_) return;
-  if (turn.leader == parts_.options.core.self) {
-    // The remaining urgent proposals have had their share. They get more only if no ordinary one is sendable.
-    const std::size_t skip = most > urgent ? urgent : 0;
-    ProposeToOwnLog(skip, most - skip, turn, budget);
-  } else {
-    ForwardTo(*turn.leader, turn.term);
-  }
-}
-
-void Admission::ProposeToOwnLog(std::size_t skip, std::size_t most, const Turn& turn, LogBudget& budget) {
-  if (budget.empty()) {
-    CAIRN_PROBE("replica_proposals_wait_for_the_applier");
-    return;
-  }
-  std::vector<Proposal> proposals =
-      parts_.own.Queued(std::min(kProposedBytes, budget.bytes), std::min(budget.entries, most), skip);
-  if (turn.too_far_behind) return parts_.own.RejectForLoad(skip + proposals.size(), kTooFarBehind);
-  const std::size_t count = proposals.size();
-  for (const Proposal& proposal : proposals) budget.Take(proposal.payload.size());
-  const ProposeResult result = parts_.core.Propose(proposals, parts_.clock.TimeForProposal(turn.now));
-  parts_.own.Sent(result.accepted, parts_.core.term(), std::nullopt, skip);
-  switch (result.rejection) {
-    case ProposeRejection::kNone:
-      break;
-    case ProposeRejection::kOverloaded:
-      parts_.own.RejectForLoad(skip + count - result.accepted, "too many entries wait to be replicated");
-      break;
-    case ProposeRejection::kTransferring:
-    case ProposeRejection::kNotLeader:
-      // The proposals stay queued for the next leader, or for this one if the transfer fails.
-      paused_until_ = turn.tick + 1;
-      break;
-  }
-}
-
-void Admission::ForwardTo(NodeId leader, Term term) {
-  while (Sendable() > 0) {
-    ForwardedProposals batch = parts_.own.Forward(kMaxForwardBytes, term, leader);
+void Admission::ForwardTo(NodeId leader, Priority priority) {
+  while (MaySend(priority)) {
+    ForwardedProposals batch{.term = parts_.core.term(), .proposals = {}};
+    std::size_t bytes = 0;
+    do {
+      RoutedProposal proposal = parts_.own.Send(priority, batch.term, leader);
+      bytes += proposal.payload.size();
+      batch.proposals.emplace_back(proposal.id, std::move(proposal.payload));
+      batch.flows.push_back(proposal.flow);
+    } while (MaySend(priority) && bytes + parts_.own.Peek(priority)->bytes <= kMaxForwardBytes);
     parts_.metrics.proposals_forwarded.fetch_add(batch.proposals.size(), std::memory_order_relaxed);
     sent_ = true;
     parts_.peers.Send(leader, std::move(batch));
+  }
+}
+
+void Admission::Append(const Turn& turn) {
+  std::vector<RoutedProposal> selected = leader_queue_.Select(turn);
+  // Return before reading the clock: ClusterClock::Propose() permanently discards time above its cap.
+  if (selected.empty()) return;
+  const std::size_t appended = leader_queue_.Append(selected, turn, parts_.clock.TimeForProposal(turn.now));
+  for (std::size_t i = 0; i < appended; ++i) {
+    if (selected[i].from == parts_.options.core.self) parts_.own.Appended(selected[i].id);
+  }
+}
+
+void Admission::DeliverRejections(std::uint64_t tick) {
+  using enum PendingProposals::RejectedFor;
+  for (auto& [to, rejected] : leader_queue_.TakeRejections()) {
+    if (to != parts_.options.core.self) {
+      CAIRN_PROBE("replica_forward_refused");
+      sent_ = true;
+      parts_.peers.Send(to, std::move(rejected));
+      continue;
+    }
+    for (const ProposalId& id : rejected.proposals) {
+      // Requeued proposals wait for the next leader, or for this one if its transfer fails.
+      if (parts_.own.Rejected(id, rejected.term, rejected.overloaded ? kOwnLoad : kNotLeading))
+        paused_until_ = tick + 1;
+    }
   }
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "raft/base/assert.h"
@@ -19,20 +20,31 @@ constexpr std::uint8_t kMaxOverloads = 20;
 // Window size as a multiple of Limits::count. The window includes free slots after an older pending one.
 constexpr std::size_t kWindowPerPending = 4;
 
+constexpr std::size_t kMinSendWindow = 256 << 10;
+
 }  // namespace
 
-void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline, Priority priority) {
+PendingProposals::PendingProposals(std::uint64_t origin, const Limits& limits)
+    : origin_(origin), limits_(limits), window_(kMinSendWindow) {}
+
+bool PendingProposals::IsFull(Priority priority, std::size_t more_bytes) const {
+  return count_ >= BoundFor(priority, limits_.count) ||
+         (count_ > 0 && bytes_ + more_bytes > BoundFor(priority, limits_.bytes));
+}
+
+void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline, const Class& kind) {
+  constexpr std::string_view kFull = "too many proposals are waiting";
   EvictStuckFront();
-  const bool full = count_ >= BoundFor(priority, limits_.count) ||
-                    (count_ > 0 && bytes_ + payload.size() > BoundFor(priority, limits_.bytes));
-  if (full) {
+  while (IsFull(kind.priority, payload.size())) {
     CAIRN_PROBE("replica_pending_overloaded");
-    Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many proposals are waiting"));
-    return;
+    const std::optional<std::uint64_t> displaced = QueueOf(kind.priority).DisplaceFor(kind.flow, kind.cost);
+    if (!displaced) return Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, kFull));
+    Fail(At(*displaced), RaftError::kOverloaded, kFull);
+    DropFreeFront();
   }
   Slot slot;
   slot.state = Slot::State::kQueued;
-  slot.priority = priority;
+  slot.kind = kind;
   slot.bytes = payload.size();
   slot.deadline = deadline;
   slot.payload = std::move(payload);
@@ -44,19 +56,26 @@ void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t dead
 }
 
 void PendingProposals::Enqueue(std::uint64_t sequence) {
-  const auto rank = [this](std::uint64_t of) { return std::pair(At(of).priority != Priority::kUrgent, of); };
-  if (queue_.empty() || rank(queue_.back()) < rank(sequence)) return queue_.push_back(sequence);
-  queue_.insert(std::ranges::lower_bound(queue_, rank(sequence), {}, rank), sequence);
+  const Class& kind = At(sequence).kind;
+  (kind.priority == Priority::kUrgent ? urgent_ : ordinary_).Push(kind.flow, kind.cost, sequence);
 }
 
-std::size_t PendingProposals::urgent_queued() const {
-  const auto urgent = [this](std::uint64_t sequence) { return At(sequence).priority == Priority::kUrgent; };
-  return static_cast<std::size_t>(std::ranges::partition_point(queue_, urgent) - queue_.begin());
+FairQueue<std::uint64_t>& PendingProposals::QueueOf(Priority priority) {
+  if (std::exchange(queues_stale_, false)) {
+    while (!urgent_.empty()) urgent_.RemoveOldest();
+    while (!ordinary_.empty()) ordinary_.RemoveOldest();
+    for (std::uint64_t sequence = first_; Holds(sequence); ++sequence) {
+      if (At(sequence).state == Slot::State::kQueued) Enqueue(sequence);
+    }
+  }
+  return priority == Priority::kUrgent ? urgent_ : ordinary_;
 }
 
 void PendingProposals::AddSent(Term term, ProposeDone done, std::uint64_t deadline) {
   Slot slot;
   slot.state = Slot::State::kSent;
+  slot.kind.cost = 0;
+  slot.sent_at = now_;
   slot.term = term;
   slot.deadline = deadline;
   slot.done = std::move(done);
@@ -68,45 +87,35 @@ void PendingProposals::Reject(ProposeDone done, absl::Status status) {
   responses_.push_back({std::move(done), std::move(status)});
 }
 
-std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_t max_count,
-                                               std::size_t skip) const {
-  std::vector<Proposal> proposals;
-  std::size_t bytes = 0;
-  for (std::size_t position = skip; position < queue_.size(); ++position) {
-    const std::uint64_t sequence = queue_[position];
-    const Slot& slot = At(sequence);
-    if (proposals.size() == max_count) break;
-    if (!proposals.empty() && bytes + slot.bytes > max_bytes) break;
-    bytes += slot.bytes;
-    proposals.push_back({.id = {.origin = origin_, .sequence = sequence}, .payload = slot.payload});
-  }
-  return proposals;
+std::optional<PendingProposals::Next> PendingProposals::Peek(Priority priority) {
+  const FairQueue<std::uint64_t>& queue = QueueOf(priority);
+  if (queue.empty()) return std::nullopt;
+  const Slot& slot = At(queue.front());
+  return Next{.flow = slot.kind.flow, .bytes = slot.bytes};
 }
 
-void PendingProposals::Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to,
-                            std::size_t skip) {
-  CAIRN_ASSERT(skip + count <= queue_.size(), "passed={} sent={} queued={}", skip, count, queue_.size());
-  const auto begin = queue_.begin() + static_cast<std::ptrdiff_t>(skip);
-  const auto end = begin + static_cast<std::ptrdiff_t>(count);
-  for (auto it = begin; it != end; ++it) {
-    Slot& slot = At(*it);
-    slot.state = Slot::State::kSent;
-    slot.term = term;
-    slot.forwarded_to = forwarded_to;
-    sent_bytes_ += slot.bytes;
-    if (!forwarded_to) slot.payload = Payload();  // The core has it.
-  }
-  queue_.erase(begin, end);
+RoutedProposal PendingProposals::Send(Priority priority, Term term, NodeId leader) {
+  const std::uint64_t sequence = QueueOf(priority).Pop();
+  Slot& slot = At(sequence);
+  slot.state = Slot::State::kSent;
+  slot.term = term;
+  slot.forwarded_to = leader;
+  slot.sent_at = now_;
+  slot.sent_behind = sent_cost_;
+  sent_bytes_ += slot.bytes;
+  sent_cost_ += slot.kind.cost;
+  return {.id = {.origin = origin_, .sequence = sequence},
+          .payload = slot.payload,
+          .flow = slot.kind.flow,
+          .cost = slot.kind.cost,
+          .term = term,
+          .deadline = slot.deadline};
 }
 
-ForwardedProposals PendingProposals::Forward(std::size_t max_bytes, Term term, NodeId leader) {
-  ForwardedProposals batch{.term = term, .proposals = {}};
-  const std::size_t urgent = urgent_queued();
-  for (Proposal& proposal : urgent > 0 ? Queued(max_bytes, urgent) : Queued(max_bytes)) {
-    batch.proposals.emplace_back(proposal.id, std::move(proposal.payload));
-  }
-  Sent(batch.proposals.size(), term, leader);
-  return batch;
+void PendingProposals::Appended(ProposalId id) {
+  if (id.origin != origin_ || !Holds(id.sequence) || At(id.sequence).state != Slot::State::kSent) return;
+  At(id.sequence).forwarded_to.reset();
+  At(id.sequence).payload = Payload();  // The core has it.
 }
 
 bool PendingProposals::Rejected(ProposalId id, Term term, RejectedFor reason) {
@@ -114,8 +123,8 @@ bool PendingProposals::Rejected(ProposalId id, Term term, RejectedFor reason) {
   Slot& slot = At(id.sequence);
   // A peer can reject only a proposal that is currently forwarded in that term.
   if (slot.state != Slot::State::kSent || !slot.forwarded_to || slot.term != term) return false;
-  const bool again =
-      reason != RejectedFor::kLoad || slot.priority == Priority::kUrgent || ++slot.overloads < kMaxOverloads;
+  const bool again = reason == RejectedFor::kNotLeading || slot.kind.priority == Priority::kUrgent ||
+                     (reason == RejectedFor::kLoad && ++slot.overloads < kMaxOverloads);
   if (!again) {
     Fail(slot, RaftError::kOverloaded, "the leader is overloaded");
   } else {
@@ -129,27 +138,21 @@ bool PendingProposals::Rejected(ProposalId id, Term term, RejectedFor reason) {
 void PendingProposals::Requeue(std::uint64_t sequence) {
   Slot& slot = At(sequence);
   sent_bytes_ -= slot.bytes;
+  sent_cost_ -= slot.kind.cost;
   slot.forwarded_to.reset();
   slot.state = Slot::State::kQueued;
-  Enqueue(sequence);
-}
-
-void PendingProposals::RejectForLoad(std::size_t count, std::string_view detail) {
-  RejectQueued(std::min(urgent_queued(), count), count, RaftError::kOverloaded, detail);
+  queues_stale_ = true;
 }
 
 void PendingProposals::RejectExpiringBy(std::uint64_t tick) {
-  std::size_t end = urgent_queued();
-  while (end < queue_.size() && At(queue_[end]).deadline <= tick) ++end;
-  RejectForLoad(end, "it has waited too long to be committed in time");
+  RejectQueued(Priority::kOrdinary, tick, RaftError::kOverloaded,
+               "it has waited too long to be committed in time");
 }
 
-void PendingProposals::RejectQueued(std::size_t from, std::size_t to, RaftError error,
+void PendingProposals::RejectQueued(Priority priority, std::uint64_t tick, RaftError error,
                                     std::string_view detail) {
-  CAIRN_ASSERT(to <= queue_.size(), "rejected up to={} queued={}", to, queue_.size());
-  for (std::size_t i = from; i < to; ++i) Fail(At(queue_[i]), error, detail);
-  queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(from),
-               queue_.begin() + static_cast<std::ptrdiff_t>(to));
+  FairQueue<std::uint64_t>& queue = QueueOf(priority);
+  while (!queue.empty() && At(queue.oldest()).deadline <= tick) Fail(At(queue.RemoveOldest()), error, detail);
   DropFreeFront();
 }
 
@@ -165,11 +168,13 @@ ProposeDone PendingProposals::Committed(const EntryId& entry, ProposalId id) {
     // A peer appended the proposal despite rejecting it, or forged the entry. It must not be sent again.
     CAIRN_PROBE("replica_commit_contradicts_proposal");
     ++contradictions_;
-    if (slot.state == Slot::State::kQueued) std::erase(queue_, id.sequence);
+    if (slot.state == Slot::State::kQueued) queues_stale_ = true;
     Fail(slot, RaftError::kUnknown, "another member wrote it into the log in its own way");
     DropFreeFront();
     return nullptr;
   }
+  window_.Completed({.cost = slot.kind.cost, .ahead = slot.sent_behind, .began = slot.sent_at}, now_,
+                    allowed_delay_ms_);
   ProposeDone done = Free(slot);
   DropFreeFront();
   return done;
@@ -205,12 +210,14 @@ void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
     if (slot.forwarded_to == peer) term = std::max(term.value_or(slot.term), slot.term);
   }
   if (!term) return;
+  window_.Reset();  // Lost proposals would fill a small one until `deadline`.
   lost_connections_.push_back(
       {.peer = peer, .deadline = deadline, .before = first_ + slots_.size(), .term = *term});
 }
 
 void PendingProposals::FailWithoutLeader() {
-  RejectQueued(0, queue_.size(), RaftError::kNoLeader, "no leader");
+  for (const Priority priority : {Priority::kUrgent, Priority::kOrdinary})
+    RejectQueued(priority, std::numeric_limits<std::uint64_t>::max(), RaftError::kNoLeader, "no leader");
   FailSentIf([](std::uint64_t, const Slot&) { return true; }, RaftError::kUnknown, "the leader was lost");
 }
 
@@ -226,24 +233,21 @@ void PendingProposals::Expire(std::uint64_t tick, RaftError why_queued) {
   std::erase_if(lost_connections_, [&](const LostConnection& lost) { return lost.deadline <= tick; });
 
   // Deadlines never decrease, so the scan stops at the first one in the future.
-  bool expired = false;
   for (Slot& slot : slots_) {
     if (slot.state == Slot::State::kFree) continue;
     if (slot.deadline > tick) break;
     if (slot.state == Slot::State::kQueued) {
+      QueueOf(slot.kind.priority).RemoveOldest();
       Fail(slot, why_queued, "no leader took the proposal in time");
     } else {
       Fail(slot, RaftError::kTimeout, "the proposal was not committed in time");
     }
-    expired = true;
   }
-  if (!expired) return;
-  std::erase_if(queue_, [&](std::uint64_t sequence) { return At(sequence).state == Slot::State::kFree; });
   DropFreeFront();
 }
 
 void PendingProposals::FailAll(RaftError error, std::string_view detail) {
-  queue_.clear();
+  queues_stale_ = true;
   for (Slot& slot : slots_) {
     if (slot.state != Slot::State::kFree) Fail(slot, error, detail);
   }
@@ -263,7 +267,10 @@ ProposeDone PendingProposals::Free(Slot& slot) {
   CAIRN_ASSERT(count_ > 0 && bytes_ >= slot.bytes, "count={} bytes={} slot={}", count_, bytes_, slot.bytes);
   --count_;
   bytes_ -= slot.bytes;
-  if (slot.state == Slot::State::kSent) sent_bytes_ -= slot.bytes;
+  if (slot.state == Slot::State::kSent) {
+    sent_bytes_ -= slot.bytes;
+    sent_cost_ -= slot.kind.cost;
+  }
   ProposeDone done = std::move(slot.done);
   slot = Slot();
   return done;
@@ -288,14 +295,12 @@ void PendingProposals::EvictStuckFront() {
   while (slots_.size() >= kWindowPerPending * limits_.count) {
     CAIRN_PROBE("replica_stuck_proposal_given_up");
     if (slots_.front().state == Slot::State::kQueued) {
-      // The oldest proposal is the first of its priority.
-      const std::size_t position = slots_.front().priority == Priority::kUrgent ? 0 : urgent_queued();
-      RejectQueued(position, position + 1, RaftError::kOverloaded,
-                   "no leader takes it, and many wait behind it");
+      QueueOf(slots_.front().kind.priority).RemoveOldest();
+      Fail(slots_.front(), RaftError::kOverloaded, "no leader takes it, and many wait behind it");
     } else {
       Fail(slots_.front(), RaftError::kUnknown, "it got no response while many later proposals did");
-      DropFreeFront();
     }
+    DropFreeFront();
   }
 }
 

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <limits>
 #include <optional>
 #include <vector>
 
@@ -11,9 +10,12 @@
 #include "raft/base/types.h"
 #include "raft/core/core.h"
 #include "raft/core/entry.h"
+#include "raft/replica/fairness/delay_window.h"
+#include "raft/replica/fairness/fair_queue.h"
 #include "raft/replica/group.h"
 #include "raft/replica/ports.h"
 #include "raft/replica/priority.h"
+#include "raft/replica/requests/routed_proposal.h"
 
 namespace cairn::raft {
 
@@ -38,13 +40,23 @@ class PendingProposals {
     ProposeDone done;
     absl::Status status;
   };
+  // What decides a proposal's place in the queue.
+  struct Class {
+    Priority priority = Priority::kOrdinary;
+    Flow flow = {};
+    std::size_t cost = 1;
+  };
+  struct Next {
+    Flow flow;
+    std::size_t bytes = 0;
+  };
 
-  PendingProposals(std::uint64_t origin, const Limits& limits) : origin_(origin), limits_(limits) {}
+  PendingProposals(std::uint64_t origin, const Limits& limits);
 
-  // Queues the proposal, or fails it with kOverloaded. May evict a stuck proposal that many later ones have
-  // overtaken (kUnknown if it was sent). `deadline` is in ticks. REQUIRES: deadlines never decrease.
-  void Add(Payload payload, ProposeDone done, std::uint64_t deadline,
-           Priority priority = Priority::kOrdinary);
+  // Queues the proposal. At a limit, it or queued ones of a heavier flow fail with kOverloaded. May evict a
+  // stuck proposal that many later ones have overtaken (kUnknown if it was sent). `deadline` is in ticks.
+  // REQUIRES: deadlines never decrease.
+  void Add(Payload payload, ProposeDone done, std::uint64_t deadline, const Class& kind);
 
   // The id that AddSent() will use.
   [[nodiscard]] ProposalId next_id() const { return {.origin = origin_, .sequence = first_ + slots_.size()}; }
@@ -55,33 +67,26 @@ class PendingProposals {
   // Fails a proposal without queueing it.
   void Reject(ProposeDone done, absl::Status status);
 
-  // Returns queued proposals after the first `skip`: urgent ones first, otherwise in arrival order. Stops at
-  // `max_count` or `max_bytes`, but the first always fits. They stay queued until Sent().
-  // REQUIRES: max_count > 0, and at least `skip` proposals are queued.
-  [[nodiscard]] std::vector<Proposal> Queued(std::size_t max_bytes,
-                                             std::size_t max_count = std::numeric_limits<std::size_t>::max(),
-                                             std::size_t skip = 0) const;
+  // The queued proposal of `priority` whose turn it is.
+  [[nodiscard]] std::optional<Next> Peek(Priority priority);
+  // Marks that proposal as sent to `leader`, which may be this member. REQUIRES: there is one.
+  [[nodiscard]] RoutedProposal Send(Priority priority, Term term, NodeId leader);
+  // A proposal sent to this member is now in its log, and will not be sent again.
+  void Appended(ProposalId id);
 
-  // How many queued proposals may be sent: all while under `window` bytes are in flight, else the urgent.
-  [[nodiscard]] std::size_t Sendable(std::size_t window) const {
-    return sent_bytes_ < window ? queue_.size() : urgent_queued();
+  // Whether further proposals would only wait in the leader's queue.
+  [[nodiscard]] bool window_full() const { return sent_cost_ >= window_.size(); }
+  void ResetWindow() { window_.Reset(); }
+  void BeginTurn(MonotonicTime now, std::uint64_t allowed_delay_ms) {
+    now_ = now;
+    allowed_delay_ms_ = allowed_delay_ms;
   }
-
-  // Marks `count` queued proposals after the first `skip` as sent to the leader of `term`. `forwarded_to` is
-  // empty if that is this member.
-  void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to, std::size_t skip = 0);
-
-  // Builds a batch of one priority for `leader`, limited like Queued(), and marks it as sent.
-  [[nodiscard]] ForwardedProposals Forward(std::size_t max_bytes, Term term, NodeId leader);
 
   // Handles the rejection of a proposal forwarded in `term`, and returns whether it was requeued. It is in no
   // log, so resending is safe. An ordinary proposal fails with kOverloaded after too many rejections for
-  // load. A late rejection from an earlier term is ignored.
-  enum class RejectedFor : std::uint8_t { kNotLeading, kLoad };
+  // load, or after one by this member. A late rejection from an earlier term is ignored.
+  enum class RejectedFor : std::uint8_t { kNotLeading, kLoad, kOwnLoad };
   bool Rejected(ProposalId id, Term term, RejectedFor reason);
-
-  // Fails the ordinary proposals among the first `count` queued with kOverloaded.
-  void RejectForLoad(std::size_t count, std::string_view detail);
 
   // Fails the queued ordinary proposals whose deadline is at most `tick` with kOverloaded.
   void RejectExpiringBy(std::uint64_t tick);
@@ -107,7 +112,6 @@ class PendingProposals {
   [[nodiscard]] std::vector<Response> TakeResponses();
 
   [[nodiscard]] std::size_t count() const { return count_; }
-  [[nodiscard]] std::size_t urgent_queued() const;
   [[nodiscard]] std::size_t sent_bytes() const { return sent_bytes_; }
   [[nodiscard]] std::uint64_t contradictions() const { return contradictions_; }
 
@@ -115,7 +119,9 @@ class PendingProposals {
   // Legal combinations: kFree: nothing else is set. kQueued: `done`. kSent: `done`, `term`.
   struct Slot {
     enum class State : std::uint8_t { kFree, kQueued, kSent } state = State::kFree;
-    Priority priority = Priority::kOrdinary;
+    Class kind;
+    MonotonicTime sent_at;
+    std::size_t sent_behind = 0;         // The cost in flight at that time.
     Term term;                           // The term in which it was sent.
     std::optional<NodeId> forwarded_to;  // Empty if it was appended locally.
     std::uint8_t overloads = 0;          // Rejections for load so far.
@@ -134,13 +140,15 @@ class PendingProposals {
   Slot& At(std::uint64_t sequence) { return slots_[sequence - first_]; }
   [[nodiscard]] const Slot& At(std::uint64_t sequence) const { return slots_[sequence - first_]; }
   [[nodiscard]] bool Holds(std::uint64_t sequence) const;
+  FairQueue<std::uint64_t>& QueueOf(Priority priority);
+  [[nodiscard]] bool IsFull(Priority priority, std::size_t more_bytes) const;
   void Enqueue(std::uint64_t sequence);
   // REQUIRES: the proposal was forwarded, and that attempt can never commit.
   void Requeue(std::uint64_t sequence);
   // Call when an entry of `term` commits: pending attempts of earlier terms never will.
   void SettleTermsBefore(Term term);
-  // Fails the proposals at queue positions [from, to).
-  void RejectQueued(std::size_t from, std::size_t to, RaftError error, std::string_view detail);
+  // Fails the queued proposals whose deadline is at most `tick`.
+  void RejectQueued(Priority priority, std::uint64_t tick, RaftError error, std::string_view detail);
   ProposeDone Free(Slot& slot);
   void Fail(Slot& slot, RaftError error, std::string_view detail);
   // `matches` is given (sequence, slot).
@@ -156,11 +164,18 @@ class PendingProposals {
   // A sliding window: slots_[i] has the sequence number first_ + i. The front slot is never free.
   std::deque<Slot> slots_;
   std::uint64_t first_ = 1;
-  std::deque<std::uint64_t> queue_;  // Sequences of the queued slots, in the order of Queued(); no others.
+  // Sequences of the queued slots, pushed in ascending order. While they are stale, QueueOf() rebuilds them.
+  FairQueue<std::uint64_t> urgent_{kCostQuantum};
+  FairQueue<std::uint64_t> ordinary_{kCostQuantum};
+  bool queues_stale_ = false;
+  DelayWindow window_;
+  MonotonicTime now_;
+  std::uint64_t allowed_delay_ms_ = 0;  // For window_.
 
   std::size_t count_ = 0;  // Slots that are not free.
   std::size_t bytes_ = 0;  // Their payload bytes.
   std::size_t sent_bytes_ = 0;
+  std::size_t sent_cost_ = 0;
   std::uint64_t contradictions_ = 0;
   Term last_committed_term_;
   std::vector<LostConnection> lost_connections_;

@@ -164,7 +164,7 @@ void ReplicaRuntime::State::Deliver(Inbox::Batch batch) {
     std::visit([this](auto& e) { Deliver(e); }, event);
   }
   for (Requests::Proposal& proposal : batch.proposals) {
-    replica->Propose(std::move(proposal.command), std::move(proposal.done));
+    replica->Propose(std::move(proposal.command), std::move(proposal.done), proposal.flow);
   }
   for (ReadDone& done : batch.reads) replica->ReadBarrier(std::move(done));
   for (ProposeDone& done : batch.proposals_rejected) done(Overloaded());

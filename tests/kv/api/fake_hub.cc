@@ -60,6 +60,7 @@ class FakeHub::Stream final : public WatchStream {
   [[nodiscard]] std::vector<Lag> Lags() const override { return {}; }
   void SetAuthorizer(Authorizer /*authorizer*/) override {}
   void Reauthorize() override {}
+  void SetCatchUpGate(CatchUpGate /*gate*/) override {}
 
   [[nodiscard]] std::size_t responses_waiting() const override {
     const absl::MutexLock lock(&queue_->mu);

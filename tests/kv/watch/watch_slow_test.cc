@@ -37,6 +37,19 @@ TEST_F(WatchSlow, EvictedRevisionsAreReadFromTheHistory) {
   EXPECT_GT(store.history_reads, 0);
 }
 
+TEST_F(WatchSlow, OnlyCatchingUpWaitsForTheGate) {
+  bool open = false;
+  client.stream().SetCatchUpGate([&open] { return open; });
+  client.Created({.key = "a"});
+  PutMany(1);
+  ExpectRevisions(2, 2);
+  PutMany(500);
+  EXPECT_FALSE(client.stream().Take());
+  EXPECT_EQ(store.history_reads, 0);
+  open = true;
+  ExpectRevisions(3, 502);
+}
+
 TEST_F(WatchSlow, SearchForARareKeyReadsTheHistoryInBoundedSteps) {
   store.Put("rare", "1");
   PutMany(1000);

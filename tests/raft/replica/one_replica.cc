@@ -42,13 +42,15 @@ OneReplica::OneReplica(ReplicaOptions replica_options, const RestoredState& rest
           },
           metrics) {}
 
-std::shared_ptr<Outcome> OneReplica::Propose(std::string command) {
+std::shared_ptr<Outcome> OneReplica::Propose(std::string command, Flow flow) {
   auto outcome = std::make_shared<Outcome>();
-  replica.Propose(Payload::FromString(std::move(command)),
-                  [outcome](absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
-                    ++outcome->calls;
-                    outcome->status = result.status();
-                  });
+  replica.Propose(
+      Payload::FromString(std::move(command)),
+      [outcome](absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
+        ++outcome->calls;
+        outcome->status = result.status();
+      },
+      flow);
   return outcome;
 }
 

@@ -134,7 +134,7 @@ class OneReplica {
   // By default, one of three voters.
 
   // These submit a request, whose callback fills the returned outcome.
-  std::shared_ptr<Outcome> Propose(std::string command);
+  std::shared_ptr<Outcome> Propose(std::string command, Flow flow = {});
   std::shared_ptr<Outcome> Read();
   std::shared_ptr<Outcome> Transfer(std::optional<NodeId> to);
   std::shared_ptr<Outcome> Change(MembershipChange change);

@@ -211,7 +211,7 @@ TEST(ReplicaPriorities, ForwardsToALeaderWithAStalledApplierAreBounded) {
     ForwardTo(node, std::string(600, priority));
     EXPECT_THAT(node.Sent<ForwardRejected>(kOther), IsEmpty());
     ForwardTo(node, std::string(600, priority));
-    EXPECT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(2));
+    EXPECT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(1));
     ForwardTo(node, std::string(600, priority));
     EXPECT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(2));
   }

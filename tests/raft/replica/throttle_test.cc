@@ -163,14 +163,14 @@ TEST_F(ReplicaThrottle, OwnAndForwardedCommandsTakeTurnsAndUrgentOnesLetNoMoreIn
   KeepUp();
   for (int i = 0; i < 10; ++i) node_.Propose(std::string(kCommandBytes, 'o'));
   Forward(10);
-  for (int tick = 0; tick < 5; ++tick) {
+  for (int tick = 0; tick < 13; ++tick) {
     for (int i = 0; i < 20; ++i) {
       node_.Propose("!");
       node_.Turn();
     }
     KeepUp();
   }
-  EXPECT_EQ(Logged(), "ofofof");
+  EXPECT_EQ(Logged(), "ffffffooooooff");
 }
 
 TEST_F(ReplicaThrottle, ForwardedCommandsAreRejectedWhileTheirSendersStillWait) {

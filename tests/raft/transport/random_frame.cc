@@ -58,6 +58,10 @@ ForwardedProposals Forwarded(Rng& rng) {
   for (std::uint64_t i = rng.Below(4); i > 0; --i) {
     forwarded.proposals.emplace_back(Proposal(rng), RandomPayload(rng, Size(rng)));
   }
+  if (forwarded.term.value() % 2 == 0) {
+    for (const auto& [id, payload] : forwarded.proposals)
+      forwarded.flows.push_back(Flow::Unpack(~id.sequence));
+  }
   return forwarded;
 }
 
@@ -114,6 +118,7 @@ struct MessageText {
   std::string operator()(const ForwardedProposals& m) const {
     std::string text = fmt::format("term={} ForwardedProposals", m.term);
     for (const auto& [id, payload] : m.proposals) text += fmt::format(" {} {}", Text(id), Text(payload));
+    for (const Flow flow : m.flows) text += fmt::format(" flow={}", flow.Pack());
     return text;
   }
   std::string operator()(const ForwardRejected& m) const {

@@ -123,10 +123,11 @@ class RangeStream final : public StreamDriver, private Completion {
         call_.Require([this](const auth::Rights& rights) { return rights.Allows(*request_); });
     if (!permitted.ok()) return call_.Finish(permitted);
     waiting_ = true;
-    const bool accepted = call_.backend().stream_worker.Run([this] {
+    const auto read = [this] {
       piece_ = ReadPiece();
       call_.poller().completions().Push(*this);
-    });
+    };
+    const bool accepted = call_.backend().stream_worker.Run(read, call_.flow());
     CAIRN_ASSERT(accepted, "the worker's queue has no bound of its own");
   }
 

@@ -39,6 +39,7 @@ using etcdserverpb::ResponseOp;
 // Per stream. Beyond these limits reading pauses, and flow control blocks the client.
 constexpr std::size_t kMaxPendingCommands = 4096;
 constexpr std::size_t kMaxPendingBytes = std::size_t{4} << 20;
+constexpr std::size_t kSmallPipelineBytes = 16 << 10;
 // A message is proposed as a whole, while the poller serves nothing else.
 constexpr std::size_t kMaxCommandsInMessage = 4096;
 // Approximate memory of a command and its result, apart from the payload.
@@ -190,9 +191,14 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     const std::size_t bytes = encoded->request.size() + kCommandOverheadBytes;
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
     bytes_ += bytes;
-    if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
+    // A stream with little in flight may use the reserve, so that the streams that hold the bytes are
+    // rejected.
+    const auto priority = bytes_ <= kSmallPipelineBytes ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
+    if (all > raft::BoundFor(priority, backend.options.max_request_bytes_in_flight))
+      return errors::TooManyRequests();
     RaiseIfFull(backend, call_.caller(), op);
     call_.poller().raft().Propose(
+        call_.flow(),
         backend.access.AsUser(
             call_.caller().principal,
             EncodeInSession(position, encoded->kind, encoded->request, backend.options.wall_clock())),

@@ -35,6 +35,7 @@ class WatchDriver final : public StreamDriver, private Completion {
       call_.load().SetKey(range.begin);  // The hub asks before each response.
       return Authorize(range);
     });
+    stream_->SetCatchUpGate([this] { return MayCatchUp(); });
     had_user_ = !NeedsLogin();
     compacted_at_start_ = call_.backend().deps.reader.compacted_revision();
     call_.Read();
@@ -84,9 +85,45 @@ class WatchDriver final : public StreamDriver, private Completion {
   }
 
   [[nodiscard]] bool counts_own_load() const override { return true; }
-  [[nodiscard]] bool TryDetach() override { return waker_->DetachUnlessPending(); }
+  [[nodiscard]] bool TryDetach() override { return !awaits_turn_ && waker_->DetachUnlessPending(); }
 
  private:
+  class CatchUpTurn final : public Completion {
+   public:
+    explicit CatchUpTurn(WatchDriver& driver) : driver_(driver) {}
+    void OnCompletion() override { driver_.OnCatchUpTurn(); }
+
+   private:
+    WatchDriver& driver_;
+  };
+
+  // Reading old revisions takes the poller's time, which the pacer shares out.
+  bool MayCatchUp() {
+    if (std::exchange(has_turn_, false)) return true;
+    ChargeCatchUp();
+    CompletionPacer& pacer = call_.poller().catch_up();
+    if (pacer.has_budget()) {
+      step_began_ = CompletionPacer::Clock::now();
+      return true;
+    }
+    if (!std::exchange(awaits_turn_, true)) pacer.Deliver(call_.flow(), turn_);
+    return false;
+  }
+
+  void ChargeCatchUp() {
+    if (const auto began = std::exchange(step_began_, std::nullopt))
+      call_.poller().catch_up().Charge(call_.flow(), CompletionPacer::Clock::now() - *began);
+  }
+
+  void OnCatchUpTurn() {
+    awaits_turn_ = false;
+    has_turn_ = true;
+    if (!writing_) Pump();
+    has_turn_ = false;
+    MaybeRead();
+    call_.DestroyIfDone();  // May destroy this.
+  }
+
   [[nodiscard]] bool NeedsLogin() {
     return auth::NeedsLogin(call_.backend().access.Check(call_.caller(), AccessLevel::kUser));
   }
@@ -149,6 +186,7 @@ class WatchDriver final : public StreamDriver, private Completion {
 
   [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
     const std::optional<EncodedMessage> response = stream_->Take();
+    ChargeCatchUp();
     if (!response || discard_responses_) return std::nullopt;
     call_.load().Add({.sent_bytes = SizeOf(*response)});
     return EncodePieces(*response);
@@ -169,6 +207,10 @@ class WatchDriver final : public StreamDriver, private Completion {
   std::shared_ptr<Waker> waker_;
   std::unique_ptr<WatchStream> stream_;   // Null once the client has gone.
   std::optional<grpc::ByteBuffer> next_;  // Goes out after the one that is being written.
+  CatchUpTurn turn_{*this};
+  std::optional<CompletionPacer::Clock::time_point> step_began_;  // Of a catch-up step not yet charged.
+  bool awaits_turn_ = false;
+  bool has_turn_ = false;
   bool writing_ = false;
   bool had_user_ = false;           // Its credentials were accepted at some time, or none were needed.
   bool reconnecting_ = false;       // It ends once nothing is ready to send.

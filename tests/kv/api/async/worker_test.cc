@@ -4,6 +4,7 @@
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 
+#include <string>
 #include <vector>
 
 namespace cairn::kv::api {
@@ -41,6 +42,19 @@ TEST(Worker, RejectsJobsWhenTheQueueIsFull) {
   EXPECT_TRUE(worker.Run([] {}));
   EXPECT_FALSE(worker.Run([] {}));
   end.Notify();
+}
+
+TEST(Worker, AJobPassesTheBacklogOfAnotherFlow) {
+  std::string order;
+  absl::Notification queued;
+  {
+    Worker worker(100);
+    worker.Run([&] { queued.WaitForNotification(); }, {.connection = 1});
+    for (int i = 0; i < 3; ++i) worker.Run([&] { order += 'a'; }, {.connection = 1});
+    worker.Run([&] { order += 'b'; }, {.connection = 2});
+    queued.Notify();
+  }
+  EXPECT_EQ(order, "baaa");
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <string>
 #include <thread>
 #include <vector>
@@ -148,6 +149,32 @@ TEST_F(Limits, WaitingRequestsAreBoundedAndLeaveWithTheirClients) {
   first.join();
   last.join();
   EXPECT_EQ(group_.proposals(), 2U);
+}
+
+TEST_F(Limits, AnotherConnectionDisplacesAndPassesWaitingRequests) {
+  options_.max_requests_in_flight = 1;
+  options_.max_waiting_requests = 4;
+  options_.pollers = 1;
+  Start();
+  group_.Hold();
+  std::atomic<int> rejected = 0;
+  std::vector<std::thread> clients;
+  for (int i = 0; i < 5; ++i)
+    clients.emplace_back([&] { rejected += Put("k", std::string(15 << 10, 'v')).ok() ? 0 : 1; });
+  AwaitMetric("cairn_requests_waiting 4");
+  etcdserverpb::PutRequest request;
+  request.set_key("quiet");
+  RawClient quiet(port_);
+  quiet.Send(Http2Preface() + Http2Headers(1, "/etcdserverpb.KV/Put") +
+             Http2Message(1, request.SerializeAsString()));
+  EXPECT_TRUE(Eventually([&] { return rejected == 1; }));
+  AwaitMetric("cairn_requests_waiting 4");
+  group_.Release();
+  for (std::thread& client : clients) client.join();
+  etcdserverpb::RangeResponse response;
+  ASSERT_TRUE(Get("quiet", &response).ok());
+  ASSERT_EQ(response.kvs_size(), 1);
+  EXPECT_EQ(response.kvs(0).mod_revision(), 4) << "after the one in flight and one turn of the other flow";
 }
 
 TEST_F(Limits, AWriteWaitsForAnOverloadedLeader) {

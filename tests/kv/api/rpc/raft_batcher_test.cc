@@ -22,7 +22,7 @@ TEST(RaftBatcher, SubmitsRequestsTogether) {
   BatchRecordingGroup group;
   RaftBatcher requests(group);
   EXPECT_TRUE(requests.empty());
-  requests.Propose(Payload::FromString("a"), [](const auto&) {});
+  requests.Propose({}, Payload::FromString("a"), [](const auto&) {});
   requests.ReadBarrier([](const auto&) {});
   EXPECT_FALSE(requests.empty());
   EXPECT_TRUE(group.sizes.empty());
