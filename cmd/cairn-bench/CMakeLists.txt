@@ -6,8 +6,9 @@ cairn_page_files(cmd/cairn-bench/report/page_files.h cairn::bench
 cairn_library(cairn_bench_parts
   SOURCES compare/compare_report.cc compare/runner.cc compare/bench_target.cc compare/comparison_warnings.cc compare/scoped_directory.cc
           compare/loads.cc compare/external_cpu.cc compare/round_stats.cc compare/run_compare.cc compare/goals.cc
-          compare/load_driver.cc compare/trial_maintenance.cc compare/trial_failover.cc compare/trial_growth.cc compare/trial_restart.cc
-          compare/trial_sessions.cc compare/load_user.cc compare/trial_kubernetes.cc
+          compare/load_driver.cc compare/trials/maintenance.cc compare/trials/failover.cc compare/trials/growth.cc compare/trials/restart.cc
+          compare/trials/sessions.cc compare/load_user.cc compare/trials/kubernetes.cc
+          compare/trials/neighbors.cc compare/trials/secure.cc compare/trials/lease_expiry.cc load/grant_leases.cc
           kubernetes/control_plane.cc kubernetes/object_table.cc
           echo/echo_server.cc echo/run_echo.cc
           load/watcher_group.cc load/thread_utilization.cc load/closed_loop.cc load/connections.cc load/key_chooser.cc load/listener_search.cc

@@ -9,7 +9,7 @@ cairn_bench(transport_codec_bench
   DEPS cairn_transport
   PCH grpc)
 # Loads that a Python client could not make; the scripts of the same folder start them.
-cairn_binary(lease_grants SOURCES lease_grants.cc DEPS cairn_client PCH grpc)
+cairn_binary(lease_grants SOURCES lease_grants.cc DEPS cairn_bench_parts PCH grpc)
 cairn_binary(open_store SOURCES open_store.cc DEPS cairn_apply cairn_store PCH grpc)
 
 # ./dev bench --micro

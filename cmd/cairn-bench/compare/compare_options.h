@@ -24,6 +24,9 @@ struct CompareOptions {
 
   // Trial sizes; 0 skips the trial.
   int kubernetes_rounds = 3;
+  int secure_rounds = 5;
+  int neighbor_rounds = 1;
+  int expiring_leases = 100'000;
   int session_turns = 30;               // Each turn runs two loads for a quarter of `duration` each.
   std::int64_t many_keys = 1'000'000;   // For the restart and maintenance trials.
   std::int64_t most_keys = 10'000'000;  // For the growth trial.

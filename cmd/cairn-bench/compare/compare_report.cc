@@ -33,7 +33,15 @@ constexpr std::array kLoads = {Load::kPut,
                                Load::kPutGrown,
                                Load::kKubernetes,
                                Load::kPutInSession,
-                               Load::kPutWithoutSession};
+                               Load::kPutWithoutSession,
+                               Load::kPutSecure,
+                               Load::kPutPlain,
+                               Load::kFloodOfLargePuts,
+                               Load::kQuietBesideLargePuts,
+                               Load::kFloodOfSmallPuts,
+                               Load::kQuietBesideSmallPuts,
+                               Load::kFloodOfRanges,
+                               Load::kQuietBesideRanges};
 
 std::string FormatMetric(double value, Metric metric) {
   switch (metric) {

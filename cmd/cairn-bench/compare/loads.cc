@@ -27,6 +27,8 @@ struct LoadSpec {
   int watchers = 0;
   KeyOrder keys = KeyOrder::kUniform;
   std::int64_t CompareOptions::* key_space = &CompareOptions::key_space;
+  std::size_t value_size = 256;
+  std::int64_t range_size = 1000;
 };
 
 using enum Load;
@@ -70,6 +72,22 @@ constexpr std::array kLoadSpecs = {
              .name = "Puts into a grown store, zipf",
              .keys = KeyOrder::kZipf,
              .key_space = &CompareOptions::most_keys},
+    LoadSpec{.load = kFirstPage, .name = "First page of a list after that restart"},
+    LoadSpec{.load = kPutSecure, .name = "Puts with TLS and auth, 256 clients"},
+    LoadSpec{.load = kPutPlain, .name = "Puts without TLS and auth, in turns with those"},
+    LoadSpec{.load = kLeasesExpired, .name = "Expiry of many leases"},
+    LoadSpec{.load = kFloodOfLargePuts,
+             .name = "Puts of 200 KB, 512 in flight",
+             .clients = 512,
+             .value_size = 200'000},
+    LoadSpec{.load = kFloodOfSmallPuts, .name = "Puts, 8,000 in flight", .clients = 8000},
+    LoadSpec{.load = kFloodOfRanges,
+             .name = "Ranges of 10,000 keys, 256 in flight",
+             .operation = "range",
+             .range_size = 10'000},
+    LoadSpec{.load = kQuietBesideLargePuts, .name = "50 puts a second beside those large puts", .rate = 50},
+    LoadSpec{.load = kQuietBesideSmallPuts, .name = "50 puts a second beside those small puts", .rate = 50},
+    LoadSpec{.load = kQuietBesideRanges, .name = "50 puts a second beside those ranges", .rate = 50},
 };
 
 const LoadSpec& LoadSpecOf(Load load) {
@@ -126,11 +144,11 @@ LoadOptions OptionsOf(Load load, const CompareOptions& options) {
                            .duration = options.duration,
                            .warm_up = options.warm_up,
                            .key_size = 32,
-                           .value_size = 256,
+                           .value_size = spec.value_size,
                            .key_space = options.*spec.key_space,
                            .keys = spec.keys,
                            .serializable = load == kGetSerializable,
-                           .range_size = 1000,
+                           .range_size = spec.range_size,
                            .session = load == kPutInSession,
                            .watchers = spec.watchers};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);

@@ -37,6 +37,16 @@ enum class Load {
   kPutSmallZipf,
   kPutGrown,  // CompareOptions::most_keys.
   kPutGrownZipf,
+  kFirstPage,
+  kPutSecure,
+  kPutPlain,
+  kLeasesExpired,
+  kFloodOfLargePuts,
+  kFloodOfSmallPuts,
+  kFloodOfRanges,
+  kQuietBesideLargePuts,
+  kQuietBesideSmallPuts,
+  kQuietBesideRanges,
 };
 
 std::string_view NameOf(Load load);

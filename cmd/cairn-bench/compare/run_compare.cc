@@ -52,6 +52,9 @@ void MakeQuick(CompareOptions& options) {
   options.put_duration_factor = 1;
   options.pipeline_duration_factor = 1;
   options.kubernetes_rounds = 0;
+  options.secure_rounds = 0;
+  options.neighbor_rounds = 0;
+  options.expiring_leases = 0;
   options.key_space = 10'000;
   options.session_turns = 0;
   options.many_keys = 0;
@@ -61,7 +64,6 @@ void MakeQuick(CompareOptions& options) {
 
 // --quick first: options take effect in the order in which they are declared, so the others override it.
 void AddSizeFlags(CLI::App& app, CompareOptions& options) {
-  const CLI::Range keys(std::int64_t{0}, std::int64_t{1'000'000'000});
   app.add_flag_callback(
       "--quick", [&options] { MakeQuick(options); },
       "about a minute instead of 30: figures are rough, and some are left out");
@@ -74,6 +76,10 @@ void AddSizeFlags(CLI::App& app, CompareOptions& options) {
          },
          "seconds of each load (default: 5, and up to 12 times that for some; quick: 0.8)")
       ->check(CLI::Range(0.4, 3600.0));  // The slowest load has five puts a second.
+}
+
+void AddTrialFlags(CLI::App& app, CompareOptions& options) {
+  const CLI::Range keys(std::int64_t{0}, std::int64_t{1'000'000'000});
   app.add_option(
          "--many-keys", options.many_keys,
          "number of keys for memory, a restart and puts during background maintenance (default: 1,000,000, "
@@ -86,6 +92,15 @@ void AddSizeFlags(CLI::App& app, CompareOptions& options) {
   app.add_option("--kubernetes-rounds", options.kubernetes_rounds,
                  "how often the Kubernetes mix is measured (default: 3, quick: 0, left out)")
       ->check(CLI::Range(0, 100));
+  app.add_option("--secure-rounds", options.secure_rounds,
+                 "how often puts with TLS and auth and puts without take turns (default: 5, quick: 0)")
+      ->check(CLI::Range(0, 100));
+  app.add_option("--neighbor-rounds", options.neighbor_rounds,
+                 "how often a quiet client is measured beside each flood (default: 1, quick: 0)")
+      ->check(CLI::Range(0, 100));
+  app.add_option("--expiring-leases", options.expiring_leases,
+                 "number of leases that expire in one second (default: 100,000, quick: 0)")
+      ->check(CLI::Range(0, 10'000'000));
   app.add_option("--session-turns", options.session_turns,
                  "how often puts in sessions and puts without take turns (default: 30, quick: 0, left out)")
       ->check(CLI::Range(0, 10'000));
@@ -128,6 +143,7 @@ int RunCompare(int argc, char** argv) {
       "each, and compares the results with cairn's goals.",
       "cairn-bench compare");
   AddSizeFlags(app, options);
+  AddTrialFlags(app, options);
   app.add_option_function<int>(
          "--sync-delay", [&options](int millis) { options.sync_delay = std::chrono::milliseconds(millis); },
          "milliseconds that every sync of every server takes longer: a slow disk")

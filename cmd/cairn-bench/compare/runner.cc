@@ -14,7 +14,7 @@
 
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
-#include "cmd/cairn-bench/compare/trials.h"
+#include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/interrupt.h"
 #include "raft/base/status.h"
 
@@ -94,6 +94,9 @@ struct Trial {
 };
 
 constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", RunKubernetesTrial},
+                                Trial{"puts with TLS and auth", RunSecureTrial},
+                                Trial{"puts beside a flood", RunNeighborTrial},
+                                Trial{"expiring leases", RunLeaseExpiryTrial},
                                 Trial{"puts in sessions", RunSessionTrial},
                                 Trial{"memory and a restart", RunRestartTrial},
                                 Trial{"failovers", RunFailoverTrial},

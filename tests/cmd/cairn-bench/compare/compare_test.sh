@@ -4,6 +4,7 @@ set -u
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --session-turns 2 --many-keys 2000 --most-keys 20000 --failovers 1 \
+  --secure-rounds 1 --neighbor-rounds 1 --expiring-leases 100 \
   --kubernetes-rounds 1 --cairn "$2" --etcd "$2" --data "$folder" --html "$folder/page.html" >"$folder/text" ||
   { cat "$folder/text"; exit 1; }
 cat "$folder/text"
@@ -11,7 +12,8 @@ cat "$folder/text"
 failed=0
 for words in "puts, one node ÷ echo" "Kubernetes mix, TLS ÷ etcd" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
   "puts by pipelined sessions ÷ etcd’s" "memory with many keys ÷ etcd" "restart with them to a read ÷ etcd" \
-  "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms"; do
+  "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms" \
+  "puts with TLS and auth ÷ plain" "first page after a restart ÷ etcd" "expiry of many leases, ms" "quiet put p99 beside large puts, ms"; do
   grep -q "^$words .* \(reached\|missed\)$" "$folder/text" || { echo "missing: $words"; failed=1; }
 done
 # Not its goal: that is left out where a busy machine does not keep the pace.
@@ -21,7 +23,7 @@ grep -qxF "etcd version: $("$2" --version | sed -n '1{s/^etcd Version: //;p}')" 
 [ -s "$folder/page.html" ] || { echo "there is no page"; failed=1; }
 "$1" compare --quick --rounds 0 --duration 0.4 --kubernetes-rounds 1 --json --cairn "$2" --etcd "$2" --data "$folder" \
   --html "$folder/page.html" |
-  /usr/bin/python3 -c 'import json, sys; [goal] = json.load(sys.stdin)["goals"]; assert goal["ratio"] > 0' ||
-  { echo "--json has not printed the one goal, or not that alone"; failed=1; }
+  /usr/bin/python3 -c 'import json, sys; rate, cpu = json.load(sys.stdin)["goals"]; assert rate["ratio"] > 0 < cpu["ratio"]' ||
+  { echo "--json has not printed the two goals, or not those alone"; failed=1; }
 [ -z "$(find "$folder" -name 'cairn-bench-*')" ] || { echo "data are left in $folder"; failed=1; }
 exit $failed

@@ -5,7 +5,7 @@
 
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
-#include "cmd/cairn-bench/compare/trials.h"
+#include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {

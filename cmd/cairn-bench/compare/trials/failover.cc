@@ -2,7 +2,7 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/trials.h"
+#include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/prober.h"
 #include "raft/base/status.h"
 

@@ -20,8 +20,15 @@ struct TrialContext {
 absl::Status RunSessionTrial(const TrialContext& context);
 // Runs the Kubernetes mix on three members of cairn and of etcd, with mutual TLS.
 absl::Status RunKubernetesTrial(const TrialContext& context);
+// Alternates puts with mutual TLS and authentication, and without.
+absl::Status RunSecureTrial(const TrialContext& context);
+// Measures a quiet client's puts while another client floods the cluster, for cairn and etcd.
+absl::Status RunNeighborTrial(const TrialContext& context);
+// Measures the time from the first deadline of many leases until the last of their keys is deleted.
+absl::Status RunLeaseExpiryTrial(const TrialContext& context);
 
-// Measures memory and restart time of one member of cairn and of etcd, holding `many_keys`.
+// Measures memory, restart time and the first page of a list of one member of cairn and of etcd, holding
+// `many_keys`.
 absl::Status RunRestartTrial(const TrialContext& context);
 // Compares puts into a store of `most_keys` with puts into a small one.
 absl::Status RunGrowthTrial(const TrialContext& context);

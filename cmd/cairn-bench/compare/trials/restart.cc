@@ -1,14 +1,33 @@
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
-#include "cmd/cairn-bench/compare/trials.h"
+#include "cmd/cairn-bench/compare/trials/trials.h"
 #include "cmd/cairn-bench/load/listener_search.h"
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
 namespace {
+
+// Times the first page of a list of half of the keys, whose response has to count them all.
+absl::StatusOr<Clock::duration> TimeFirstPage(const Servers& servers, const LoadOptions& filled) {
+  const std::int64_t keys = filled.key_space / 2;
+  kv::client::Client client(servers.endpoints());
+  kv::client::CallOptions call;
+  call.timeout = std::chrono::minutes(1);
+  etcdserverpb::RangeRequest request;
+  request.set_key(std::string(filled.key_size, '0'));
+  CAIRN_RETURN_IF_ERROR(client.kv().Get(request, call).status());  // Connects.
+  request.set_range_end(fmt::format("{:0{}}", keys, filled.key_size));
+  request.set_limit(500);
+  const Clock::time_point began = Clock::now();
+  CAIRN_ASSIGN_OR_RETURN(const auto page, client.kv().Get(request, call));
+  if (page.count() == keys) return Clock::now() - began;
+  return absl::InternalError(fmt::format("a list counted {} keys instead of {}", page.count(), keys));
+}
 
 absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/node"));
@@ -26,6 +45,9 @@ absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
         {.process = process, .name = NameOf(process), .anonymous_bytes = usage->anonymous_bytes});
   }
   driver.Record(Load::kFirstRead, std::move(restarted));
+  CAIRN_ASSIGN_OR_RETURN(const Clock::duration first_page,
+                         TimeFirstPage(*servers, OptionsOf(Load::kFillMany, context.options)));
+  driver.Record(Load::kFirstPage, MeasurementOf({&first_page, 1}));
   return absl::OkStatus();
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/trials.h"
+#include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
