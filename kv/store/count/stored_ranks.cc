@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "kv/model/key_value.h"
 #include "kv/model/wire.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
@@ -34,6 +35,18 @@ bool TakeBoundary(std::string_view& row, RankTable& table) {
   if (last.unbounded || !next.IsAbove(last.key) || next.rank < last.rank) return false;
   table.Append(std::move(next));
   return true;
+}
+
+// Key tables are written in order, so the on-disk index then has all earlier changes too.
+absl::StatusOr<bool> IsInDiskIndex(OrderedKv& kv, RevisionId id) {
+  CAIRN_ASSIGN_OR_RETURN(const auto row, kv.Get(Family::kRevisions, schema::RevisionKey(id)));
+  if (row == nullptr) return false;
+  CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row->bytes()));
+  const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
+  if (!record) return false;
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest,
+                         schema::LatestVersion(kv, nullptr, schema::LatestKey(record->key)));
+  return latest && latest->id >= id;
 }
 
 }  // namespace
@@ -90,7 +103,9 @@ absl::StatusOr<StoredRanks> ReadRanks(OrderedKv& kv, const KvSnapshot* snapshot)
 
 absl::Status RollBackRanks(OrderedKv& kv, Revision revision, WriteBatch& batch) {
   CAIRN_ASSIGN_OR_RETURN(const StoredRanks ranks, ReadRanks(kv, nullptr));
-  if (ranks.at.main > revision) batch.Delete(Family::kMeta, kRanksRow);
+  if (ranks.at.main <= ranks.watermark) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const bool indexed, IsInDiskIndex(kv, ranks.at));
+  if (ranks.at.main > revision || !indexed) batch.Delete(Family::kMeta, kRanksRow);
   return absl::OkStatus();
 }
 

@@ -37,7 +37,8 @@ std::optional<StoredRanks> DecodeRanks(std::string_view row);
 // readable at `at`, because compaction waits for the write-behind.
 absl::StatusOr<StoredRanks> ReadRanks(OrderedKv& kv, const KvSnapshot* snapshot);
 
-// Deletes the ranks if they count changes after `revision`.
+// Deletes the ranks if they count changes after `revision`, or part of a request that an earlier release has
+// rolled back in the on-disk index.
 absl::Status RollBackRanks(OrderedKv& kv, Revision revision, WriteBatch& batch);
 
 // Adds to each rank the keys that `table` created, less those that it deleted, after `from` and up to `to`.

@@ -12,6 +12,7 @@
 
 #include "kv/model/errors.h"
 #include "kv/store/count/stored_ranks.h"
+#include "kv/store/index/index_writer.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
@@ -147,8 +148,9 @@ class RangeCounts : public testing::Test {
     return page.ok() ? page.body.count() : -1;
   }
 
-  // With key tables of about 100 keys. `edit` sees the closed store.
-  void Restart(const std::function<void(OrderedKv&, WriteBatch&)>& edit = {}) {
+  // By default with key tables of about 100 keys. `edit` sees the closed store.
+  void Restart(const std::function<void(OrderedKv&, WriteBatch&)>& edit = {},
+               const DatabaseOptions& options = TinySpans(9)) {
     if (member_ != nullptr) {
       EXPECT_TRUE(member_->database().Close().ok());
     }
@@ -159,7 +161,7 @@ class RangeCounts : public testing::Test {
       edit(*store.kv, *batch);
       EXPECT_TRUE(store.kv->Write(*batch).ok() && store.kv->FlushAll().ok());
     }
-    member_ = std::make_unique<MemberUnderTest>(store_directory_, TinySpans(9));
+    member_ = std::make_unique<MemberUnderTest>(store_directory_, options);
   }
 
   TempDirectory directory_;
@@ -248,6 +250,21 @@ TEST_F(RangeCounts, RanksOfARequestThatIsRolledBackAreRebuilt) {
   Restart([&](OrderedKv&, WriteBatch& batch) { batch.Put(Family::kMeta, schema::kStateRow, state); });
   Fill(1000, 1001);
   EXPECT_EQ(CountFrom(100, 0, 300), 901);
+}
+
+TEST_F(RangeCounts, RanksOfARequestThatAnEarlierReleaseRolledBackAndReplayedAreRebuilt) {
+  Restart();
+  Fill(0, 1000);
+  const RevisionId before = schema::EndOf(member_->reader().current_revision());
+  member_->Delete(Key(200), Key(800));
+  DatabaseOptions options = TinySpans(0);
+  options.store.key_index_bytes = 1 << 20;  // The replayed request stays in memory.
+  const auto roll_back = [&](OrderedKv& kv, WriteBatch& batch) {
+    for (std::uint64_t key = 200; key < 800; ++key)
+      ASSERT_TRUE(RollBackVersions(kv, batch, Key(key), before).ok());
+  };
+  Restart(roll_back, options);
+  for (std::uint64_t key = 150; key < 200; ++key) ASSERT_EQ(CountFrom(key, 0, 10'000), 400 - key);
 }
 
 TEST_F(RangeCounts, ARevisionOlderThanTheChangeLogIsWalkedOnce) {
