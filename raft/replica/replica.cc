@@ -78,7 +78,7 @@ void Replica::Propose(Payload command, ProposeDone done, Flow flow) {
   if (priority == Priority::kOrdinary && leader_ == self_ && TooFarBehind() && !admission_.IsQuiet(flow)) {
     return clients_.proposals.Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
   }
-  const std::size_t cost = admission_.Arrived(flow, command);
+  const std::size_t cost = admission_.Arrived(priority, flow, command);
   clients_.proposals.Add(std::move(command), std::move(done), tick_ + timeout_ticks_,
                          {.priority = priority, .flow = flow, .cost = cost});
 }
@@ -308,6 +308,7 @@ void Replica::UpdateLeader(MonotonicTime now) {
 void Replica::ProposeWaiting(MonotonicTime now) {
   sent_ |= admission_.Admit({.now = now,
                              .tick = tick_,
+                             .committed = backlog_.committed(),
                              .applied = backlog_.applied(),
                              .log_end = log_end_,
                              .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),

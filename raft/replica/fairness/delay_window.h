@@ -18,6 +18,7 @@ class DelayWindow {
     std::size_t cost = 0;
     std::size_t ahead = 0;  // The cost in flight before its last item.
     MonotonicTime began = {};
+    std::optional<MonotonicTime> committed = {};  // If that precedes its completion.
   };
 
   static constexpr std::size_t kInitialSize = 8 << 20;
@@ -32,7 +33,7 @@ class DelayWindow {
 
  private:
   // Returns the new estimate.
-  double UpdateBase(const Sample& sample, double latency, MonotonicTime now);
+  double UpdateBase(const Sample& sample, double latency, std::size_t floor, MonotonicTime now);
 
   std::size_t min_size_;
   std::size_t size_ = kInitialSize;

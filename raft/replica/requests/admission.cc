@@ -29,9 +29,10 @@ Priority PriorityOfBatch(const ForwardedProposals& batch, PriorityOf priority_of
 
 }  // namespace
 
-std::size_t Admission::Arrived(Flow flow, const Payload& command) {
+std::size_t Admission::Arrived(Priority priority, Flow flow, const Payload& command) {
   const std::size_t cost = CostOf(command.size(), parts_.options.keys_of(command.bytes()));
-  quiet_.Record(flow, cost);
+  // The keepalives of an idle client are no reason to slow a bulk load.
+  if (priority == Priority::kOrdinary) quiet_.Record(flow, cost);
   return cost;
 }
 
@@ -40,7 +41,7 @@ void Admission::Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t t
   batch.flows.resize(batch.proposals.size());
   for (std::size_t i = 0; i < batch.proposals.size(); ++i) {
     auto& [id, payload] = batch.proposals[i];
-    const std::size_t cost = Arrived(batch.flows[i], payload);
+    const std::size_t cost = Arrived(priority, batch.flows[i], payload);
     // It may arrive with a third of its timeout left (Replica::Tick()), and needs part of that to commit.
     leader_queue_.Add(priority, {.id = id,
                                  .payload = std::move(payload),

@@ -36,8 +36,8 @@ class Admission {
   // `timeout_ticks` is the request timeout.
   Admission(const Parts& parts, std::uint64_t timeout_ticks) : parts_(parts), timeout_ticks_(timeout_ticks) {}
 
-  // Counts a command towards its flow, and returns its cost.
-  std::size_t Arrived(Flow flow, const Payload& command);
+  // Counts an ordinary command towards its flow. Returns the cost of any.
+  std::size_t Arrived(Priority priority, Flow flow, const Payload& command);
   [[nodiscard]] bool IsQuiet(Flow flow) const { return quiet_.Contains(flow); }
 
   void Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t tick);

@@ -31,6 +31,8 @@ void LeaderQueue::Add(Priority priority, RoutedProposal proposal) {
   Flow flow = proposal.flow;
   if (flow.connection == 0) flow.connection = static_cast<std::uint32_t>(proposal.from.value());
   const std::size_t cost = proposal.cost;
+  if (priority == Priority::kUrgent)
+    proposal.cost = 0;  // The window does not limit it, so it must not fill it.
   lane.waiting.Push(flow, cost, std::move(proposal));
 }
 
@@ -61,6 +63,10 @@ std::vector<RoutedProposal> LeaderQueue::Select(const Turn& turn) {
 }
 
 void LeaderQueue::UpdateWindow(const Turn& turn) {
+  auto batch = std::ranges::partition_point(
+      unapplied_, [](const Batch& each) { return each.sample.committed.has_value(); });
+  for (; batch != unapplied_.end() && batch->last <= turn.committed; ++batch)
+    batch->sample.committed = turn.now;
   for (; !unapplied_.empty() && unapplied_.front().last <= turn.applied; unapplied_.pop_front()) {
     const DelayWindow::Sample& sample = unapplied_.front().sample;
     window_.Completed(sample, turn.now, quiet_.any() ? kLogDelayWithQuietFlowsMs : kLogDelayMs);
@@ -110,7 +116,7 @@ std::size_t LeaderQueue::Append(std::vector<RoutedProposal>& selected, const Tur
   const ProposeResult result = core_.Propose(proposals, time);
   DelayWindow::Sample sample{.began = turn.now};
   for (std::size_t i = 0; i < result.accepted; ++i) {
-    sample.ahead = unapplied_cost_;
+    if (selected[i].cost > 0) sample.ahead = unapplied_cost_;
     sample.cost += selected[i].cost;
     unapplied_cost_ += selected[i].cost;
   }

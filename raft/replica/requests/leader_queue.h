@@ -30,6 +30,7 @@ class LeaderQueue {
   struct Turn {
     MonotonicTime now;
     std::uint64_t tick = 0;
+    Index committed;
     Index applied;
     Index log_end;
     LogBudget budget;             // The byte limit applies to ordinary proposals only.

@@ -103,7 +103,7 @@ RoutedProposal PendingProposals::Send(Priority priority, Term term, NodeId leade
   slot.sent_at = now_;
   slot.sent_behind = sent_cost_;
   sent_bytes_ += slot.bytes;
-  sent_cost_ += slot.kind.cost;
+  sent_cost_ += slot.kind.window_cost();
   return {.id = {.origin = origin_, .sequence = sequence},
           .payload = slot.payload,
           .flow = slot.kind.flow,
@@ -138,7 +138,7 @@ bool PendingProposals::Rejected(ProposalId id, Term term, RejectedFor reason) {
 void PendingProposals::Requeue(std::uint64_t sequence) {
   Slot& slot = At(sequence);
   sent_bytes_ -= slot.bytes;
-  sent_cost_ -= slot.kind.cost;
+  sent_cost_ -= slot.kind.window_cost();
   slot.forwarded_to.reset();
   slot.state = Slot::State::kQueued;
   queues_stale_ = true;
@@ -173,7 +173,7 @@ ProposeDone PendingProposals::Committed(const EntryId& entry, ProposalId id) {
     DropFreeFront();
     return nullptr;
   }
-  window_.Completed({.cost = slot.kind.cost, .ahead = slot.sent_behind, .began = slot.sent_at}, now_,
+  window_.Completed({.cost = slot.kind.window_cost(), .ahead = slot.sent_behind, .began = slot.sent_at}, now_,
                     allowed_delay_ms_);
   ProposeDone done = Free(slot);
   DropFreeFront();
@@ -269,7 +269,7 @@ ProposeDone PendingProposals::Free(Slot& slot) {
   bytes_ -= slot.bytes;
   if (slot.state == Slot::State::kSent) {
     sent_bytes_ -= slot.bytes;
-    sent_cost_ -= slot.kind.cost;
+    sent_cost_ -= slot.kind.window_cost();
   }
   ProposeDone done = std::move(slot.done);
   slot = Slot();

@@ -45,6 +45,9 @@ class PendingProposals {
     Priority priority = Priority::kOrdinary;
     Flow flow = {};
     std::size_t cost = 1;
+
+    // The window does not limit urgent proposals, so they must not fill it.
+    [[nodiscard]] std::size_t window_cost() const { return priority == Priority::kUrgent ? 0 : cost; }
   };
   struct Next {
     Flow flow;

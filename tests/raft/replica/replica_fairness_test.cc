@@ -134,5 +134,57 @@ TEST_F(ReplicaFairness, ADeposedLeaderForwardsWhatWaitedForItsLogInOrder) {
   EXPECT_EQ(forwarded, "XYZ");
 }
 
+// A leader whose windows have adapted to a fast disk, with a busy and a quiet flow.
+class ReplicaWindows : public testing::Test {
+ protected:
+  static ReplicaOptions Options() {
+    ReplicaOptions options = OneReplica::SmallOptions();
+    options.priority_of = [](std::string_view command) {
+      return command == "urgent" ? Priority::kUrgent : Priority::kOrdinary;
+    };
+    return options;
+  }
+
+  ReplicaWindows() {
+    node_.Lead();
+    for (int i = 0; i < 300; ++i) Round(16, /*commit_ms=*/1, /*apply_ms=*/0);
+  }
+
+  // Returns the number of entries that the round completed.
+  std::uint64_t Round(int writes, std::uint64_t commit_ms, std::uint64_t apply_ms) {
+    const Index before = node_.replica.Describe().applied;
+    node_.Propose("quiet", {.connection = 2});
+    for (int i = 0; i < writes; ++i) node_.Propose("busy", {.connection = 1});
+    node_.Turn();
+    node_.Persist();
+    node_.now = MonotonicTime{node_.now.value() + commit_ms};
+    node_.AcknowledgeAll();
+    node_.Turn();
+    node_.now = MonotonicTime{node_.now.value() + apply_ms};
+    node_.Apply();
+    return node_.replica.Describe().applied.value() - before.value();
+  }
+
+  OneReplica node_{Options()};
+};
+
+TEST_F(ReplicaWindows, AModerateLoadKeepsItsRateWhenCommitsBecomeSlow) {
+  for (int i = 0; i < 20; ++i) EXPECT_GE(Round(500, /*commit_ms=*/300, /*apply_ms=*/0), 500U) << i;
+}
+
+TEST_F(ReplicaWindows, ASlowApplierGetsAShortBacklog) {
+  for (int i = 0; i < 11; ++i) Round(500, /*commit_ms=*/1, /*apply_ms=*/300);
+  EXPECT_LT(Round(500, /*commit_ms=*/1, /*apply_ms=*/300), 100U);
+}
+
+TEST_F(ReplicaWindows, UrgentCommandsLeaveThemOpen) {
+  for (std::size_t cost = 0; cost < DelayWindow::kInitialSize; cost += CostOf(0, 1)) node_.Propose("urgent");
+  node_.Turn();
+  const Index before = node_.last();
+  node_.Propose("ordinary");
+  node_.Turn();
+  EXPECT_EQ(node_.last(), Next(before));
+}
+
 }  // namespace
 }  // namespace cairn::raft
