@@ -29,6 +29,10 @@ constexpr std::size_t kMaxLoggedRejections = 64;
 // A member that is back within this time has merely restarted, and causes no warning.
 constexpr std::chrono::seconds kRestartTime{10};
 
+// A member that stops closes its streams before its listener, so a probe can come too early.
+constexpr std::chrono::milliseconds kFirstProbeRetryDelay{20};
+constexpr std::chrono::milliseconds kMaxProbeRetryDelay{2560};
+
 Environment::Severity SeverityOfRejection(std::string_view reason) {
   return reason.ends_with(kAlreadyConnected) ? Environment::Severity::kInfo : Environment::Severity::kWarning;
 }
@@ -237,7 +241,7 @@ void Peers::OnClosed(const std::shared_ptr<Exchange>& exchange, bool broken) {
     // The peer may have been removed, added and connected anew by then.
     const auto current = established_.find(exchange->link()->id());
     if (current != established_.end() && current->second == exchange) established_.erase(current);
-    if (!closed_) ProbePeer(exchange->link());
+    ProbePeer(exchange->link(), kFirstProbeRetryDelay);
   }
   if (exchange->dialled()) {
     const auto dialer = dialers_.find(exchange->peer());
@@ -267,19 +271,28 @@ void Peers::LogStreamEnd(const Exchange& exchange, bool broken) {
   }
 }
 
-void Peers::ProbePeer(const std::shared_ptr<PeerLink>& link) {
+void Peers::ProbePeer(const std::shared_ptr<PeerLink>& link, std::chrono::milliseconds retry_delay) {
+  if (closed_ || link->connected()) return;
   const std::vector<std::string> targets = Targets(link->id());
   // The peer is down only if all its addresses refuse the connection.
   auto targets_left = std::make_shared<std::size_t>(targets.size());
+  const auto on_result = [this, link, retry_delay, targets_left](ReachabilityProbe::Result result) {
+    if (closed_ || link->connected() || *targets_left == 0) return;
+    if (result == ReachabilityProbe::Result::kRefused || Sabotaged("transport-takes-slow-peer-for-dead")) {
+      if (--*targets_left == 0) environment_.events->OnStreamBroken(link->id());
+      return;
+    }
+    *targets_left = 0;
+    if (retry_delay > kMaxProbeRetryDelay) return;
+    loop_.After(retry_delay, [this, link, retry_delay] { ProbePeer(link, 2 * retry_delay); });
+  };
   for (const std::string& target : targets) {
     auto probe = std::make_shared<std::shared_ptr<ReachabilityProbe>>();
-    *probe = ReachabilityProbe::Start(
-        environment_, loop_, target, [this, link, probe, targets_left](ReachabilityProbe::Result result) {
-          probes_.erase(*probe);
-          if (Sabotaged("transport-takes-slow-peer-for-dead")) result = ReachabilityProbe::Result::kRefused;
-          if (result != ReachabilityProbe::Result::kRefused || --*targets_left > 0) return;
-          if (!closed_ && !link->connected()) environment_.events->OnStreamBroken(link->id());
-        });
+    *probe = ReachabilityProbe::Start(environment_, loop_, target,
+                                      [this, probe, on_result](ReachabilityProbe::Result result) {
+                                        probes_.erase(*probe);
+                                        on_result(result);
+                                      });
     probes_.insert(*probe);
   }
 }

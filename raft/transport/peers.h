@@ -90,7 +90,7 @@ class Peers final : public ExchangeHost {
   }
   // Brings streams and dialers in line with the members.
   void Reconcile() ABSL_LOCKS_EXCLUDED(mu_);
-  void ProbePeer(const std::shared_ptr<PeerLink>& link);
+  void ProbePeer(const std::shared_ptr<PeerLink>& link, std::chrono::milliseconds retry_delay);
   // Logs a message about a member, unless it repeats the last one since the member was connected.
   void LogOnce(NodeId id, Environment::Severity severity, const std::string& text);
   void LogStreamEnd(const Exchange& exchange, bool broken);

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 
 #include "tests/raft/transport/child_process.h"
@@ -69,6 +70,21 @@ TEST(BrokenStream, APeerThatStillListensIsNotReported) {
   b.transport->SetPeers({a.AsPeer()});
   ASSERT_TRUE(a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("connected") == 2; }));
   EXPECT_EQ(a.recorder.With([&](const Seen& seen) { return seen.broken.count(b.id()); }), 0u);
+}
+
+TEST(BrokenStream, APeerThatStopsListeningAfterTheFirstProbeIsReported) {
+  std::atomic<bool> removed = false;
+  TestMember a(1);
+  TestMember b(2);
+  b.hooks.was_removed = [&](NodeId /*id*/) { return removed.load(); };
+  testing::Connect({&a, &b});
+  removed = true;
+  b.transport->SetPeers({});
+  // By the time that a new stream is rejected, the first probe has usually had its response.
+  ASSERT_TRUE(a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("removed") > 0; }))
+      << a.recorder.notices();
+  b.Stop();
+  EXPECT_TRUE(a.recorder.WaitFor([&](const Seen& seen) { return seen.broken.contains(b.id()); }));
 }
 
 }  // namespace
