@@ -50,7 +50,11 @@ absl::Status DeleteClusterRows(OrderedKv& kv, WriteBatch& batch) {
 
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
                                            const RestoreOptions& options) {
-  const StoreOptions store_options;
+  // A replay writes in order and reads little, so a server's caches would only take memory.
+  const StoreOptions store_options{.block_cache_bytes = 32 << 20,
+                                   .memtable_bytes = 16 << 20,
+                                   .key_index_bytes = 16 << 20,
+                                   .record_cache_bytes = 1 << 20};
   DiskStoreDirectory store_directory(directory, store_options);
   store_directory.DiscardIncoming(
       [](std::string_view /*position*/) { return true; });  // Left by a killed restore.
