@@ -105,6 +105,7 @@ class DiscoveryTest(isolated.IsolatedTest):
 
     def test_errors_name_the_cause(self):
         self.assertIn("_etcd-client._tcp.db.test: no SRV record", self.call(f"{CAIRNCTL} -d db.test get k", code=1))
+        self.assertIn("du takes --depth", self.call(f"{CAIRNCTL} du -d 1", code=128))
         self.call(f"{ETCDCTL} -d db.test get k", code=1)
         self.assertIn("either", self.call(member(CAIRND, 1) + " --initial-cluster=n1=http://127.0.0.1:4001", code=2))
         for records, message in (([], "no SRV record"), ([b"\0"], "malformed"), ([bytes(7), srv("a,b", 1)], "names a host"),

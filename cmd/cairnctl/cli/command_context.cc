@@ -28,6 +28,8 @@ absl::Status CommandContext::Prepare(bool value_only) {
 
 absl::Status CommandContext::DiscoverEndpoints() {
   if (options_.discovery_srv.empty()) return absl::OkStatus();
+  if (options_.discovery_srv.find_first_not_of("0123456789") == std::string::npos)
+    return BadArguments("-d is short for --discovery-srv, which takes a domain; du takes --depth");
   CAIRN_ASSIGN_OR_RETURN(
       const std::vector<node::Url> urls,
       node::LookUpSrvUrls("etcd-client", options_.discovery_srv_name, options_.discovery_srv));
