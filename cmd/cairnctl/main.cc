@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -184,5 +185,6 @@ int Run(node::ProgramName program, const std::vector<std::string>& arguments) {
 }  // namespace cairn::ctl
 
 int main(int argc, char** argv) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   return cairn::ctl::Run(cairn::node::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
 }
