@@ -19,6 +19,8 @@ namespace {
 constexpr std::chrono::milliseconds kDiagnosisTimeout{500};
 constexpr std::chrono::seconds kDiagnosisRetryPause{1};
 constexpr std::chrono::seconds kDiagnosisLifetime{5};
+// gRPC names no error while it connects again. Short, since this also delays the report of a lost lease.
+constexpr std::chrono::milliseconds kPendingConnectWait{100};
 
 constexpr std::string_view kOfServerCertificate = "the server's certificate";
 constexpr char kServerNeedsTls[] = "the server requires TLS, and this connection is plaintext";
@@ -147,7 +149,8 @@ absl::Status WithTlsCause(const Endpoints& endpoints, const absl::Status& failur
   }
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     if (endpoints.name(i) != EndpointOf(failure)) continue;
-    const std::string message = endpoints.Connect(i, std::chrono::system_clock::now()).error_message();
+    const auto deadline = std::chrono::system_clock::now() + kPendingConnectWait;
+    const std::string message = endpoints.Connect(i, deadline).error_message();
     const std::string advice = ConnectAdvice(message);
     if (advice == kAdviceWithoutTlsCause) break;
     absl::Status explained = ToStatus(

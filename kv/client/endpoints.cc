@@ -8,26 +8,29 @@
 namespace cairn::kv::client {
 namespace {
 
-// Waits until the channel connects or fails.
+// Waits until the channel connects or fails. Returns the last state that it saw.
 //
 // gRPC advances a connection only while a thread waits on it, and reports a failure until a later attempt
 // succeeds. So a failed channel gets a short wait too, to drive any new attempt.
-bool AwaitReady(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
+grpc_connectivity_state AwaitReady(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
   constexpr std::chrono::milliseconds kReconnectWait{20};
   while (true) {
     const grpc_connectivity_state state = channel.GetState(/*try_to_connect=*/true);
-    if (state == GRPC_CHANNEL_READY) return true;
-    if (state == GRPC_CHANNEL_SHUTDOWN) return false;
+    if (state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_SHUTDOWN) return state;
     const auto until = state == GRPC_CHANNEL_TRANSIENT_FAILURE
                            ? std::min(deadline, std::chrono::system_clock::now() + kReconnectWait)
                            : deadline;
-    if (!channel.WaitForStateChange(state, until)) return false;
+    if (!channel.WaitForStateChange(state, until)) return state;
   }
 }
 
-// gRPC reveals why a channel failed only in the status of a call, so this makes a harmless one.
-std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel) {
-  if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) return "timed out";
+// gRPC reveals why a channel failed only in the status of a call, so this makes a harmless one. If the
+// channel has begun another attempt since its failure was `seen`, the call waits for that.
+std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel, grpc_connectivity_state seen) {
+  if (seen != GRPC_CHANNEL_TRANSIENT_FAILURE &&
+      channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) {
+    return "timed out";
+  }
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(100));
   pb::StatusResponse response;
@@ -47,9 +50,11 @@ Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& opti
 }
 
 grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const {
-  if (AwaitReady(*channel(endpoint), deadline)) return grpc::Status::OK;
+  const grpc_connectivity_state state = AwaitReady(*channel(endpoint), deadline);
+  if (state == GRPC_CHANNEL_READY) return grpc::Status::OK;
   const char* const what = uses_tls(endpoint) ? "cannot connect with TLS: " : "cannot connect: ";
-  const std::string cause = diagnosis_.CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint)));
+  const std::string cause =
+      diagnosis_.CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint), state));
   return {grpc::StatusCode::UNAVAILABLE, what + cause};
 }
 

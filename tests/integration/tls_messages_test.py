@@ -27,7 +27,7 @@ class MessagesTest(unittest.TestCase):
             for timeout in (1, 4, 16):
                 done = subprocess.run([os.environ["CAIRNCTL"], f"--endpoints={case[0]}", f"--dial-timeout={timeout}s", *case[1]],
                                       env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
-                if "node is running" not in done.stderr:
+                if " is running" not in done.stderr:
                     break
             return done
 
