@@ -3,6 +3,7 @@
 #include <absl/synchronization/mutex.h>
 #include <cairn_version.h>
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 
 #include <array>
 #include <cstdio>
@@ -56,4 +57,7 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace cairn::bench
 
-int main(int argc, char** argv) { return cairn::bench::Main(argc, argv); }
+int main(int argc, char** argv) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
+  return cairn::bench::Main(argc, argv);
+}

@@ -2,6 +2,7 @@
 
 #include <cairn_version.h>
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 
 #include <array>
 #include <cstdio>
@@ -54,4 +55,7 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace cairn::torture
 
-int main(int argc, char** argv) { return cairn::torture::Main(argc, argv); }
+int main(int argc, char** argv) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
+  return cairn::torture::Main(argc, argv);
+}

@@ -2,6 +2,7 @@
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <google/protobuf/stubs/common.h>
+#include <openssl/crypto.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -160,6 +161,7 @@ int Main(bool as_etcd, const std::vector<std::string>& arguments) {
 }  // namespace cairn::node
 
 int main(int argc, char** argv) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   namespace node = cairn::node;
   return node::Main(node::ProgramNameOf(argv[0]) == node::ProgramName::kEtcd, {argv + 1, argv + argc});
 }
