@@ -98,7 +98,8 @@ def measure(program, keys, seconds):
         pages = math.ceil(keys / PAGE)
         step = min(pages, math.ceil(pages * large / 2 / 1000 / seconds))
         total = listing(cluster.nodes[0], client, keys, step)
-    return [(f"cold first page of {keys} keys", cold), ("first page after a crash", killed), ("first page after a restart", stopped),
+    return [(f"cold first page of {keys} keys", cold), ("first page after a crash", killed),
+            ("first page after a restart", stopped),
             (f"page of {keys} keys", large), (f"page of {keys // 10} keys", small),
             ("all pages beside writes" + (f", sampled 1 in {step}" if step > 1 else ""), total)]
 

@@ -73,7 +73,8 @@ class TlsTest(unittest.TestCase):
             process = pathlib.Path(f"/proc/{node.process.pid}")
             for address in (node.client, node.peer):
                 host, port = address.split(":")
-                with node.context.wrap_socket(socket.create_connection((host, port), timeout=20), server_hostname=host) as connection:
+                plain = socket.create_connection((host, port), timeout=20)
+                with node.context.wrap_socket(plain, server_hostname=host) as connection:
                     connection.sendall(HTTP2_PREFACE)
                     self.assertTrue(connection.recv(9))
                     self.assertEqual(is_edge_triggered(process, connection), "libgrpc.so" not in (process / "maps").read_text())
