@@ -67,7 +67,7 @@ TEST(EncryptedObjects, NamesAWrongMissingOrUnexpectedKey) {
 TEST(EncryptedObjects, ReadsTheGoldenFile) {
   const std::string golden = CAIRN_SOURCE_DIR "/tests/kv/objects/golden";
   const auto store = OpenObjectStore({.url = golden, .key_file = golden + "/key.txt"}).value();
-  EXPECT_EQ(store->Get("encrypted.bin", 1 << 20).value(), std::string(65536, 'g') + "olden");
+  EXPECT_EQ(store->Get("encrypted.bin", 1 << 20).value(), std::string(65536, 'g').append("olden"));
 }
 
 }  // namespace
