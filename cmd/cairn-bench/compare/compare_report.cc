@@ -36,11 +36,8 @@ constexpr std::array kLoads = {Load::kPut,
                                Load::kPutWithoutSession,
                                Load::kPutSecure,
                                Load::kPutPlain,
-                               Load::kFloodOfLargePuts,
                                Load::kQuietBesideLargePuts,
-                               Load::kFloodOfSmallPuts,
                                Load::kQuietBesideSmallPuts,
-                               Load::kFloodOfRanges,
                                Load::kQuietBesideRanges};
 
 std::string FormatMetric(double value, Metric metric) {

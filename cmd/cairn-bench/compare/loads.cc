@@ -85,9 +85,10 @@ constexpr std::array kLoadSpecs = {
              .name = "Ranges of 10,000 keys, 256 in flight",
              .operation = "range",
              .range_size = 10'000},
-    LoadSpec{.load = kQuietBesideLargePuts, .name = "50 puts a second beside those large puts", .rate = 50},
-    LoadSpec{.load = kQuietBesideSmallPuts, .name = "50 puts a second beside those small puts", .rate = 50},
-    LoadSpec{.load = kQuietBesideRanges, .name = "50 puts a second beside those ranges", .rate = 50},
+    LoadSpec{.load = kQuietBesideLargePuts, .name = "50 puts a second beside 512 puts of 200 KB", .rate = 50},
+    LoadSpec{.load = kQuietBesideSmallPuts, .name = "50 puts a second beside 8,000 small puts", .rate = 50},
+    LoadSpec{
+        .load = kQuietBesideRanges, .name = "50 puts a second beside 256 ranges of 10,000 keys", .rate = 50},
 };
 
 const LoadSpec& LoadSpecOf(Load load) {

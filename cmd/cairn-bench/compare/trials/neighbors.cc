@@ -1,12 +1,14 @@
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <array>
-#include <future>
+#include <optional>
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
+#include "jepsen/cluster/process.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
@@ -22,6 +24,23 @@ constexpr std::array kNeighbors = {Neighbors{Load::kQuietBesideRanges, Load::kFl
                                    Neighbors{Load::kQuietBesideSmallPuts, Load::kFloodOfSmallPuts},
                                    Neighbors{Load::kQuietBesideLargePuts, Load::kFloodOfLargePuts}};
 
+// The load runs until it is killed.
+std::vector<std::string> FloodCommand(const LoadOptions& load, const Servers& servers) {
+  std::vector<std::string> targets;
+  for (const kv::client::Endpoint& endpoint : servers.endpoints()) targets.push_back(endpoint.target);
+  return {"/proc/self/exe",
+          load.operation,
+          fmt::format("--endpoints={}", fmt::join(targets, ",")),
+          fmt::format("--clients={}", load.clients),
+          fmt::format("--channels={}", load.channels),
+          fmt::format("--key-size={}", load.key_size),
+          fmt::format("--key-space={}", load.key_space),
+          load.operation == "range" ? fmt::format("--range-size={}", load.range_size)
+                                    : fmt::format("--value-size={}", load.value_size),
+          "--timeout=60",
+          "--duration=86400"};
+}
+
 absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
   sync();
   const CompareOptions& options = context.options;
@@ -29,24 +48,22 @@ absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, options, data.path()));
   LoadDriver driver("neighbors", target, servers->endpoints(), context.comparison);
   CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(Load::kPut, options)).status());
-  Comparison unrecorded;  // A driver is not thread-safe.
-  unrecorded.secure = context.comparison.secure;
-  LoadDriver flooder("neighbors", target, servers->endpoints(), unrecorded);
+  Comparison unrecorded;  // The flood would count as noise from another process.
+  LoadDriver beside_flood("neighbors", target, servers->endpoints(), unrecorded);
   for (const Neighbors& loads : kNeighbors) {
-    LoadOptions flood = OptionsOf(loads.flood, options);
     LoadOptions quiet = OptionsOf(loads.quiet, options);
     quiet.channels = 3;
-    quiet.timeout = flood.timeout = std::chrono::minutes(1);  // A failed request has no latency.
-    auto flooding = std::async(std::launch::async, [&] { return flooder.Run(NameOf(loads.flood), flood); });
-    CAIRN_RETURN_IF_ERROR(driver.Measure(loads.quiet, quiet));
-    absl::StatusOr<Measurement> flooded = flooding.get();
-    // The requests of the warm-up can outlast the measurement, so that none counts.
-    if (absl::IsUnavailable(flooded.status())) {
-      context.comparison.failed_trials.push_back(flooded.status());
-      continue;
-    }
-    CAIRN_RETURN_IF_ERROR(flooded.status());
-    driver.Record(loads.flood, *std::move(flooded));
+    quiet.warm_up *= 3;
+    quiet.duration *= 2;
+    quiet.timeout = std::chrono::minutes(1);  // A failed request has no latency.
+    // In one process, gRPC would queue the quiet client's responses behind the flood's.
+    jepsen::Process flood({.command = FloodCommand(OptionsOf(loads.flood, options), *servers),
+                           .log = data.path() + "/flood.log"});
+    CAIRN_RETURN_IF_ERROR(flood.Start());
+    CAIRN_ASSIGN_OR_RETURN(Measurement measurement, beside_flood.Run(NameOf(loads.quiet), quiet));
+    if (const std::optional<jepsen::ExitStatus> end = flood.PollExit())
+      return absl::InternalError(fmt::format("{}: the load {}", NameOf(loads.flood), end->description()));
+    driver.Record(loads.quiet, std::move(measurement));
   }
   return absl::OkStatus();
 }
@@ -54,6 +71,7 @@ absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
 }  // namespace
 
 absl::Status RunNeighborTrial(const TrialContext& context) {
+  if (context.options.secure) return absl::OkStatus();  // The flood has no credentials.
   for (int round = 0; round < context.options.neighbor_rounds; ++round) {
     CAIRN_RETURN_IF_ERROR(MeasureNeighbors(BenchTarget::kCairn, context));
     CAIRN_RETURN_IF_ERROR(MeasureNeighbors(BenchTarget::kEtcd, context));
