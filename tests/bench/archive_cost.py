@@ -55,6 +55,7 @@ def await_archive(options, cluster):
     """The seconds until it has the present revision."""
     start, wanted = time.monotonic(), revision(options, cluster)
     wait_for(lambda: (cluster.leader().metric("cairn_archive_revision") or 0) >= wanted, "the archive", TIMEOUT)
+    wait_for(lambda: cluster.leader().metric("cairn_archive_restorable"), "its base backup", TIMEOUT)
     return time.monotonic() - start
 
 
