@@ -4,7 +4,7 @@
 # Taken from the build files, so that a new program runs under the sanitizers without being listed.
 test_programs() { git grep -hoP '^\s*cairn_test\(\K\w+' -- '*CMakeLists.txt'; }
 # The parts that read from the network.
-export NETWORK_TESTS="raft_transport_test kv_tls_test kv_net_test kv_http_test kv_api_test kv_response_batch_test"
+export NETWORK_TESTS="raft_transport_test kv_tls_test kv_net_test kv_http_test kv_api_test kv_http2_test"
 
 passed=0
 failed=0

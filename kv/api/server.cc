@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <thread>
 #include <utility>
 
 #include "kv/api/admin/http_routes.h"
@@ -14,7 +15,7 @@
 #include "kv/api/gateway/gateway_paths.h"
 #include "kv/api/http/http_server.h"
 #include "kv/api/net/acceptor.h"
-#include "kv/api/rpc/cq_server.h"
+#include "kv/api/rpc/poller.h"
 #include "kv/api/services/diagnostics.h"
 #include "kv/api/services/dispatch.h"
 #include "raft/base/assert.h"
@@ -25,17 +26,21 @@ namespace {
 
 using api::Acceptor;
 using api::Backend;
-using api::CqServer;
 using api::Gateway;
 using api::HttpBody;
 using api::HttpRequest;
 using api::HttpResponse;
 using api::HttpRoutes;
 using api::HttpServer;
+using api::Poller;
 using api::ProbePort;
+using std::chrono::steady_clock;
 
 // File descriptors reserved for the log, the store, peers and the process itself.
 constexpr rlim_t kOwnDescriptors = 768;
+
+// How long clients get to read their last responses at shutdown; ample even on a busy machine.
+constexpr std::chrono::milliseconds kFinalResponsesTimeout{1000};
 
 int MaxDescriptor() {
   rlimit limit{};
@@ -53,23 +58,20 @@ class OnePortServer final : public ApiServer {
   ~OnePortServer() override {
     Drain(std::chrono::steady_clock::now());
     Shutdown();
+    // Each waits for Raft's callbacks. The first goes last, since its ticks end the calls that wait in a
+    // queue.
+    while (!pollers_.empty()) pollers_.pop_back();
   }
 
   absl::Status Start() {
     backend_.diagnostics = &diagnostics_;
     Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
-    for (ListenAddress& address : clients.listen) address.tls_clients = &backend_.access.tls_clients();
+    for (ListenAddress& address : clients.listen) address.prefers_http2 = address.serves_grpc;
     clients.tls_threads = backend_.options.tls_threads;
     CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(std::move(clients)));
     if (!backend_.options.listen_probes.empty()) {
       CAIRN_ASSIGN_OR_RETURN(probes_,
                              ProbePort::Start(backend_, AcceptorOptions(backend_.options.listen_probes)));
-    }
-    CAIRN_ASSIGN_OR_RETURN(grpc_, CqServer::Start(backend_, {.registered = api::RegisteredMethods(),
-                                                             .make_driver = &api::MakeDriver}));
-    if (backend_.options.gateway) {
-      gateway_ = std::make_unique<Gateway>(
-          backend_, [this](UniqueFd socket) { grpc_->AddConnection(std::move(socket), ""); });
     }
     http_ = std::make_unique<HttpServer>(
         HttpOptions(), [this](const HttpRequest& request, HttpBody body, HttpServer::Exchange exchange) {
@@ -80,12 +82,9 @@ class OnePortServer final : public ApiServer {
           });
         });
     routes_.SetPost(http_->poster());
-    acceptor_->Start(
-        [this](UniqueFd socket, const std::string& bytes) { grpc_->AddConnection(std::move(socket), bytes); },
-        [this](UniqueFd socket, std::string bytes) {
-          std::string client = backend_.access.tls_clients().AddressOf(socket.get());
-          http_->Add(std::move(socket), std::move(bytes), std::move(client));
-        });
+    StartPollers();
+    acceptor_->Start(std::bind_front(&OnePortServer::AddHttp2, this),
+                     std::bind_front(&HttpServer::Add, http_.get()));
     return absl::OkStatus();
   }
 
@@ -95,18 +94,19 @@ class OnePortServer final : public ApiServer {
     return probes_ ? probes_->ports() : std::vector<std::uint16_t>();
   }
 
-  [[nodiscard]] grpc::CompletionQueue& queue() override { return grpc_->queue(); }
   [[nodiscard]] api::Diagnostics& diagnostics() override { return diagnostics_; }
 
   void Drain(std::chrono::steady_clock::time_point deadline) override {
     if (backend_.draining.exchange(true)) return;
     backend_.leader_wait.Stop();
     if (acceptor_) acceptor_->Stop();
-    if (gateway_) gateway_->Close();
-    if (grpc_) {
-      grpc_->EndStreams();
-      grpc_->SendGoaway(acceptor_->ports(), deadline);
-    }
+    OnAllPollers([](Poller& poller) {
+      poller.http2().HoldOutput();
+      poller.EndStreams();
+    });
+    std::this_thread::sleep_for(backend_.options.goaway_delay);
+    OnAllPollers([](Poller& poller) { poller.http2().SendGoaway(); });
+    AwaitDisconnects(std::min(deadline, steady_clock::now() + kFinalResponsesTimeout));
     backend_.pending_calls.AwaitZero(deadline);
     backend_.stopping.store(true);
     backend_.pending_calls.AwaitZero(deadline);  // Requests that started before `stopping` was set.
@@ -114,15 +114,63 @@ class OnePortServer final : public ApiServer {
 
   void Shutdown() override {
     CAIRN_ASSERT(backend_.stopping.load(), "Drain() comes first");
+    if (std::exchange(shut_down_, true)) return;
     diagnostics_.Stop();
+    const auto deadline = steady_clock::now() + kFinalResponsesTimeout;
+    backend_.live_calls.AwaitZero(deadline);
     // The gateway stops first, so that its last responses reach clients before the connections are closed.
     if (gateway_) gateway_->Stop();
     if (http_) http_->Stop();
     probes_.reset();
-    if (grpc_) grpc_->Shutdown(*acceptor_);
+    OnAllPollers([](Poller& poller) { poller.http2().Linger(); });
+    AwaitDisconnects(deadline);
+    OnAllPollers([](Poller& poller) { poller.http2().CloseAll(); });
   }
 
  private:
+  void StartPollers() {
+    const ApiOptions& options = backend_.options;
+    port_.reset(
+        new api::Http2Port{.http = *http_,
+                           .loops = options.pollers,
+                           .max_message_bytes = options.receive_limit(),
+                           .max_streams = static_cast<std::uint32_t>(options.max_calls_per_connection),
+                           .memory_bytes = options.http2_memory_bytes,
+                           .ping_interval_min = options.ping_interval_min,
+                           .settings_timeout = options.half_open_deadline});
+    const auto start = [this](const char* name) -> Poller& {
+      Poller::Options poller{.name = name, .begin_call = &api::DispatchCall};
+      if (pollers_.empty()) poller.on_tick = std::bind_front(&OnePortServer::Tick, this);
+      return *pollers_.emplace_back(std::make_unique<Poller>(backend_, *port_, std::move(poller)));
+    };
+    while (pollers_.size() < options.pollers) start("cairn-poll");
+    if (options.gateway) gateway_ = std::make_unique<Gateway>(start("cairn-gateway"));
+  }
+
+  void Tick(steady_clock::time_point now) {
+    backend_.deps.hub.Tick(now);
+    backend_.lease_renewals.Tick(now);
+    backend_.leader_wait.Tick(now);
+    backend_.requests.Tick();
+    backend_.leases = backend_.deps.reader.sizes().leases;
+  }
+
+  void AddHttp2(api::AcceptedConnection connection) {
+    Poller& poller = *pollers_[next_poller_++ % backend_.options.pollers];
+    poller.loop().Post([&poller, connection = std::move(connection)]() mutable {
+      poller.http2().Add(std::move(connection));
+    });
+  }
+
+  void OnAllPollers(void (*job)(Poller&)) {
+    for (const auto& poller : pollers_) poller->Call([&] { job(*poller); });
+  }
+
+  void AwaitDisconnects(steady_clock::time_point deadline) const {
+    while (port_ && port_->connections > 0 && steady_clock::now() < deadline)
+      std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  }
+
   static bool IsForGateway(const HttpRequest& request) {
     return api::IsGatewayPath(request.path) && request.method != "OPTIONS";
   }
@@ -138,7 +186,7 @@ class OnePortServer final : public ApiServer {
     const ApiOptions& options = backend_.options;
     HttpServer::Options http;
     http.access = {.hosts = options.http_hosts, .origins = options.http_origins};
-    // Idle HTTP connections must leave descriptors for gRPC clients; with TLS each takes three.
+    // Idle HTTP connections must leave descriptors for gRPC clients.
     http.max_connections =
         std::min(options.max_http_connections,
                  std::max<std::size_t>(384, static_cast<std::size_t>(MaxDescriptor()) / 6));
@@ -160,7 +208,10 @@ class OnePortServer final : public ApiServer {
   std::unique_ptr<Gateway> gateway_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<ProbePort> probes_;  // Null unless configured.
-  std::unique_ptr<CqServer> grpc_;     // Destroyed first: waits for Raft's callbacks.
+  std::unique_ptr<api::Http2Port> port_;
+  std::vector<std::unique_ptr<Poller>> pollers_;  // The gateway's is last.
+  std::size_t next_poller_ = 0;                   // The acceptor delivers one connection at a time.
+  bool shut_down_ = false;
 };
 
 }  // namespace

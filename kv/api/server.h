@@ -10,20 +10,16 @@
 #include "kv/api/backend/dependencies.h"
 #include "kv/api/backend/options.h"
 
-namespace grpc {
-class CompletionQueue;
-}
-
 namespace cairn::kv {
 
 namespace api {
 class Diagnostics;
 }
 
-// The client port: etcd's gRPC services and a few HTTP/1.1 paths (docs/from-etcd/compatibility.md).
+// The client port: etcd's gRPC services and a few HTTP paths (docs/from-etcd/compatibility.md).
 //
-// Threads: one accepts connections, one serves HTTP, one the JSON gateway, and ApiOptions::pollers serve
-// gRPC. A request that waits for Raft blocks no thread. Also calls Hub::Tick() every 100 ms.
+// Threads: one accepts connections, one serves HTTP/1.1, one the JSON gateway, and ApiOptions::pollers serve
+// HTTP/2. A request that waits for Raft blocks no thread. Also calls Hub::Tick() every 100 ms.
 //
 // Shutdown order: Drain(), stop the Group (which completes all outstanding requests), Shutdown() (which sends
 // those responses), destroy the ApiServer, destroy its dependencies.
@@ -41,10 +37,6 @@ class ApiServer {
 
   // The same for ApiOptions::listen_probes.
   [[nodiscard]] virtual std::vector<std::uint16_t> probe_ports() const = 0;
-
-  // A poller's queue, for the process's other gRPC work; polled until destruction. Every tag must be a
-  // raft::CompletionTag that does not block.
-  [[nodiscard]] virtual grpc::CompletionQueue& queue() = 0;
 
   [[nodiscard]] virtual api::Diagnostics& diagnostics() = 0;
 

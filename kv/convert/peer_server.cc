@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/convert/compared_data.h"
 #include "kv/convert/log_transfer.h"
 #include "kv/store/schema/schema.h"

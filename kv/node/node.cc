@@ -9,8 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/net/batch_scheduling.h"
 #include "kv/api/peer/peer_services.h"
-#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/api/server.h"
 #include "kv/api/services/diagnostics.h"
 #include "kv/apply/database.h"
@@ -399,8 +400,8 @@ absl::Status Member::StartServers() {
                             : "listen-client-urls or --listen-metrics-urls");
   }
   api_ = *std::move(api);
-  CAIRN_RETURN_IF_ERROR(
-      CannotListen(transport_->Start(*replica_, &api_->queue()), "peer port", "listen-peer-urls"));
+  CAIRN_RETURN_IF_ERROR(CannotListen(transport_->Start(*replica_, kv::api::BatchScheduling()), "peer port",
+                                     "listen-peer-urls"));
   auto peer_listener = ListenForPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
   if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
   peer_listener_ = *std::move(peer_listener);

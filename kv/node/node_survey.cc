@@ -9,7 +9,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/peer_calls.h"
-#include "kv/api/protocol/wire.h"
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/telemetry/log/log.h"
@@ -198,10 +198,10 @@ void NodeSurvey::LogFindings() {
 void NodeSurvey::Serve(raft::UnaryRequest request) {
   kv::v1::SurveyState caller;
   if (request.message.Length() > kMaxSurveyBytes ||
-      !caller.ParseFromString(std::string(kv::api::Contiguous(request.message).bytes()))) {
+      !caller.ParseFromString(kv::api::ContentOf(request.message))) {
     return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed SurveyState"}, {});
   }
-  request.respond(grpc::Status::OK, kv::api::EncodeMessage(survey_.Respond(caller)));
+  request.respond(grpc::Status::OK, kv::api::ToByteBuffer(survey_.Respond(caller)));
 }
 
 absl::Status NodeSurvey::Step(const raft::TransportStats& transport) {

@@ -35,7 +35,7 @@ absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(
   for (const Url& url : urls) options.listen.emplace_back(ListenAddressOf(url, tls)).serves_http = false;
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::api::Acceptor> acceptor,
                          kv::api::Acceptor::Bind(std::move(options)));
-  acceptor->Start(std::move(add_connection), nullptr);
+  acceptor->StartRelayed(std::move(add_connection));
   return acceptor;
 }
 

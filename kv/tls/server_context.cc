@@ -6,11 +6,11 @@
 namespace cairn::tls {
 namespace {
 
-// gRPC clients offer h2 alone. curl and Go offer both, and only HTTP/1.1 serves their paths here.
 int SelectProtocol(SSL* session, const unsigned char** selected, unsigned char* selected_size,
                    const unsigned char* offered, unsigned int offered_size, void* /*argument*/) {
-  const bool serves_http = static_cast<const HandshakeState*>(SSL_get_app_data(session))->serves_http;
-  const std::string_view preferred = serves_http ? "\x08http/1.1\x02h2" : "\x02h2";
+  const auto& state = *static_cast<const HandshakeState*>(SSL_get_app_data(session));
+  const std::string_view both = state.prefers_http2 ? "\x02h2\x08http/1.1" : "\x08http/1.1\x02h2";
+  const std::string_view preferred = state.serves_http ? both : "\x02h2";
   const int result = SSL_select_next_proto(const_cast<unsigned char**>(selected), selected_size,
                                            reinterpret_cast<const unsigned char*>(preferred.data()),
                                            static_cast<unsigned>(preferred.size()), offered, offered_size);

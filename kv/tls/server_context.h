@@ -10,6 +10,7 @@ namespace cairn::tls {
 // Per-connection state for the handshake callbacks, stored as the SSL object's application data.
 struct HandshakeState {
   bool serves_http = true;
+  bool prefers_http2 = false;
   absl::Status rejection = absl::OkStatus();  // Why the client's certificate was rejected.
 };
 

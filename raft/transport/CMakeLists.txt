@@ -1,11 +1,3 @@
-cairn_library(cairn_window_updates SOURCES grpc/window_updates.cc DEPS cairn_base gRPC::grpc++ PCH grpc)
-get_target_property(grpc_file gRPC::grpc LOCATION)
-if(gRPC_VERSION MATCHES "^1[.]51[.]" AND grpc_file MATCHES "[.]a$")
-  set(take_update _ZN9grpc_core6chttp217StreamFlowControl15MaybeSendUpdateEv)
-  target_compile_definitions(cairn_window_updates PRIVATE CAIRN_GRPC_TAKE_UPDATE="${take_update}")
-  target_link_options(cairn_window_updates INTERFACE LINKER:--wrap=${take_update},--undefined=__wrap_${take_update})
-endif()
-
 cairn_library(cairn_transport
   SOURCES
     grpc/byte_stream.cc
@@ -30,7 +22,7 @@ cairn_library(cairn_transport
     transport.cc
     unary_calls.cc
     wire_convert.cc
-  DEPS cairn_base cairn_lineage cairn_proto_raft cairn_window_updates gRPC::grpc++
+  DEPS cairn_replica cairn_lineage cairn_proto_raft gRPC::grpc++
   PCH grpc)
 
 cairn_library(cairn_grpc_log SOURCES grpc/grpc_log.cc DEPS gRPC::gpr PCH none)

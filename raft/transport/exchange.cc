@@ -6,7 +6,6 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/codec.h"
-#include "raft/transport/grpc/window_updates.h"
 
 namespace cairn::raft {
 namespace {
@@ -90,7 +89,7 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     // A frame without messages is only the confirmation.
     if (established() && !frame->messages.empty()) link_->Receive(*std::move(frame), message.Length());
   }
-  if (state_ != State::kRejected) DeferSmallWindowUpdates([this] { stream_->Read(); });
+  if (state_ != State::kRejected) stream_->Read();
 }
 
 void Exchange::HandleHello(const Frame& frame) {

@@ -1,11 +1,13 @@
 #include "raft/transport/transport.h"
 
+#include <grpc/grpc.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
 #include <atomic>
+#include <mutex>
 #include <utility>
 
 #include "cairn/raft_wire.grpc.pb.h"
@@ -39,6 +41,13 @@ absl::StatusOr<std::vector<Listener>> ParseListeners(const std::vector<std::stri
   return listeners;
 }
 
+// gRPC tears itself down after its last user, which can take ten seconds if its backup poller is asleep. This
+// reference is never released.
+void KeepGrpcUp() {
+  static std::once_flag once;
+  std::call_once(once, &grpc_init);
+}
+
 // gRPC aborts if a queue with something in it is destroyed.
 void Discard(grpc::ServerCompletionQueue& queue) {
   queue.Shutdown();
@@ -60,7 +69,7 @@ struct Transport::State {
     environment.hooks = std::move(hooks);
   }
 
-  absl::Status Listen(grpc::CompletionQueue* shared_queue);
+  absl::Status Listen(absl::AnyInvocable<void()> after_poll);
   void Serve();
 
   Environment environment;
@@ -83,8 +92,9 @@ struct Transport::State {
   std::unique_ptr<grpc::Server> server;             // Destroyed first: its calls use the fields above.
 };
 
-absl::Status Transport::State::Listen(grpc::CompletionQueue* shared_queue) {
+absl::Status Transport::State::Listen(absl::AnyInvocable<void()> after_poll) {
   CAIRN_ASSIGN_OR_RETURN(listeners, ParseListeners(environment.options.listen_urls));
+  KeepGrpcUp();
   grpc::ServerBuilder builder;
   if (environment.options.external_listeners) {
     external = builder.experimental().AddExternalConnectionAcceptor(
@@ -116,7 +126,7 @@ absl::Status Transport::State::Listen(grpc::CompletionQueue* shared_queue) {
     return absl::InternalError("gRPC did not start; its log says why");
   }
   arrivals = queue.get();
-  peer_loop.Start(std::move(queue), CompletionLoop::Arrivals::kYes, shared_queue);
+  peer_loop.Start(std::move(queue), CompletionLoop::Arrivals::kYes, std::move(after_poll));
   snapshot_loop.Start(std::make_unique<grpc::CompletionQueue>(), CompletionLoop::Arrivals::kNo);
   return absl::OkStatus();
 }
@@ -143,10 +153,10 @@ Transport::Transport(TransportOptions options, TransportHooks hooks)
 
 Transport::~Transport() { Stop(); }
 
-absl::Status Transport::Start(ReplicaEvents& events, grpc::CompletionQueue* shared_queue) {
+absl::Status Transport::Start(ReplicaEvents& events, absl::AnyInvocable<void()> after_poll) {
   CAIRN_ASSERT(state_->environment.events == nullptr, "started twice");
   state_->environment.events = &events;
-  CAIRN_RETURN_IF_ERROR(state_->Listen(shared_queue));
+  CAIRN_RETURN_IF_ERROR(state_->Listen(std::move(after_poll)));
   state_->running = true;
   state_->Serve();
   return absl::OkStatus();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/any_invocable.h>
 #include <absl/status/status.h>
 
 #include <memory>
@@ -9,10 +10,6 @@
 #include "raft/replica/ports.h"
 #include "raft/transport/options.h"
 #include "raft/transport/stats.h"
-
-namespace grpc {
-class CompletionQueue;
-}
 
 namespace cairn::raft {
 
@@ -26,10 +23,10 @@ namespace cairn::raft {
 // - ForwardedProposals that were certainly not sent return as that peer's ForwardRejected, with `overloaded`;
 // - OnStreamBroken() is called if a stream broke and an immediate new connection was refused or reset.
 //
-// The thread "cairn-peers" handles connections, and streams unless Start() gets a shared queue.
+// The thread "cairn-peers" handles connections and streams.
 // "cairn-snapshot" handles snapshots and their blocking I/O. Stop() joins both. The PeerPort methods and
 // stats() are thread-safe; order is guaranteed only per calling thread. ReplicaEvents is called from both
-// threads, from the shared queue's thread, and from within Send() or Flush() for immediate rejections. It
+// threads, and from within Send() or Flush() for immediate rejections. It
 // must not wait for another event.
 class Transport final : public PeerPort {
  public:
@@ -41,9 +38,8 @@ class Transport final : public PeerPort {
   // Starts listening and dialling. `events` must outlive Stop(). InvalidArgument: a bad URL. Unavailable: the
   // address is in use or not local. After an error nothing runs. REQUIRES: called once.
   //
-  // If set, `shared_queue` carries the peer streams, which saves wake-ups (grpc/completion_loop.h). Another
-  // thread must poll it until Stop() returns, and treat each tag as a CompletionTag.
-  absl::Status Start(ReplicaEvents& events, grpc::CompletionQueue* shared_queue = nullptr);
+  // `after_poll` lets the owner adjust the scheduling of "cairn-peers", on which it runs.
+  absl::Status Start(ReplicaEvents& events, absl::AnyInvocable<void()> after_poll = nullptr);
 
   // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.
   // Idempotent.

@@ -1,7 +1,5 @@
 #include "kv/api/access/access_control.h"
 
-#include <absl/strings/str_replace.h>
-
 #include <charconv>
 
 #include "etcd/rpc.pb.h"
@@ -24,17 +22,11 @@ absl::Status CheckAgainstState(const auth::State& state, const Caller& caller, A
   return allowed || Sabotaged("auth-reads-are-not-checked") ? absl::OkStatus() : auth::PermissionDenied();
 }
 
-std::string_view MetadataValue(const grpc::ServerContext& context, const char* name) {
-  const auto found = context.client_metadata().find(name);
-  if (found == context.client_metadata().end()) return {};
-  return {found->second.data(), found->second.size()};
-}
-
 // etcd's Go client up to late 3.4 releases. Its balancer does not compile with grpc-go 1.46 or later.
-bool NeedsFirstToken(const grpc::ServerContext& context) {
+bool NeedsFirstToken(const CallContext& context) {
   constexpr std::string_view kGrpcGo = "grpc-go/1.";
-  const std::string_view api = MetadataValue(context, "client-api-version");
-  const std::string_view agent = MetadataValue(context, "user-agent");
+  const std::string_view api = context.metadata.api_version;
+  const std::string_view agent = context.metadata.user_agent;
   const std::size_t at = agent.find(kGrpcGo);
   if ((api != "3.3" && api != "3.4") || at == std::string_view::npos) return false;
   int minor = 0;
@@ -50,27 +42,22 @@ Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
   };
 }
 
-std::string_view WithoutBearer(std::string_view token) {
-  constexpr std::string_view kBearer = "Bearer ";
-  return token.starts_with(kBearer) ? token.substr(kBearer.size()) : token;
-}
-
 Caller AccessControl::OwnerOf(std::string_view token) const {
   std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
   return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
 }
 
-Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token) const {
-  if (!token.empty()) return OwnerOf(token);
-  if (!deps_.identify_by_certificate) return {};
-  std::optional<TlsClients::Client> client = tls_clients_.Find(context.peer());
-  if (!client || !client->common_name) return {};
-  if (client->common_name->empty()) return {.error = auth::PermissionDenied()};
-  return {.principal = {.user = *std::move(client->common_name)}};
+Caller AccessControl::Identify(const CallContext& context) const {
+  if (!context.metadata.token.empty()) return OwnerOf(context.metadata.token);
+  const std::optional<std::string>& common_name = context.connection->common_name;
+  if (!deps_.identify_by_certificate || !common_name) return {};
+  if (common_name->empty()) return {.error = auth::PermissionDenied()};
+  return {.principal = {.user = *common_name}};
 }
 
-AccessControl::AuthResult AccessControl::Authenticate(MethodIndex method, const grpc::ServerContext& context,
-                                                      std::string_view token) const {
+AccessControl::AuthResult AccessControl::Authenticate(const CallContext& context) const {
+  const MethodIndex method = context.method;
+  const std::string_view token = context.metadata.token;
   const AccessRule& rule = RuleFor(method);
   if (!deps_.state) return {};
   if (rule.level == AccessLevel::kNothing)
@@ -82,7 +69,7 @@ AccessControl::AuthResult AccessControl::Authenticate(MethodIndex method, const 
   if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
     return {};
 
-  AuthResult result{.caller = Identify(context, token)};
+  AuthResult result{.caller = Identify(context)};
   const Caller& caller = result.caller;
   const bool user_suffices = rule.level == AccessLevel::kPermission || rule.level == AccessLevel::kPerWatch;
   const absl::Status status =
@@ -94,12 +81,13 @@ AccessControl::AuthResult AccessControl::Authenticate(MethodIndex method, const 
   return result;
 }
 
-absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_view authorization) {
+absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_view authorization,
+                                          std::string_view address) {
   const AccessRule& rule = RuleFor(Surface::kHttp, path);
   const Caller caller =
       deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
   absl::Status status = Check(caller, rule.level);
-  Record(rule, caller, nullptr, status);
+  Record(rule, caller, address, status);
   return status;
 }
 
@@ -129,22 +117,12 @@ std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view
   return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
 }
 
-std::string AccessControl::AddressOf(const grpc::ServerContext& context) const {
-  std::string address = context.peer();
-  if (const std::optional<TlsClients::Client> client = tls_clients_.Find(address)) address = client->address;
-  if (address.starts_with("ipv")) address.erase(0, address.find(':') + 1);
-  if (address.starts_with("unix")) address = "gateway or Unix socket";
-  return absl::StrReplaceAll(address, {{"%5B", "["}, {"%5D", "]"}, {"%25", "%"}});  // gRPC escapes IPv6.
-}
-
-void AccessControl::Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
+void AccessControl::Record(const AccessRule& rule, const Caller& caller, std::string_view address,
                            const absl::Status& result, std::string_view request) {
   const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
                                        result == auth::UserHasNoPassword());
   if (denied) ++denials_;
   if (deps_.audit_log == nullptr || !(denied || rule.audited)) return;
-  const char* const port = rule.surface == Surface::kHttp ? "HTTP" : "peer port";
-  const std::string address = context == nullptr ? port : AddressOf(*context);
   deps_.audit_log->Append({.method = rule.path,
                            .user = caller.principal.user,
                            .address = address,

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <grpcpp/server_context.h>
-
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -11,7 +9,7 @@
 
 #include "kv/api/access/access_table.h"
 #include "kv/api/access/audit_log.h"
-#include "kv/api/net/tls_clients.h"
+#include "kv/api/protocol/call_context.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"
 #include "kv/auth/tokens.h"
@@ -40,7 +38,6 @@ struct Caller {
 
 // The permission that a request needs beyond its row of the access table. Not evaluated for root.
 using Requirement = std::function<absl::StatusOr<bool>(const auth::Rights&)>;
-std::string_view WithoutBearer(std::string_view token);
 
 Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
 
@@ -52,7 +49,6 @@ class AccessControl {
   [[nodiscard]] std::shared_ptr<const auth::State> state() const {
     return deps_.state ? deps_.state() : empty_;
   }
-  [[nodiscard]] TlsClients& tls_clients() { return tls_clients_; }
 
   struct AuthResult {
     Caller caller = {};
@@ -61,11 +57,10 @@ class AccessControl {
     bool may_be_stale = false;
     bool login_pending = false;  // The barrier is needed even if it must wait for a leader.
   };
-  [[nodiscard]] AuthResult Authenticate(MethodIndex method, const grpc::ServerContext& context,
-                                        std::string_view token) const;
+  [[nodiscard]] AuthResult Authenticate(const CallContext& context) const;
 
   // Authorizes an HTTP path outside the gateway, by token only. Records a denial.
-  absl::Status AuthorizeHttp(std::string_view path, std::string_view authorization);
+  absl::Status AuthorizeHttp(std::string_view path, std::string_view authorization, std::string_view address);
 
   // kPermission and kPerWatch without a requirement are denied to all but root.
   [[nodiscard]] absl::Status Check(const Caller& caller, AccessLevel level,
@@ -80,19 +75,17 @@ class AccessControl {
 
   // Describes a request for Record(); empty unless the audit log needs it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
-  // Counts a denial and writes an audit record if due. `context` is null on the peer port and for HTTP.
-  void Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
+  // Counts a denial and writes an audit record if due.
+  void Record(const AccessRule& rule, const Caller& caller, std::string_view address,
               const absl::Status& result, std::string_view request = {});
-  [[nodiscard]] std::string AddressOf(const grpc::ServerContext& context) const;
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
 
  private:
   [[nodiscard]] Caller OwnerOf(std::string_view token) const;
-  [[nodiscard]] Caller Identify(const grpc::ServerContext& context, std::string_view token) const;
+  [[nodiscard]] Caller Identify(const CallContext& context) const;
 
   const AuthDependencies& deps_;
   const std::shared_ptr<const auth::State> empty_ = std::make_shared<auth::State>();
-  TlsClients tls_clients_;
   std::atomic<std::uint64_t> denials_{0};
 };
 

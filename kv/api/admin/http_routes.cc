@@ -9,8 +9,8 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/admin/metrics_text.h"
 #include "kv/api/admin/status_page.h"
+#include "kv/api/http/gzip.h"
 #include "kv/api/protocol/errors.h"
-#include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -57,7 +57,17 @@ std::string AlarmIn(const Alarms& alarms, const std::vector<std::string>& exclud
   return "";
 }
 
-std::string StoppingFailure() { return std::string(MessageOf(errors::Stopped())); }
+std::string FailureOf(const absl::Status& status) { return std::string(MessageOf(status)); }
+
+HttpResponse MetricsResponse(const HttpRequest& request, std::string text) {
+  HttpResponse response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
+                        .body = std::move(text),
+                        .headers = {{"Vary", "Accept-Encoding"}}};
+  if (!AcceptsGzip(request.Header("accept-encoding"))) return response;
+  response.body = Gzip(response.body);
+  response.headers.emplace_back("Content-Encoding", "gzip");
+  return response;
+}
 
 }  // namespace
 
@@ -89,9 +99,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   if (path == "/readyz") return Checks(request, ReadyzChecks(), std::move(respond));
   if (livez) return Checks(request, {*livez}, std::move(respond));
   if (readyz) return Checks(request, {*readyz}, std::move(respond));
-  respond({.content_type = "text/plain; version=0.0.4; charset=utf-8",
-           .body = MetricsText(backend_),
-           .headers = {}});
+  respond(MetricsResponse(request, MetricsText(backend_)));
 }
 
 HttpResponse HttpRoutes::Version() const {
@@ -112,24 +120,18 @@ HttpResponse HttpRoutes::HealthResponse(const std::string& reason) {
   return response;
 }
 
-std::string HttpRoutes::CorruptionCause() const {
-  return backend_.deps.corruption_state == nullptr ? std::string()
-                                                   : backend_.deps.corruption_state->finding();
-}
-
 void HttpRoutes::Health(const HttpRequest& request, HttpServer::Respond respond) {
-  if (std::string cause = CorruptionCause(); !cause.empty()) {
-    return respond(HealthResponse("DATA DAMAGED: " + cause));
-  }
+  const MemberHealth health = backend_.health();
+  if (!health.corruption.empty()) return respond(HealthResponse("DATA DAMAGED: " + health.corruption));
   if (std::string alarm = AlarmIn(*backend_.deps.alarms(), request.QueryValues("exclude")); !alarm.empty()) {
     return respond(HealthResponse(alarm));
   }
-  if (backend_.draining.load()) return respond(HealthResponse(RangeError(StoppingFailure())));
+  if (!health.running.ok()) return respond(HealthResponse(RangeError(FailureOf(health.running))));
   const std::vector<std::string> serializable = request.QueryValues("serializable");
   if (Contains(serializable, "true")) {
     return respond(HealthResponse(RangeError(ReadOneKey())));
   }
-  if (!backend_.deps.group.has_leader()) return respond(HealthResponse("RAFT NO LEADER"));
+  if (!health.leader.ok()) return respond(HealthResponse("RAFT NO LEADER"));
   AfterReadBarrier([this, respond = std::move(respond)](std::string failure) mutable {
     if (failure.empty()) failure = ReadOneKey();
     respond(HealthResponse(RangeError(failure)));
@@ -149,8 +151,7 @@ std::string HttpRoutes::ReadOneKey() const {
 
 void HttpRoutes::AfterReadBarrier(absl::AnyInvocable<void(std::string)> next) {
   CAIRN_ASSERT(post_ != nullptr, "SetPost() comes first");
-  if (const absl::Status keys = backend_.CheckHasKeys(); !keys.ok())
-    return next(std::string(MessageOf(keys)));
+  if (const absl::Status keys = backend_.health().keys; !keys.ok()) return next(std::string(MessageOf(keys)));
   backend_.deps.group.ReadBarrier([post = post_, next = std::move(next)](absl::Status status) mutable {
     post([next = std::move(next), status = std::move(status)]() mutable {
       next(status.ok() ? std::string() : std::string(MessageOf(ToEtcdError(status))));
@@ -164,7 +165,7 @@ std::string HttpRoutes::RunCheck(const std::string& name) const {
     return backend_.IsLearner() ? "this member is a learner" : "";
   }
   // data_corruption
-  if (std::string cause = CorruptionCause(); !cause.empty()) return cause;
+  if (std::string cause = backend_.health().corruption; !cause.empty()) return cause;
   return backend_.deps.alarms()->Has(AlarmType::kCorrupt) ? "alarm activated: CORRUPT" : "";
 }
 
@@ -190,8 +191,9 @@ void HttpRoutes::Checks(const HttpRequest& request, std::vector<std::string> nam
   const bool linearizable =
       std::find(names.begin(), names.end(), std::string(kLinearizableRead)) != names.end();
   if (!linearizable) return finish("");
-  if (backend_.draining.load()) return finish(StoppingFailure());
-  if (!backend_.deps.group.has_leader()) return finish(std::string(MessageOf(errors::NoLeader())));
+  const MemberHealth health = backend_.health();
+  if (!health.running.ok()) return finish(FailureOf(health.running));
+  if (!health.leader.ok()) return finish(FailureOf(health.leader));
   AfterReadBarrier([finish = std::move(finish)](const std::string& failure) mutable { finish(failure); });
 }
 

@@ -32,8 +32,7 @@ class HttpRoutes {
   void Checks(const HttpRequest& request, std::vector<std::string> names, HttpServer::Respond respond);
   [[nodiscard]] HttpResponse Version() const;
   [[nodiscard]] HttpResponse HealthResponse(const std::string& reason);
-  [[nodiscard]] std::string CorruptionCause() const;  // Empty unless this member's data is corrupt.
-  [[nodiscard]] std::string ReadOneKey() const;       // Returns the error text; empty on success.
+  [[nodiscard]] std::string ReadOneKey() const;  // Returns the error text; empty on success.
   [[nodiscard]] std::string RunCheck(const std::string& name) const;
   // Calls `next` on the server's thread with the error text, which is empty on success.
   void AfterReadBarrier(absl::AnyInvocable<void(std::string)> next);

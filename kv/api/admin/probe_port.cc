@@ -33,11 +33,8 @@ ProbePort::ProbePort(Backend& backend)
 absl::StatusOr<std::unique_ptr<ProbePort>> ProbePort::Start(Backend& backend, Acceptor::Options options) {
   std::unique_ptr<ProbePort> port(new ProbePort(backend));
   CAIRN_ASSIGN_OR_RETURN(port->acceptor_, Acceptor::Bind(std::move(options)));
-  port->acceptor_->Start(
-      [](const UniqueFd& /*socket*/, const std::string& /*bytes*/) {},  // gRPC is for the client port.
-      [&http = port->http_](UniqueFd socket, std::string bytes) {
-        http.Add(std::move(socket), std::move(bytes));
-      });
+  port->acceptor_->Start([](const AcceptedConnection& /*connection*/) {},  // HTTP/2 is for the client port.
+                         std::bind_front(&HttpServer::Add, &port->http_));
   return port;
 }
 

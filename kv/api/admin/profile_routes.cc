@@ -52,7 +52,8 @@ void ProfileRoutes::Handle(const HttpRequest& request, const HttpServer::Exchang
     return exchange.Respond({.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET"}}});
   if (const absl::Status served = CheckPhase(Surface::kHttp, kProfileRoot, backend_.phase()); !served.ok())
     return exchange.Respond(ProfileError(503, MessageOf(served)));
-  const absl::Status permitted = backend_.access.AuthorizeHttp(kProfileRoot, request.Header("authorization"));
+  const absl::Status permitted =
+      backend_.access.AuthorizeHttp(kProfileRoot, request.Header("authorization"), request.client);
   if (!permitted.ok()) {
     return exchange.Respond(
         ProfileError(absl::IsPermissionDenied(permitted) ? 403 : 401,

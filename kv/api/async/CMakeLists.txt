@@ -1,4 +1,1 @@
-cairn_library(cairn_api_async
-  SOURCES completion_queue.cc worker.cc
-  DEPS cairn_api_net cairn_replica cairn_transport gRPC::grpc++
-  PCH grpc)
+cairn_library(cairn_api_async SOURCES completion_queue.cc worker.cc DEPS cairn_api_net cairn_replica)

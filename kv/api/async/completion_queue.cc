@@ -10,25 +10,15 @@ void CompletionQueue::Push(Completion& completion) {
     completion.next_ = seen;
   } while (!newest_.compare_exchange_weak(seen, &completion, std::memory_order_acq_rel,
                                           std::memory_order_relaxed));
-  // The thread that found the list empty owns the alarm until the poller has drained it. A past deadline
-  // fires within this call, without the timer thread.
-  if (seen == nullptr) {
-    alarm_.Set(&queue_, gpr_time_0(GPR_CLOCK_REALTIME), static_cast<raft::CompletionTag*>(this));
-  }
+  if (seen == nullptr) loop_.Post([this] { woken_ = true; });
 }
 
-void CompletionQueue::Complete(bool /*ok*/) {
-  Completion* seen = nullptr;
-  do {
-    Deliver(newest_.exchange(&draining_marker_, std::memory_order_acq_rel));
-    seen = &draining_marker_;
-  } while (!newest_.compare_exchange_strong(seen, nullptr, std::memory_order_acq_rel));
-}
-
-void CompletionQueue::Deliver(Completion* completion) {
+void CompletionQueue::Deliver() {
+  if (!std::exchange(woken_, false)) return;
+  Completion* completion = newest_.exchange(nullptr, std::memory_order_acq_rel);
   // Reverses the list to deliver the oldest first.
   Completion* in_order = nullptr;
-  while (completion != nullptr && completion != &draining_marker_) {
+  while (completion != nullptr) {
     Completion* const older = std::exchange(completion->next_, in_order);
     in_order = completion;
     completion = older;

@@ -1,11 +1,8 @@
 #pragma once
 
-#include <grpcpp/alarm.h>
-#include <grpcpp/grpcpp.h>
-
 #include <atomic>
 
-#include "kv/api/async/callback_tag.h"
+#include "kv/api/net/event_loop.h"
 
 namespace cairn::kv::api {
 
@@ -22,36 +19,22 @@ class Completion {
   Completion* next_ = nullptr;
 };
 
-// Passes finished work from other threads to the poller of a grpc::CompletionQueue. Only the first push of a
-// batch wakes the poller, with an expired grpc::Alarm: a wake-up costs the applier microseconds, a push
-// nanoseconds. Finishing RPCs on the applier would put all of gRPC's work on that one thread.
-class CompletionQueue final : private raft::CompletionTag {
+// Passes finished work from other threads to a poller. Only the first push of a batch wakes its loop: a
+// wake-up costs the applier microseconds, a push nanoseconds.
+class CompletionQueue {
  public:
-  explicit CompletionQueue(grpc::CompletionQueue& queue) : queue_(queue) {}
+  explicit CompletionQueue(EventLoop& loop) : loop_(loop) {}
 
-  // Any thread. `completion` must not be moved or pushed again until its OnCompletion() is called. REQUIRES:
-  // the gRPC queue is not shut down.
+  // Any thread. `completion` must not be moved or pushed again until its OnCompletion() is called.
   void Push(Completion& completion);
-
-  // Whether `tag`, from the gRPC queue, is this queue's wake-up.
-  [[nodiscard]] bool Owns(const void* tag) const {
-    return tag == static_cast<const raft::CompletionTag*>(this);
-  }
+  // Delivers one batch, oldest first, if the loop has been woken for it.
+  void Deliver();
 
  private:
-  // Ends the list while the poller drains it, so that concurrent pushes set no alarm.
-  class DrainingMarker final : public Completion {
-    void OnCompletion() override {}
-  };
-
-  void Complete(bool ok) override;
-  void Deliver(Completion* completion);
-
-  grpc::CompletionQueue& queue_;
-  grpc::Alarm alarm_;
-  // Newest first. Invariant: not null if and only if the alarm is set and its event has not been handled.
+  EventLoop& loop_;
   std::atomic<Completion*> newest_{nullptr};
-  DrainingMarker draining_marker_;
+  // Delivery waits for the wake-up, or the poller could end while a Push() still uses its loop.
+  bool woken_ = false;
 };
 
 }  // namespace cairn::kv::api

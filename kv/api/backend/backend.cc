@@ -8,6 +8,13 @@ namespace cairn::kv::api {
 
 MemberPhase Backend::phase() const { return deps.phase ? deps.phase() : MemberPhase::kIndependent; }
 
+MemberHealth Backend::health() const {
+  return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
+          .running = draining.load() ? errors::Stopped() : absl::OkStatus(),
+          .keys = CheckHasKeys(),
+          .leader = deps.group.has_leader() ? absl::OkStatus() : errors::NoLeader()};
+}
+
 absl::Status Backend::CheckHasKeys() const {
   return CheckPhase(Surface::kClientRpc, "/etcdserverpb.KV/Range", phase());
 }

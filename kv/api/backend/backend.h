@@ -15,8 +15,6 @@
 #include "kv/api/backend/options.h"
 #include "kv/api/backend/queue_index.h"
 #include "kv/api/backend/request_queue.h"
-#include "kv/api/backend/response_gate.h"
-#include "kv/api/backend/response_handoff.h"
 #include "kv/api/backend/rpc_metrics.h"
 #include "kv/api/protocol/methods.h"
 #include "kv/api/protocol/wire.h"
@@ -31,6 +29,16 @@ class Diagnostics;
 
 // Each backup pins a checkpoint and competes for the disk.
 inline constexpr int kMaxBackups = 2;
+
+// What /health, /readyz and gRPC's health service report. Each selects the parts that etcd's would.
+struct MemberHealth {
+  [[nodiscard]] bool serving() const { return corruption.empty() && running.ok() && keys.ok(); }
+
+  std::string corruption;  // The finding, if this member's data is corrupt.
+  absl::Status running;
+  absl::Status keys;
+  absl::Status leader;
+};
 
 // The state that all calls share: dependencies, limits, workers and counters. One per ApiServer; outlives its
 // calls. Thread-safe.
@@ -51,6 +59,7 @@ struct Backend {
   // serializable read needs a read barrier.
   [[nodiscard]] bool IsUninitialized() const;
 
+  [[nodiscard]] MemberHealth health() const;
   [[nodiscard]] MemberPhase phase() const;
   // Fails while the cluster loads etcd's data, or follows etcd without this member.
   [[nodiscard]] absl::Status CheckHasKeys() const;
@@ -66,7 +75,6 @@ struct Backend {
   // Accounts for responses being built or sent.
   ResponseMemory& response_memory =
       deps.response_memory != nullptr ? *deps.response_memory : own_response_memory;
-  ResponseHandoff handoff;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
   usage::LoadMeter load;
@@ -102,9 +110,8 @@ struct Backend {
   // A request is counted in `pending_calls` before it reads `stopping`. So once this is set and the count
   // reaches zero, all further requests are rejected.
   std::atomic<bool> stopping{false};
-  ResponseGate gate;
   CallCount pending_calls;             // Unary requests without a response yet.
-  CallCount live_calls;                // Calls that gRPC has not finished, streams included.
+  CallCount live_calls;                // Calls that have not ended, streams included.
   std::atomic<std::size_t> leases{0};  // Number of leases at the last tick.
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.

@@ -46,7 +46,7 @@ struct ApiOptions {
   };
   std::optional<Profiler> profiler = std::nullopt;  // Enables /debug/pprof. Needs ApiDependencies::tracer.
 
-  // The allowed Host names and CORS origins of HTTP/1.1 requests. "*" allows all.
+  // The allowed Host names and CORS origins of requests other than gRPC. "*" allows all.
   std::vector<std::string> http_hosts = {"*"};
   std::vector<std::string> http_origins = {"*"};
   bool gateway = true;  // Enables the JSON gateway.
@@ -89,16 +89,15 @@ struct ApiOptions {
   int max_calls_per_connection = 65536;
   // A client that pings more often is disconnected. Go's clients ping every 10 s, idle watches too.
   std::chrono::milliseconds ping_interval_min = std::chrono::seconds(5);
-  // gRPC's memory quota for all connections; beyond it, gRPC drops streams and connections.
-  std::size_t grpc_memory_bytes = std::size_t{1} << 30;
+  // For HTTP/2 streams and their buffered input (Http2Port).
+  std::size_t http2_memory_bytes = std::size_t{1} << 30;
   // Connections whose protocol is not yet known. The descriptor limit bounds the others.
   std::size_t max_half_open_connections = 1024;
   std::chrono::milliseconds half_open_deadline = std::chrono::seconds(10);
   std::size_t max_http_connections = 4096;
   std::size_t http_buffer_bytes = 64 << 20;  // For the gateway's request bodies, and again for other buffers.
 
-  // How long Drain() holds responses before it sends GOAWAY, whatever its deadline. On a nearby network,
-  // requests in transit arrive within this time; later ones fail as if the member had died.
+  // How long Drain() holds responses before it sends GOAWAY, whatever its deadline.
   std::chrono::milliseconds goaway_delay{20};
   std::chrono::milliseconds election_timeout{600};  // Interval of leader checks for `hasleader` streams.
 

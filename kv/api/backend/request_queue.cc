@@ -62,18 +62,16 @@ bool RequestQueue::MaybeDisplaceFor(raft::Flow flow, std::size_t bytes) {
   return true;
 }
 
-bool RequestQueue::Wait(raft::Flow flow, ReceivedMessage& request, const std::atomic<bool>& cancelled,
-                        Wake wake) {
-  const std::size_t bytes = request.bytes().size();
+bool RequestQueue::Wait(raft::Flow flow, Bytes& request, const std::atomic<bool>& cancelled, Wake wake) {
+  const std::size_t bytes = request.view.size();
   if (waiting() >= options_.max_waiting_requests && !MaybeDisplaceFor(flow, bytes)) return false;
   const bool spill = bytes >= kSpilledRequestBytes &&
                      waiting_memory_bytes_.load() + bytes > options_.max_request_bytes_in_flight;
   if (spill) {
-    EncodedMessage message = {Bytes{.owner = nullptr, .view = request.bytes()}};
+    EncodedMessage message = {Bytes{.owner = nullptr, .view = request.view}};
     if (!files_.Spill(message).ok()) return false;
-    request.owner = SliceOf(message.front());
+    request = std::move(message.front());
   } else {
-    request.owner = grpc::Slice(request.bytes().data(), bytes);
     waiting_memory_bytes_ += bytes;
   }
   {

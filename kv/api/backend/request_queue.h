@@ -31,11 +31,10 @@ class RequestQueue {
 
   // False: the request has to Wait().
   [[nodiscard]] bool TryEnter(std::size_t bytes, raft::Priority priority);
-  // Queues the request and moves it out of gRPC's buffers: to memory, or to a file once waiting requests
+  // Queues the request, and moves it to a file once waiting requests
   // exceed the in-flight byte limit. Returns false, without calling `wake`, if there is no space and no
   // heavier flow to take it from. `cancelled` must stay valid until `wake` is called.
-  [[nodiscard]] bool Wait(raft::Flow flow, ReceivedMessage& request, const std::atomic<bool>& cancelled,
-                          Wake wake);
+  [[nodiscard]] bool Wait(raft::Flow flow, Bytes& request, const std::atomic<bool>& cancelled, Wake wake);
   // Must be called for every admitted request.
   void Leave(std::size_t bytes);
 

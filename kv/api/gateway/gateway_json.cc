@@ -6,7 +6,6 @@
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver.h>
 #include <google/protobuf/util/type_resolver_util.h>
-#include <grpcpp/support/proto_buffer_reader.h>
 
 #include <algorithm>
 #include <array>
@@ -18,6 +17,7 @@
 #include "etcd/v3lock.pb.h"
 #include "kv/api/gateway/gateway_prune.h"
 #include "kv/api/http/http_response.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -143,8 +143,8 @@ std::string Dump(const nlohmann::ordered_json& json) {
 
 }  // namespace
 
-absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json) {
-  if (json == "null") return grpc::ByteBuffer(nullptr, 0);  // An empty message, as in etcd.
+absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json) {
+  if (json == "null") return Bytes::Own("");  // An empty message, as in etcd.
   if (!json.starts_with('{')) return NotAMessage();
   const Types& types = TypesOf(method);
   absl::StatusOr<std::string> bytes = Encode(types, json);
@@ -153,14 +153,16 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
     if (pruned.ok()) bytes = Encode(types, *pruned);
   }
   if (!bytes.ok()) return bytes.status();
-  const grpc::Slice slice(*bytes);
-  return grpc::ByteBuffer(&slice, 1);
+  return Bytes::Own(*std::move(bytes));
 }
 
-absl::Status AppendResponseJson(MethodIndex method, grpc::ByteBuffer response, std::string& out) {
+absl::Status AppendResponseJson(MethodIndex method, const EncodedMessage& response, std::string& out) {
+  std::string bytes;
+  bytes.reserve(SizeOf(response));
+  for (const Bytes& piece : response) bytes += piece.view;
   // Base64 adds a third, and large responses consist mostly of bytes fields.
-  out.reserve(out.size() + response.Length() + response.Length() / 2 + 256);
-  grpc::ProtoBufferReader in(&response);
+  out.reserve(out.size() + bytes.size() + bytes.size() / 2 + 256);
+  pb::io::ArrayInputStream in(bytes.data(), static_cast<int>(bytes.size()));
   return Decode(TypesOf(method).response, in, out);
 }
 

@@ -3,13 +3,13 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <google/protobuf/descriptor.h>
-#include <grpcpp/support/byte_buffer.h>
 
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "kv/api/protocol/methods.h"
+#include "kv/model/bytes.h"
 
 namespace cairn::kv::api {
 
@@ -18,10 +18,10 @@ namespace cairn::kv::api {
 // fields are ignored. Thread-safe.
 
 // InvalidArgument if `json` is not a request of `method`.
-absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json);
+absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json);
 
 // Appends the JSON of a response to `out`.
-absl::Status AppendResponseJson(MethodIndex method, grpc::ByteBuffer response, std::string& out);
+absl::Status AppendResponseJson(MethodIndex method, const EncodedMessage& response, std::string& out);
 
 // The same for any encoded message.
 absl::Status AppendMessageJson(const google::protobuf::Descriptor& type, std::string_view message,

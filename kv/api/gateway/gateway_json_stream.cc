@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kv/api/gateway/gateway_json.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/model/wire.h"
 #include "raft/base/status.h"
 
@@ -19,10 +20,10 @@ absl::Status MalformedResponse() { return absl::InternalError("the response is n
 
 }  // namespace
 
-JsonStream::JsonStream(const google::protobuf::Descriptor& type, const grpc::ByteBuffer& message,
+JsonStream::JsonStream(const google::protobuf::Descriptor& type, EncodedMessage message,
                        std::size_t piece_bytes)
-    : piece_bytes_(piece_bytes) {
-  open_.push_back({.type = &type, .end = message.Dump(&slices_).ok() ? message.Length() : 0});
+    : piece_bytes_(piece_bytes), parts_(std::move(message)) {
+  open_.push_back({.type = &type, .end = SizeOf(parts_)});
 }
 
 absl::Status JsonStream::AppendPiece(std::string& out) {
@@ -142,13 +143,13 @@ std::optional<std::uint64_t> JsonStream::ReadVarint(std::string& encoded) {
 void JsonStream::Read(std::size_t bytes, std::string& out) {
   position_ += bytes;
   while (bytes > 0) {
-    grpc::Slice& slice = slices_[slice_];
-    const std::size_t some = std::min(bytes, slice.size() - offset_);
-    out.append(reinterpret_cast<const char*>(slice.begin()) + offset_, some);
+    const std::string_view part = parts_[part_].view;
+    const std::size_t some = std::min(bytes, part.size() - offset_);
+    out.append(part, offset_, some);
     bytes -= some;
     offset_ += some;
-    if (offset_ < slice.size()) break;
-    ++slice_;
+    if (offset_ < part.size()) break;
+    ++part_;
     offset_ = 0;
   }
 }

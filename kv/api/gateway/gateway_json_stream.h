@@ -2,14 +2,14 @@
 
 #include <absl/status/status.h>
 #include <google/protobuf/descriptor.h>
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/slice.h>
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "kv/model/bytes.h"
 
 namespace cairn::kv::api {
 
@@ -19,8 +19,7 @@ class JsonStream {
  public:
   // A piece has at least `piece_bytes`, unless it is the last, and a few times that at most.
   // REQUIRES: the elements of a repeated field are adjacent in `message`.
-  JsonStream(const google::protobuf::Descriptor& type, const grpc::ByteBuffer& message,
-             std::size_t piece_bytes);
+  JsonStream(const google::protobuf::Descriptor& type, EncodedMessage message, std::size_t piece_bytes);
 
   [[nodiscard]] bool begun() const { return begun_; }
   [[nodiscard]] bool done() const { return open_.empty(); }
@@ -49,9 +48,9 @@ class JsonStream {
   void Read(std::size_t bytes, std::string& out);
 
   const std::size_t piece_bytes_;
-  std::vector<grpc::Slice> slices_;
-  std::size_t slice_ = 0;
-  std::size_t offset_ = 0;    // In that slice.
+  EncodedMessage parts_;
+  std::size_t part_ = 0;
+  std::size_t offset_ = 0;    // In that part.
   std::size_t position_ = 0;  // In the message.
   bool begun_ = false;
   std::vector<OpenMessage> open_;  // The outermost first.

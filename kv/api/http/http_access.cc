@@ -33,4 +33,10 @@ std::string HttpAccess::AllowedOrigin(const HttpRequest& request) const {
   return !origin.empty() && Has(origins, origin) ? std::string(origin) : std::string();
 }
 
+bool HttpAccess::AllowsOrigin(const HttpRequest& request) const {
+  const std::string_view origin = request.Header("origin");
+  return origin.empty() || !AllowedOrigin(request).empty() ||
+         origin.ends_with("://" + std::string(request.Header("host")));
+}
+
 }  // namespace cairn::kv::api

@@ -17,6 +17,8 @@ struct HttpAccess {
 
   // The value of Access-Control-Allow-Origin; empty if the origin is not allowed.
   [[nodiscard]] std::string AllowedOrigin(const HttpRequest& request) const;
+  // Whether the request has no origin, an allowed one, or that of this server.
+  [[nodiscard]] bool AllowsOrigin(const HttpRequest& request) const;
 };
 
 }  // namespace cairn::kv::api

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <tuple>
 #include <utility>
 
+#include "kv/api/http/websocket_connection.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::api {
@@ -16,33 +16,16 @@ namespace {
 constexpr std::size_t kHttpReadBytes = 16 << 10;
 constexpr std::size_t kMaxDiscardedBodyBytes = 64 << 10;
 constexpr std::size_t kWriteProgressBytes = 1 << 20;  // Restarts the write timeout.
-constexpr std::chrono::seconds kLingerTimeout{2};
+constexpr std::chrono::seconds kHttpLingerTimeout{2};
 constexpr std::chrono::milliseconds kDisconnectPollInterval{250};
-constexpr std::chrono::milliseconds kBodyBudgetPollInterval{10};
-
-struct BodyReservation {
-  explicit BodyReservation(std::shared_ptr<std::atomic<std::size_t>> with_all) : all(std::move(with_all)) {}
-  ~BodyReservation() { *all -= bytes; }
-  BodyReservation(const BodyReservation&) = delete;
-  BodyReservation& operator=(const BodyReservation&) = delete;
-
-  const std::shared_ptr<std::atomic<std::size_t>> all;
-  std::size_t bytes = 0;
-};
 
 }  // namespace
 
-void HttpConnection::Start(UniqueFd socket, std::string first_bytes, std::string client) {
-  ErrorCode error;
-  // Asio needs the address family only to open sockets.
-  socket_.assign(boost::asio::generic::stream_protocol(AF_UNSPEC, 0), socket.get(), error);
-  if (error) return;
-  std::ignore = socket.release();
-  socket_.non_blocking(true, error);
-  if (error) return;
+void HttpConnection::Start(AcceptedConnection accepted) {
+  socket_ = std::move(accepted.socket);
+  if (!socket_->Attach(shared_.loop)) return;
   position_ = shared_.table.Insert(shared_from_this());
-  client_ = std::move(client);
-  input_ = std::move(first_bytes);
+  input_ = std::move(accepted.first_bytes);
   SetTimeout(shared_.options.read_deadline);
   ProcessInput();
 }
@@ -53,8 +36,7 @@ void HttpConnection::Close() {
   shared_.table.Remove(position_);
   body_.Free();
   keep_.reset();
-  ErrorCode ignored;
-  socket_.close(ignored);
+  if (socket_ != nullptr) socket_->Close();
   timeout_.cancel();
   poll_.cancel();
   if (on_disconnect_) std::exchange(on_disconnect_, nullptr)();
@@ -63,36 +45,33 @@ void HttpConnection::Close() {
 // Waits for readiness instead of starting a read, so that an idle connection needs no buffer.
 void HttpConnection::AwaitReadable() {
   if (std::exchange(awaiting_readable_, true)) return;
-  socket_.async_wait(boost::asio::socket_base::wait_read,
-                     [self = shared_from_this()](const ErrorCode& error) {
-                       self->awaiting_readable_ = false;
-                       if (error || self->state_ == State::kClosed) return self->Close();
-                       self->OnReadable();
-                     });
+  socket_->AwaitReadable([self = shared_from_this()] {
+    self->awaiting_readable_ = false;
+    if (self->state_ == State::kClosed || self->socket_->failed()) return self->Close();
+    self->OnReadable();
+  });
 }
 
 void HttpConnection::OnReadable() {
   if (taken_over_ || state_ == State::kStreaming) return CheckForDisconnect();
   if (!IsReading() && state_ != State::kLingering) return;  // OnFlushed() resumes reading.
-  if (state_ == State::kReadingBody && !MayReadMoreBody()) {
+  if (state_ == State::kReadingBody && !shared_.bodies.MayGrow(body_)) {
     SetTimeout(shared_.options.body_deadline);  // The delay is not the client's.
-    return PollAfter(kBodyBudgetPollInterval);
+    return PollAfter(HttpBodyBudget::kPollInterval);
   }
   std::array<char, kHttpReadBytes> buffer;
-  ErrorCode error;
-  const std::size_t bytes = socket_.read_some(boost::asio::buffer(buffer), error);
-  if (error == boost::asio::error::would_block) return AwaitReadable();
-  if (error) return Close();
-  if (state_ == State::kLingering) return AwaitReadable();
-  input_.append(buffer.data(), bytes);
+  const ReadResult read = socket_->Read(buffer);
+  if (read.closed()) return Close();
+  if (read.bytes == 0 || state_ == State::kLingering) return AwaitReadable();
+  input_.append(buffer.data(), read.bytes);
   ProcessInput();
 }
 
 // A half-close counts as a disconnect, as in Go's HTTP server.
 void HttpConnection::CheckForDisconnect() {
-  pollfd status{.fd = socket_.native_handle(), .events = POLLIN | POLLRDHUP, .revents = 0};
-  if (::poll(&status, 1, 0) <= 0) return AwaitReadable();
-  if (status.revents != POLLIN) return Close();
+  pollfd status{.fd = socket_->descriptor(), .events = POLLIN | POLLRDHUP, .revents = 0};
+  if (::poll(&status, 1, 0) <= 0 && !socket_->has_buffered_input()) return AwaitReadable();
+  if ((status.revents & ~POLLIN) != 0) return Close();
   // Pipelined input keeps the socket readable, and Asio cannot wait for a disconnect alone.
   PollAfter(kDisconnectPollInterval);
 }
@@ -106,6 +85,7 @@ void HttpConnection::PollAfter(std::chrono::milliseconds pause) {
 
 void HttpConnection::ProcessInput() {
   if (state_ != State::kReadingBody) ReadHead();
+  if (state_ == State::kClosed) return;
   if (state_ == State::kReadingBody) ReadBody();
   if (input_.empty()) input_.shrink_to_fit();
   if (IsReading()) AwaitReadable();
@@ -127,6 +107,7 @@ void HttpConnection::ReadHead() {
   ++request_number_;
   response_ = {.head_only = parser_->is_head_method()};
   if (result == HttpParser::Result::kBad) return Reject(parser_->error_status());
+  parser_->request().client = socket_->address();
   StartRequest();
 }
 
@@ -147,6 +128,7 @@ void HttpConnection::StartRequest() {
     discard_bytes_ = request.body_bytes;
     return CallHandler();
   }
+  if (AsksForWebSocket(request)) return Upgrade();
   if (request.body_bytes > options.max_body_bytes) return RejectBody();
   state_ = State::kReadingBody;
   SetTimeout(options.body_deadline);
@@ -156,29 +138,20 @@ void HttpConnection::StartRequest() {
   }
 }
 
+void HttpConnection::Upgrade() {
+  // Browsers apply no CORS rules to a WebSocket.
+  if (!shared_.options.access.AllowsOrigin(parser_->request())) return Reject(403);
+  AcceptedConnection connection{.socket = std::move(socket_), .first_bytes = std::move(input_)};
+  Close();
+  ServeWebSocket(shared_, std::move(connection), std::move(parser_->request()));
+}
+
 void HttpConnection::ReadBody() {
   const HttpParser::Result result = parser_->ParseBody(input_, body_.bytes, shared_.options.max_body_bytes);
   if (result == HttpParser::Result::kBad) return Reject(parser_->error_status());
   if (result == HttpParser::Result::kBodyTooLarge) return RejectBody();
-  ReserveBody();
+  shared_.bodies.Count(body_);
   if (result == HttpParser::Result::kDone) CallHandler();
-}
-
-// Only received bytes count, so that announcing a large body does not use up the budget.
-void HttpConnection::ReserveBody() {
-  if (body_.reservation == nullptr)
-    body_.reservation = std::make_shared<BodyReservation>(shared_.bodies_bytes);
-  auto& reservation = *static_cast<BodyReservation*>(body_.reservation.get());
-  *reservation.all += body_.bytes.size() - reservation.bytes;
-  reservation.bytes = body_.bytes.size();
-}
-
-// One body may exceed the budget, or incomplete bodies would wait for each other.
-bool HttpConnection::MayReadMoreBody() {
-  if (body_.bytes.size() < kHttpReadBytes || *shared_.bodies_bytes < shared_.options.max_all_bodies_bytes)
-    return true;
-  if (shared_.body_over_budget.expired()) shared_.body_over_budget = body_.reservation;
-  return shared_.body_over_budget.lock() == body_.reservation;
 }
 
 void HttpConnection::Reject(int status) {
@@ -199,9 +172,8 @@ void HttpConnection::RejectBody() {
 void HttpConnection::CallHandler() {
   state_ = State::kHandling;
   SetTimeout(shared_.options.handler_deadline);
-  parser_->request().client = client_;
   shared_.handler(parser_->request(), std::exchange(body_, {}),
-                  HttpExchange(shared_.inbox, weak_from_this(), request_number_));
+                  HttpExchange(shared_.loop.inbox(), weak_from_this(), request_number_));
   parser_.reset();
 }
 
@@ -271,19 +243,18 @@ void HttpConnection::Flush() {
   WriteSome();
 }
 
-// Asio completes an empty write too, so every Flush() leads to OnFlushed().
+// An empty write completes too, so every Flush() leads to OnFlushed().
 void HttpConnection::WriteSome() {
   if (std::exchange(write_in_flight_, true)) return;
-  std::array<boost::asio::const_buffer, 8> buffers;
-  auto part = output_.cbegin();
-  for (std::size_t i = 0; i < buffers.size() && part != output_.cend(); ++i, ++part) {
-    buffers[i] = boost::asio::buffer(*part);
-  }
-  if (written_bytes_ > 0) buffers[0] += written_bytes_;
-  socket_.async_write_some(buffers, [self = shared_from_this()](const ErrorCode& error, std::size_t bytes) {
+  std::string bytes;
+  std::size_t skip = written_bytes_;
+  for (const std::string& part : output_)
+    bytes.append(part, std::exchange(skip, 0), Socket::kWriteBytes - bytes.size());
+  socket_->Write(bytes);
+  socket_->AwaitFlushed([self = shared_from_this(), size = bytes.size()] {
     self->write_in_flight_ = false;
-    if (error || self->state_ == State::kClosed) return self->Close();
-    self->OnWritten(bytes);
+    if (self->state_ == State::kClosed || self->socket_->failed()) return self->Close();
+    self->OnWritten(size);
   });
 }
 
@@ -314,10 +285,10 @@ void HttpConnection::OnFlushed() {
     return ProcessInput();
   }
   // RFC 9112 §9.6: closing with unread input resets the connection, and the client may lose the response.
-  ErrorCode ignored;
-  socket_.shutdown(boost::asio::socket_base::shutdown_send, ignored);
+  socket_->EndOutput();
+  socket_->AwaitFlushed([self = shared_from_this()] {});
   state_ = State::kLingering;
-  SetTimeout(kLingerTimeout);
+  SetTimeout(kHttpLingerTimeout);
   UpdateTable();
   AwaitReadable();
 }

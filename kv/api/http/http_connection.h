@@ -2,8 +2,6 @@
 
 #include <absl/functional/any_invocable.h>
 
-#include <atomic>
-#include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -14,11 +12,9 @@
 #include <optional>
 #include <string>
 
-#include "kv/api/http/http_connection_table.h"
-#include "kv/api/http/http_exchange.h"
 #include "kv/api/http/http_parser.h"
-#include "kv/api/http/http_server_options.h"
-#include "raft/base/unique_fd.h"
+#include "kv/api/http/http_shared.h"
+#include "kv/api/net/socket.h"
 
 namespace cairn::kv::api {
 
@@ -28,23 +24,11 @@ class HttpConnection final : public HttpExchange::Sink,
                              public HttpConnectionTable::Connection,
                              public std::enable_shared_from_this<HttpConnection> {
  public:
-  // Common to the connections of one server; outlives them.
-  struct Shared {
-    const HttpServerOptions options;
-    const HttpHandler handler;
-    const std::shared_ptr<HttpInbox> inbox;
-    HttpConnectionTable table{options.max_connections, options.max_buffered_bytes};
-    // Shared with every HttpBody::reservation, which any thread may release.
-    const std::shared_ptr<std::atomic<std::size_t>> bodies_bytes =
-        std::make_shared<std::atomic<std::size_t>>(0);
-    std::weak_ptr<void> body_over_budget = {};  // The reservation of the one body that may exceed the budget.
-  };
-
-  HttpConnection(boost::asio::io_context& io, Shared& shared)
-      : shared_(shared), socket_(io), timeout_(io), poll_(io) {}
+  explicit HttpConnection(HttpShared& shared)
+      : shared_(shared), timeout_(shared.loop.io()), poll_(shared.loop.io()) {}
 
   // Joins the table, which keeps the connection alive until Close().
-  void Start(UniqueFd socket, std::string first_bytes, std::string client);
+  void Start(AcceptedConnection accepted);
   void Close() override;
 
   // As in HttpExchange.
@@ -78,8 +62,7 @@ class HttpConnection final : public HttpExchange::Sink,
   void ReadHead();
   void StartRequest();
   void ReadBody();
-  void ReserveBody();
-  [[nodiscard]] bool MayReadMoreBody();
+  void Upgrade();
   void PollAfter(std::chrono::milliseconds pause);
   // After either, the connection closes with the response. RejectBody() leaves the response to the handler.
   void Reject(int status);
@@ -100,10 +83,9 @@ class HttpConnection final : public HttpExchange::Sink,
   [[nodiscard]] bool IsReading() const;
   [[nodiscard]] std::size_t OutputBytes() const;
 
-  Shared& shared_;
-  std::string client_;
+  HttpShared& shared_;
   HttpConnectionTable::Position position_;
-  boost::asio::generic::stream_protocol::socket socket_;
+  std::unique_ptr<Socket> socket_;  // Null after Upgrade().
   boost::asio::steady_timer timeout_;
   boost::asio::steady_timer poll_;
   State state_ = State::kReadingHead;
@@ -119,7 +101,7 @@ class HttpConnection final : public HttpExchange::Sink,
 
   bool write_in_flight_ = false;
   HttpResponseContext response_;
-  std::list<std::string> output_;     // A list, because the write in flight points into its elements.
+  std::list<std::string> output_;
   std::size_t written_bytes_ = 0;     // Of output_.front().
   std::size_t progress_bytes_ = 0;    // Written since the timeout was set.
   std::shared_ptr<const void> keep_;  // Until output_ is empty.

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "kv/api/http/http_inbox.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::api {
@@ -40,6 +39,12 @@ void HttpExchange::Write(std::string piece, std::shared_ptr<const void> keep,
 
 void HttpExchange::End(std::string last_piece) const {
   Dispatch([last = std::move(last_piece)](Sink& connection) mutable { connection.End(std::move(last)); });
+}
+
+void HttpExchange::Read(absl::AnyInvocable<void(HttpBody)> on_message) const {
+  Dispatch([on_message = std::move(on_message)](Sink& connection) mutable {
+    connection.Read(std::move(on_message));
+  });
 }
 
 }  // namespace cairn::kv::api

@@ -8,32 +8,18 @@
 #include <string>
 #include <utility>
 
+#include "kv/api/http/http_body.h"
 #include "kv/api/http/http_request.h"
 #include "kv/api/http/http_response.h"
+#include "kv/api/net/event_loop.h"
 
 namespace cairn::kv::api {
-
-class HttpInbox;
-
-// The body of a request, for handlers that asked for it. Its bytes count in the server's budget until it is
-// destroyed.
-struct HttpBody {
-  bool too_large = false;  // The body was not read; the connection closes after the response.
-  std::string bytes;
-  std::shared_ptr<void> reservation = nullptr;
-
-  // Assigning an empty body would return the budget but keep the string's buffer.
-  void Free() {
-    std::string().swap(bytes);
-    reservation.reset();
-  }
-};
 
 // A handle for responding to one request: call Respond() once, or Begin(), any number of Write()s and End().
 // Usable from any thread. May outlive the connection and the server, and then does nothing.
 class HttpExchange {
  public:
-  // Receives the calls of an exchange, on the server's thread.
+  // Receives the calls of an exchange on the connection's thread, but TakeOver() on the handler's.
   class Sink {
    public:
     virtual ~Sink() = default;
@@ -43,31 +29,37 @@ class HttpExchange {
     virtual void Write(std::string piece, std::shared_ptr<const void> keep,
                        absl::AnyInvocable<void()> on_written) = 0;
     virtual void End(std::string last_piece) = 0;
+    virtual void Read(absl::AnyInvocable<void(HttpBody)>&& /*on_message*/) {}
     [[nodiscard]] virtual std::uint64_t request_number() const = 0;
   };
 
-  HttpExchange(std::shared_ptr<HttpInbox> inbox, std::weak_ptr<Sink> connection, std::uint64_t request_number)
+  HttpExchange(std::shared_ptr<EventLoop::Inbox> inbox, std::weak_ptr<Sink> connection,
+               std::uint64_t request_number)
       : inbox_(std::move(inbox)), connection_(std::move(connection)), request_number_(request_number) {}
 
   // Exempts a long-running request from the handler timeout and the connection limit. `on_disconnect` runs on
-  // the server's thread if the client disconnects early. REQUIRES: called in the handler, before responding.
+  // the connection's thread if the client disconnects early. REQUIRES: called in the handler, before
+  // responding.
   void TakeOver(absl::AnyInvocable<void()> on_disconnect) const;
 
   void Respond(HttpResponse response) const;
   // Starts a chunked response; `head.body` is ignored.
   void Begin(HttpResponse head) const;
-  // Writes one chunk. `on_written` runs on the server's thread once the kernel has accepted all of it; the
-  // next Write() must wait for that.
+  // Writes one chunk. `on_written` runs on the connection's thread once the kernel has accepted all of it;
+  // the next Write() must wait for that.
   void Write(std::string piece, std::shared_ptr<const void> keep,
              absl::AnyInvocable<void()> on_written) const;
   void End(std::string last_piece) const;
+  // Gets the next message of a WebSocket, on the connection's thread. Each line of the response is a message
+  // too.
+  void Read(absl::AnyInvocable<void(HttpBody)> on_message) const;
 
  private:
-  // Runs `action` on the server's thread, unless the connection has closed or begun another request.
+  // Runs `action` on the connection's thread, unless the connection has closed or begun another request.
   void Dispatch(absl::AnyInvocable<void(Sink&)> action) const;
 
-  std::shared_ptr<HttpInbox> inbox_;
-  std::weak_ptr<Sink> connection_;  // Locked on the server's thread only.
+  std::shared_ptr<EventLoop::Inbox> inbox_;
+  std::weak_ptr<Sink> connection_;
   std::uint64_t request_number_;
 };
 

@@ -22,7 +22,8 @@ struct HttpRequest {
   bool expects_continue = false;  // Expect: 100-continue.
   bool chunked = false;           // Transfer-Encoding: chunked.
   std::size_t body_bytes = 0;     // Content-Length, unless chunked.
-  std::string client = {};        // As given to HttpServer::Add().
+  std::string client = {};        // Its address.
+  bool websocket = false;         // The body arrives through HttpExchange::Read().
 
   // The value of the first header with this lower-case name; empty if there is none.
   [[nodiscard]] std::string_view Header(std::string_view name) const;

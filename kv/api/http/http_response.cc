@@ -15,6 +15,13 @@ std::string_view HttpReason(int status) {
   return http::obsolete_reason(known);
 }
 
+std::vector<std::pair<std::string, std::string>> CorsHeaders(const std::string& allowed_origin) {
+  if (allowed_origin.empty()) return {};
+  return {{"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
+          {"Access-Control-Allow-Origin", allowed_origin},
+          {"Access-Control-Allow-Headers", "accept, content-type, authorization"}};
+}
+
 std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing,
                            const HttpResponseContext& context) {
   namespace http = boost::beast::http;
@@ -24,11 +31,7 @@ std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing,
   head.set(field::content_type, response.content_type);
   if (framing == HttpFraming::kLength) head.set(field::content_length, std::to_string(response.body.size()));
   if (framing == HttpFraming::kChunked) head.set(field::transfer_encoding, "chunked");
-  if (!context.allowed_origin.empty()) {
-    head.set(field::access_control_allow_methods, "POST, GET, OPTIONS, PUT, DELETE");
-    head.set(field::access_control_allow_origin, context.allowed_origin);
-    head.set(field::access_control_allow_headers, "accept, content-type, authorization");
-  }
+  for (const auto& [name, value] : CorsHeaders(context.allowed_origin)) head.insert(name, value);
   for (const auto& [name, value] : response.headers) head.insert(name, value);
   if (!context.keep_alive) {
     head.set(field::connection, "close");

@@ -37,6 +37,9 @@ struct HttpResponseContext {
   std::string allowed_origin = {};  // From HttpAccess::AllowedOrigin().
 };
 
+// None for an empty `allowed_origin`.
+std::vector<std::pair<std::string, std::string>> CorsHeaders(const std::string& allowed_origin);
+
 // Status line and headers, with the empty line. Content-Length is the size of `response.body`.
 std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing,
                            const HttpResponseContext& context);

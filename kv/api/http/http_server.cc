@@ -2,13 +2,9 @@
 
 #include <pthread.h>
 
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <utility>
 
 #include "kv/api/http/http_connection.h"
-#include "kv/api/http/http_inbox.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -18,69 +14,58 @@ constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 
 }  // namespace
 
-// The state of the server's thread. Other threads use inbox() only.
-class HttpServer::Loop {
- public:
-  Loop(HttpServerOptions options, HttpHandler handler)
-      : shared_{.options = std::move(options),
-                .handler = std::move(handler),
-                .inbox = std::make_shared<HttpInbox>(io_)} {
-    // Asio opens its epoll descriptors with the first I/O object, and throws if it cannot. That must happen
-    // at startup, not when a client connects to a process at its descriptor limit.
-    const boost::asio::steady_timer first_io_object(io_);
-  }
-
-  [[nodiscard]] const std::shared_ptr<HttpInbox>& inbox() const { return shared_.inbox; }
-
-  void Open(UniqueFd socket, std::string first_bytes, std::string client) {
-    std::make_shared<HttpConnection>(io_, shared_)
-        ->Start(std::move(socket), std::move(first_bytes), std::move(client));
-  }
-
-  void RequestStop() { stopping_ = true; }
-
-  void Run() {
-    auto work = boost::asio::make_work_guard(io_);
-    while (!stopping_) io_.run_one();
-    // Responses that handlers still owe do not count: the caller of Stop() has waited for those.
-    const auto deadline = std::chrono::steady_clock::now() + kHttpStopTimeout;
-    while (shared_.table.IsAnyFinishingResponse()) {
-      if (io_.run_one_until(deadline) == 0) break;
-    }
-    shared_.inbox->Close();
-    shared_.table.CloseAll();
-    work.reset();
-    io_.run();  // Cancelled operations and dropped jobs release what they hold.
-  }
-
- private:
-  boost::asio::io_context io_;
-  HttpConnection::Shared shared_;
-  bool stopping_ = false;
-};
-
 HttpServer::HttpServer(HttpServerOptions options, HttpHandler handler)
-    : loop_(std::make_unique<Loop>(std::move(options), std::move(handler))),
-      thread_([this] { loop_->Run(); }) {
+    : shared_(new HttpShared{.options = std::move(options), .handler = std::move(handler)}),
+      thread_([this] { Run(); }) {
   pthread_setname_np(thread_.native_handle(), "cairn-http");
 }
 
 HttpServer::~HttpServer() { Stop(); }
 
-void HttpServer::Add(UniqueFd socket, std::string first_bytes, std::string client) {
-  loop_->inbox()->Push([this, socket = std::move(socket), first_bytes = std::move(first_bytes),
-                        client = std::move(client)]() mutable {
-    loop_->Open(std::move(socket), std::move(first_bytes), std::move(client));
+const HttpServerOptions& HttpServer::options() const { return shared_->options; }
+
+void HttpServer::Run() {
+  EventLoop& loop = shared_->loop;
+  while (!stopping_) loop.RunOne();
+  // Responses that handlers still owe do not count: the caller of Stop() has waited for those.
+  const auto deadline = std::chrono::steady_clock::now() + kHttpStopTimeout;
+  while (shared_->table.IsAnyFinishingResponse()) {
+    if (!loop.RunOneUntil(deadline)) break;
+  }
+  loop.inbox()->Close();
+  shared_->table.CloseAll();
+  while (loop.RunReady()) {  // Cancelled operations and dropped jobs release what they hold.
+  }
+}
+
+void HttpServer::Add(AcceptedConnection connection) {
+  shared_->loop.inbox()->Push([this, connection = std::move(connection)]() mutable {
+    std::make_shared<HttpConnection>(*shared_)->Start(std::move(connection));
   });
 }
 
+bool HttpServer::Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
+                       std::shared_ptr<HttpExchange::Sink> sink) {
+  // As many as HTTP/1.1 connections could send at once.
+  if (waiting_requests_ >= options().max_connections) return false;
+  if (!body.bytes.empty() && shared_->bodies.used() >= 2 * options().max_all_bodies_bytes) return false;
+  ++waiting_requests_;
+  shared_->bodies.Count(body);
+  shared_->loop.inbox()->Push([this, request = std::move(request), body = std::move(body),
+                               inbox = std::move(inbox), sink = std::move(sink)]() mutable {
+    --waiting_requests_;
+    shared_->handler(request, std::move(body), HttpExchange(inbox, sink, sink->request_number()));
+  });
+  return true;
+}
+
 HttpServer::Post HttpServer::poster() const {
-  return [inbox = loop_->inbox()](absl::AnyInvocable<void()> job) { inbox->Push(std::move(job)); };
+  return [inbox = shared_->loop.inbox()](absl::AnyInvocable<void()> job) { inbox->Push(std::move(job)); };
 }
 
 void HttpServer::Stop() {
   if (!thread_.joinable()) return;
-  loop_->inbox()->Push([this] { loop_->RequestStop(); });
+  shared_->loop.Post([this] { stopping_ = true; });
   thread_.join();
 }
 

@@ -2,17 +2,19 @@
 
 #include <absl/functional/any_invocable.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <thread>
 
 #include "kv/api/http/http_exchange.h"
 #include "kv/api/http/http_server_options.h"
-#include "raft/base/unique_fd.h"
+#include "kv/api/net/socket.h"
 
 namespace cairn::kv::api {
+
+struct HttpShared;
 
 // An HTTP/1.1 server on one Asio thread. It does not listen: connections come from the acceptor. Connections,
 // bytes and time per request are bounded; exceeding a limit rejects the request or closes the connection.
@@ -30,8 +32,12 @@ class HttpServer {
   HttpServer(HttpServerOptions options, HttpHandler handler);
   ~HttpServer();  // Calls Stop().
 
-  // Takes a connected stream socket of any family, and what has been read from it. Thread-safe.
-  void Add(UniqueFd socket, std::string first_bytes, std::string client = "");
+  void Add(AcceptedConnection connection);  // Thread-safe.
+  // Passes a request of an HTTP/2 connection to the handler; `inbox` leads to the thread of `sink`. False if
+  // too many wait already. Thread-safe.
+  [[nodiscard]] bool Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
+                           std::shared_ptr<HttpExchange::Sink> sink);
+  [[nodiscard]] const HttpServerOptions& options() const;
   // Runs a job on the server's thread, or drops it if the server is stopped or destroyed. Thread-safe;
   // copies of it may outlive the server.
   using Post = std::function<void(absl::AnyInvocable<void()> job)>;
@@ -40,9 +46,11 @@ class HttpServer {
   void Stop();
 
  private:
-  class Loop;
+  void Run();
 
-  const std::unique_ptr<Loop> loop_;
+  const std::unique_ptr<HttpShared> shared_;
+  std::atomic<std::size_t> waiting_requests_{0};  // From Serve().
+  bool stopping_ = false;
   std::thread thread_;
 };
 

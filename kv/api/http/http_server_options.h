@@ -17,7 +17,8 @@ struct HttpServerOptions {
   // The total that those connections may buffer: input, request heads, and responses without `keep`. Above
   // it, the largest are closed. An idle connection buffers nothing.
   std::size_t max_buffered_bytes = 64 << 20;
-  // Selects the requests whose body the handler gets. Other bodies are discarded; all of them if null.
+  // Selects the requests whose body the handler gets, and which may open a WebSocket. Other bodies are
+  // discarded; all of them if null.
   std::function<bool(const HttpRequest& request)> keeps_body = nullptr;
   std::size_t max_body_bytes = 4 << 20;
   // Above this total, only one large body at a time is read.

@@ -13,8 +13,6 @@
 #include <cstring>
 
 #include "kv/api/net/first_bytes.h"
-#include "kv/api/net/shut_down_connections.h"
-#include "kv/api/net/tls_clients.h"
 #include "kv/api/net/unix_listener.h"
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
@@ -91,21 +89,20 @@ absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) {
   for (const ListenAddress& address : acceptor->options_.listen) {
     CAIRN_RETURN_IF_ERROR(acceptor->BindOne(address));
   }
-  CAIRN_RETURN_IF_ERROR(acceptor->StartRelays());
+  CAIRN_RETURN_IF_ERROR(acceptor->StartHandshakeThreads());
   return acceptor;
 }
 
-absl::Status Acceptor::StartRelays() {
+absl::Status Acceptor::StartHandshakeThreads() {
   if (std::ranges::all_of(options_.listen, [](const ListenAddress& each) { return each.tls == nullptr; })) {
     return absl::OkStatus();
   }
-  const TlsRelay::Options options{
+  const HandshakeThread::Options options{
       .max_half_open = std::max<std::size_t>(1, options_.max_half_open / options_.tls_threads),
-      .half_open_timeout = options_.half_open_deadline,
-      .max_descriptor = options_.max_descriptor};
-  while (relays_.size() < options_.tls_threads) {
-    CAIRN_ASSIGN_OR_RETURN(relays_.emplace_back(),
-                           TlsRelay::Start(options, std::bind_front(&Acceptor::Deliver, this)));
+      .half_open_timeout = options_.half_open_deadline};
+  while (handshakes_.size() < options_.tls_threads) {
+    CAIRN_ASSIGN_OR_RETURN(handshakes_.emplace_back(),
+                           HandshakeThread::Start(options, std::bind_front(&Acceptor::Deliver, this)));
   }
   return absl::OkStatus();
 }
@@ -113,7 +110,7 @@ absl::Status Acceptor::StartRelays() {
 absl::Status Acceptor::BindOne(const ListenAddress& address) {
   if (!address.path.empty()) {
     CAIRN_ASSIGN_OR_RETURN(UniqueFd socket, ListenOnUnixSocket(address.path, kBacklog));
-    ports_.push_back(kUnixSocketPort);
+    ports_.push_back(0);
     listeners_.push_back(std::move(socket));
     return absl::OkStatus();
   }
@@ -163,6 +160,19 @@ void Acceptor::Start(Receiver http2, Receiver http1) {
   pthread_setname_np(thread_.native_handle(), "cairn-accept");
 }
 
+void Acceptor::StartRelayed(std::function<void(UniqueFd, const std::string&)> http2) {
+  if (!handshakes_.empty()) relay_ = std::make_unique<TlsRelay>();
+  Start(
+      [this, http2 = std::move(http2)](AcceptedConnection connection) {
+        std::unique_ptr<Socket>& socket = connection.socket;
+        UniqueFd plain = socket->has_tls() ? relay_->Add(std::move(socket)) : socket->Release();
+        if (plain.valid() && plain.get() < options_.max_descriptor)
+          return http2(std::move(plain), connection.first_bytes);
+        if (options_.on_exhausted) options_.on_exhausted(ErrnoText(EMFILE));
+      },
+      [](const AcceptedConnection& /*connection*/) {});
+}
+
 void Acceptor::Stop() {
   if (thread_.joinable()) {
     const std::uint64_t one = 1;
@@ -179,11 +189,6 @@ void Acceptor::Stop() {
   half_open_count_.store(0, std::memory_order_relaxed);
   const absl::MutexLock lock(&deliver_mu_);
   stopped_ = true;
-}
-
-void Acceptor::CloseTlsConnections(Clock::time_point deadline) {
-  for (const auto& relay : relays_) relay->Drain(deadline);
-  relays_.clear();
 }
 
 void Acceptor::SetListening(bool on) {
@@ -256,7 +261,7 @@ void Acceptor::AcceptAll(std::size_t listener) {
 void Acceptor::Admit(const ListenAddress& listener, UniqueFd socket) {
   if (listener.path.empty()) SetTcpOptions(socket.get());
   if (listener.tls != nullptr)
-    return relays_[next_relay_++ % relays_.size()]->Add(listener, std::move(socket));
+    return handshakes_[next_handshake_++ % handshakes_.size()]->Add(listener, std::move(socket));
   if (half_open_.size() >= options_.max_half_open) Take(half_open_.begin());
   const int fd = socket.get();
   if (!Watch(epoll_.get(), fd)) return;  // Closes only this connection.
@@ -286,24 +291,18 @@ void Acceptor::ReadFirstBytes(int fd) {
   if (protocol == Protocol::kNeedMore) return;
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
   HalfOpen ready = Take(connection);
-  Deliver(*ready.listener, protocol, std::move(ready.socket), std::move(ready.bytes));
+  Deliver(
+      *ready.listener, protocol,
+      {.socket = std::make_unique<Socket>(std::move(ready.socket)), .first_bytes = std::move(ready.bytes)});
 }
 
 // Closes the socket if the listener does not serve its protocol.
-void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
-                       std::string first_bytes) {
+void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection) {
   const absl::MutexLock lock(&deliver_mu_);
   if (stopped_) return;
-  if (protocol == Protocol::kHttp2 && listener.serves_grpc) {
-    const auto hand_over = [&](UniqueFd checked) { http2_(std::move(checked), std::move(first_bytes)); };
-    if (!listener.path.empty() && listener.tls == nullptr && listener.tls_clients != nullptr) {
-      listener.tls_clients->HandOverAnonymous(std::move(socket), hand_over);
-    } else {
-      hand_over(std::move(socket));
-    }
-  } else if (protocol == Protocol::kHttp1 && listener.serves_http) {
-    http1_(std::move(socket), std::move(first_bytes));
-  }
+  connection.serves_http = listener.serves_http;
+  if (protocol == Protocol::kHttp2 && listener.serves_grpc) return http2_(std::move(connection));
+  if (protocol == Protocol::kHttp1 && listener.serves_http) http1_(std::move(connection));
 }
 
 Acceptor::HalfOpen Acceptor::Take(std::list<HalfOpen>::iterator connection) {

@@ -17,6 +17,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "kv/api/net/handshake_thread.h"
 #include "kv/api/net/listen_address.h"
 #include "kv/api/net/tls_relay.h"
 #include "raft/base/unique_fd.h"
@@ -26,7 +27,7 @@ namespace cairn::kv::api {
 // The listening sockets of the client or peer port. One thread accepts connections, detects their protocol,
 // and passes each to its server with the bytes read so far. Until then a connection is "half-open": it has a
 // deadline, and at the limit the oldest is closed, so that a flood of idle connections cannot lock clients
-// out. TLS connections go through a TlsRelay, which does the same after decryption.
+// out. TLS connections go through a HandshakeThread, which does the same after decryption.
 class Acceptor {
  public:
   struct Options {
@@ -40,8 +41,8 @@ class Acceptor {
     // Called on the acceptor's thread whenever descriptors or memory do not suffice for a connection.
     std::function<void(const std::string& cause)> on_exhausted = nullptr;
   };
-  // Called on the acceptor's or a relay's thread with a non-blocking socket; must not block.
-  using Receiver = std::function<void(UniqueFd socket, std::string first_bytes)>;
+  // Called on the acceptor's or a handshake thread; must not block.
+  using Receiver = std::function<void(AcceptedConnection connection)>;
 
   // Binds all addresses. Unavailable, with address and reason, if one cannot be bound.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Bind(Options options);
@@ -50,12 +51,12 @@ class Acceptor {
 
   // Starts accepting. Once.
   void Start(Receiver http2, Receiver http1);
+  // The same for a server of the gRPC library. TLS connections are relayed while this object lives.
+  void StartRelayed(std::function<void(UniqueFd plain_socket, const std::string& first_bytes)> http2);
   // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
   void Stop();
-  // Flushes and closes the TLS connections, waiting until `deadline` at most. REQUIRES: Stop().
-  void CloseTlsConnections(std::chrono::steady_clock::time_point deadline);
 
-  // kUnixSocketPort for a unix socket.
+  // 0 for a unix socket.
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
 
   // For metrics and tests; thread-safe.
@@ -74,9 +75,9 @@ class Acceptor {
   absl::Status BindOne(const ListenAddress& address);
   void Run();
   void AcceptAll(std::size_t listener);
-  absl::Status StartRelays();
+  absl::Status StartHandshakeThreads();
   void Admit(const ListenAddress& listener, UniqueFd socket);
-  void Deliver(const ListenAddress& listener, Protocol protocol, UniqueFd socket, std::string first_bytes);
+  void Deliver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection);
   void ReadFirstBytes(int fd);
   HalfOpen Take(std::list<HalfOpen>::iterator connection);  // Dropping the result closes it.
   void DropExpired(Clock::time_point now);
@@ -101,8 +102,10 @@ class Acceptor {
 
   absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.
   bool stopped_ ABSL_GUARDED_BY(deliver_mu_) = false;
-  std::size_t next_relay_ = 0;
-  std::vector<std::unique_ptr<TlsRelay>> relays_;  // Last, since their threads use the other fields.
+  std::unique_ptr<TlsRelay> relay_;
+  std::size_t next_handshake_ = 0;
+  std::vector<std::unique_ptr<HandshakeThread>>
+      handshakes_;  // Last, since their threads use the other fields.
 };
 
 }  // namespace cairn::kv::api

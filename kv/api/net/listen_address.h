@@ -10,10 +10,6 @@ class Source;
 
 namespace cairn::kv {
 
-namespace api {
-class TlsClients;
-}
-
 // One listener: its address, TLS credentials and protocols.
 struct ListenAddress {
   std::string host;                            // A name or a literal address; empty: all interfaces.
@@ -21,8 +17,8 @@ struct ListenAddress {
   std::shared_ptr<tls::Source> tls = nullptr;  // Null: plaintext.
   bool serves_grpc = true;
   bool serves_http = true;
-  api::TlsClients* tls_clients = nullptr;  // Where its gRPC clients are registered, if anywhere.
-  std::string path{};                      // A unix socket's path, in place of host and port.
+  bool prefers_http2 = false;  // In ALPN, if the client offers HTTP/1.1 too.
+  std::string path{};          // A unix socket's path, in place of host and port.
 };
 
 }  // namespace cairn::kv

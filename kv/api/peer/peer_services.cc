@@ -15,7 +15,7 @@
 #include "cairn/traced_entries.pb.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/protocol/errors.h"
-#include "kv/api/protocol/wire.h"
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/membership/member_changes.h"
@@ -29,7 +29,7 @@ namespace {
 template <typename Message>
 void Respond(raft::UnaryRequest& request, const absl::Status& status, const Message& message) {
   request.respond(api::ToGrpcStatus(api::ToEtcdError(status)),
-                  status.ok() ? api::EncodeMessage(message) : grpc::ByteBuffer());
+                  status.ok() ? api::ToByteBuffer(message) : grpc::ByteBuffer());
 }
 
 class PeerServicesImpl final : public PeerServices {
@@ -51,7 +51,7 @@ class PeerServicesImpl final : public PeerServices {
       return Respond(request, absl::OkStatus(), api::DescribeVersion(backend_));
     if (request.method == "/cairn.kv.v1.MemberChanges/Join") return Join(std::move(request));
     if (request.method == trace::kTraceEntriesPath && backend_.deps.tracer != nullptr) {
-      return Respond(request, backend_.deps.tracer->OnTraceEntries(api::Contiguous(request.message).bytes()),
+      return Respond(request, backend_.deps.tracer->OnTraceEntries(api::ContentOf(request.message)),
                      v1::TraceEntriesResponse());
     }
     RejectUnknown(request);
@@ -65,7 +65,7 @@ class PeerServicesImpl final : public PeerServices {
   bool RejectIfDenied(raft::UnaryRequest& request, const api::Caller& caller) {
     const api::AccessRule& rule = api::RuleFor(api::Surface::kPeerRpc, request.method);
     const absl::Status status = backend_.access.Check(caller, rule.level);
-    backend_.access.Record(rule, caller, nullptr, status);
+    backend_.access.Record(rule, caller, "peer port", status);
     if (!status.ok()) request.respond(api::ToGrpcStatus(status), {});
     return !status.ok();
   }
@@ -107,8 +107,8 @@ class PeerServicesImpl final : public PeerServices {
 
   // On failure, responds with an error and returns false.
   static bool Parse(raft::UnaryRequest& request, google::protobuf::MessageLite& message) {
-    const api::ReceivedMessage received = api::Contiguous(request.message);
-    const std::string_view bytes = received.bytes();
+    const std::string received = api::ContentOf(request.message);
+    const std::string_view bytes = received;
     if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
     request.respond({grpc::StatusCode::INTERNAL, "the request cannot be parsed"}, {});
     return false;

@@ -43,11 +43,6 @@ absl::Status ToEtcdError(const absl::Status& status) {
   return status;
 }
 
-grpc::Status ToGrpcStatus(const absl::Status& status) {
-  if (status.ok()) return grpc::Status::OK;
-  return {static_cast<grpc::StatusCode>(status.code()), std::string(MessageOf(status))};
-}
-
 absl::Status DeadlinePassed() { return absl::DeadlineExceededError("context deadline exceeded"); }
 absl::Status WatchCanceled() { return absl::CancelledError("etcdserver: watch canceled"); }
 absl::Status RequestCanceled() { return absl::CancelledError("etcdserver: request canceled"); }

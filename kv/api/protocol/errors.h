@@ -1,7 +1,6 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <grpcpp/support/status.h>
 
 #include <string_view>
 
@@ -12,9 +11,6 @@ namespace cairn::kv::api {
 // Maps Raft's errors to etcd's codes and texts. The code is definite only if the request had no effect, and
 // Unavailable if it may still take effect.
 absl::Status ToEtcdError(const absl::Status& status);
-
-// Codes have the same numbers; the message is sent byte for byte.
-grpc::Status ToGrpcStatus(const absl::Status& status);
 
 absl::Status DeadlinePassed();
 absl::Status WatchCanceled();

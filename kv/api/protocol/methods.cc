@@ -112,12 +112,13 @@ std::string MethodInfo::Path() const { return "/" + std::string(service) + "/" +
 const std::array<MethodInfo, kMethods>& Methods() { return kTable; }
 
 std::optional<MethodIndex> FindMethod(std::string_view path) {
+  static auto* const paths = new std::array<std::string, kMethods>;
   static const auto* const by_path = [] {
-    auto* map = new std::unordered_map<std::string, MethodIndex>;
-    for (MethodIndex i = 0; i < kMethods; ++i) map->emplace(kTable[i].Path(), i);
+    auto* map = new std::unordered_map<std::string_view, MethodIndex>;
+    for (MethodIndex i = 0; i < kMethods; ++i) map->emplace((*paths)[i] = kTable[i].Path(), i);
     return map;
   }();
-  const auto found = by_path->find(std::string(path));
+  const auto found = by_path->find(path);
   if (found == by_path->end()) return std::nullopt;
   return found->second;
 }

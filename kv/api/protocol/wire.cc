@@ -1,16 +1,12 @@
 #include "kv/api/protocol/wire.h"
 
 #include <array>
-#include <cstring>
-#include <memory>
-#include <vector>
-
-#include "raft/base/assert.h"
+#include <utility>
 
 namespace cairn::kv::api {
 namespace {
 
-// Below this, a copy is cheaper than a slice with an owner (an allocation, and an iovec entry of its own).
+// Smaller pieces are copied, since their owners may be much larger.
 constexpr std::size_t kCopyBelow = 2048;
 
 // Four fields of at most 1 + 10 bytes, and a tag and a length of one byte each.
@@ -44,52 +40,32 @@ class HeaderBytes {
   std::size_t size_ = 2;
 };
 
-// Copies `prefix` and [first, last) into one slice.
-grpc::Slice Copy(std::string_view prefix, const Bytes* first, const Bytes* last) {
+// Copies `prefix` and [first, last) into one piece.
+Bytes Copy(std::string_view prefix, const Bytes* first, const Bytes* last) {
   std::size_t size = prefix.size();
   for (const Bytes* piece = first; piece != last; ++piece) size += piece->view.size();
-  grpc::Slice slice(size);
-  auto* out = const_cast<std::uint8_t*>(slice.begin());  // Not shared yet.
-  const auto append = [&out](std::string_view bytes) {
-    if (bytes.empty()) return;
-    std::memcpy(out, bytes.data(), bytes.size());
-    out += bytes.size();
-  };
-  append(prefix);
-  for (const Bytes* piece = first; piece != last; ++piece) append(piece->view);
-  CAIRN_ASSERT(out == slice.end(), "slice of {} bytes", size);
-  return slice;
+  std::string bytes;
+  bytes.reserve(size);
+  bytes += prefix;
+  for (const Bytes* piece = first; piece != last; ++piece) bytes += piece->view;
+  return Bytes::Own(std::move(bytes));
 }
 
-grpc::ByteBuffer Encode(std::string_view prefix, const EncodedMessage& body) {
+EncodedMessage Encode(std::string_view prefix, const EncodedMessage& body) {
   const Bytes* const end = body.data() + body.size();
-  const Bytes* piece = body.data();
-  const Bytes* run = piece;  // Start of the small pieces not yet copied.
-  std::vector<grpc::Slice> slices;
-  for (; piece != end; ++piece) {
+  const Bytes* run = body.data();  // Start of the small pieces not yet copied.
+  EncodedMessage message;
+  for (const Bytes* piece = run; piece != end; ++piece) {
     if (piece->view.size() < kCopyBelow) continue;
-    if (run != piece || !prefix.empty()) slices.push_back(Copy(prefix, run, piece));
-    prefix = {};
-    slices.push_back(SliceOf(*piece));
+    if (run != piece || !prefix.empty()) message.push_back(Copy(std::exchange(prefix, {}), run, piece));
+    message.push_back(*piece);
     run = piece + 1;
   }
-  if (slices.empty()) {  // The common case: one slice.
-    const grpc::Slice only = Copy(prefix, run, end);
-    return {&only, 1};
-  }
-  if (run != end) slices.push_back(Copy({}, run, end));
-  return {slices.data(), slices.size()};
+  if (run != end || !prefix.empty()) message.push_back(Copy(prefix, run, end));
+  return message;
 }
 
 }  // namespace
-
-grpc::Slice SliceOf(const Bytes& piece) {
-  if (piece.owner == nullptr) return {piece.view.data(), piece.view.size(), grpc::Slice::STATIC_SLICE};
-  auto* owner = new std::shared_ptr<const void>(piece.owner);
-  // gRPC does not write to it; its signature is that of a buffer it may be asked to free.
-  return {const_cast<char*>(piece.view.data()), piece.view.size(),
-          [](void* held) { delete static_cast<std::shared_ptr<const void>*>(held); }, owner};
-}
 
 std::size_t SizeOf(const EncodedMessage& message) {
   std::size_t size = 0;
@@ -99,25 +75,18 @@ std::size_t SizeOf(const EncodedMessage& message) {
 
 std::string EncodeHeader(const HeaderFields& header) { return std::string(HeaderBytes(header).view()); }
 
-grpc::ByteBuffer EncodeResponse(const HeaderFields& header, const EncodedMessage& body) {
+EncodedMessage EncodeResponse(const HeaderFields& header, const EncodedMessage& body) {
   return Encode(HeaderBytes(header).view(), body);
 }
 
-grpc::ByteBuffer EncodePieces(const EncodedMessage& message) { return Encode({}, message); }
+EncodedMessage EncodePieces(const EncodedMessage& message) { return Encode({}, message); }
 
-grpc::ByteBuffer EncodeMessage(const google::protobuf::MessageLite& message) {
-  grpc::Slice slice(message.ByteSizeLong());
-  (void)message.SerializeWithCachedSizesToArray(const_cast<std::uint8_t*>(slice.begin()));
-  return {&slice, 1};
+EncodedMessage EncodeMessage(const google::protobuf::MessageLite& message) {
+  return {Bytes::Own(message.SerializeAsString())};
 }
 
-ReceivedMessage Contiguous(const grpc::ByteBuffer& buffer) {
-  ReceivedMessage message;
-  if (!buffer.Valid()) return message;
-  if (buffer.TrySingleSlice(&message.owner).ok()) return message;
-  const grpc::Status dumped = buffer.DumpToSingleSlice(&message.owner);
-  CAIRN_ASSERT(dumped.ok(), "a received buffer cannot be read: {}", dumped.error_message());
-  return message;
+bool ParseMessage(const Bytes& bytes, google::protobuf::MessageLite& message) {
+  return message.ParseFromArray(bytes.view.data(), static_cast<int>(bytes.view.size()));
 }
 
 }  // namespace cairn::kv::api

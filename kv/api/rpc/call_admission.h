@@ -9,8 +9,8 @@ class CallAdmission {
  public:
   explicit CallAdmission(CallState& call) : call_(call) { call.backend.pending_calls.Begin(); }
 
-  // Validates the metadata, size and deadline, and stores them and the request in the CallState.
-  absl::Status Check(const grpc::ByteBuffer& request);
+  // Validates the metadata and deadline.
+  absl::Status Check();
   [[nodiscard]] bool TryEnter();  // Takes a slot if one is free.
   Awaitable WaitForSlot(CallWaiter& waiter);
   [[nodiscard]] absl::Status Recheck() const;  // The member's state may have changed during the wait.

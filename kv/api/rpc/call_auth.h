@@ -16,13 +16,12 @@ class CallAuth {
   // Identifies the caller and checks the method's row of the access table. Returns nullopt if this member's
   // auth state may be stale: repeat it after a read barrier.
   std::optional<absl::Status> Authenticate(bool after_barrier) {
-    AccessControl::AuthResult result =
-        access().Authenticate(call_.method, call_.context, call_.metadata.token);
+    AccessControl::AuthResult result = access().Authenticate(call_.context);
     if (result.may_be_stale && !after_barrier &&
         (result.login_pending || call_.backend.deps.group.has_leader()))
       return std::nullopt;
     caller_ = std::move(result.caller);
-    audited_request_ = access().DescribeForAudit(call_.method, call_.request.bytes());
+    audited_request_ = access().DescribeForAudit(call_.method, call_.request.view);
     return std::move(result.status);
   }
 
@@ -40,7 +39,9 @@ class CallAuth {
   }
 
   void Audit(const absl::Status& status) const {
-    if (decided()) access().Record(RuleFor(call_.method), caller_, &call_.context, status, *audited_request_);
+    if (decided())
+      access().Record(RuleFor(call_.method), caller_, call_.context.connection->address, status,
+                      *audited_request_);
   }
 
   [[nodiscard]] const Caller& caller() const { return caller_; }

@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "kv/api/backend/backend.h"
+#include "kv/api/protocol/call_context.h"
 #include "kv/api/protocol/errors.h"
-#include "kv/api/rpc/client_metadata.h"
 #include "kv/apply/kv_result.h"
 #include "kv/telemetry/trace/request.h"
 
@@ -22,16 +22,14 @@ struct CallState {
   }
 
   Backend& backend;
-  const MethodIndex method;
-  const grpc::ServerContext& context;
-  const std::size_t request_size;
+  const CallContext& context;
+  Bytes request;  // Until it is freed.
+  const std::size_t request_size = request.view.size();
+  const MethodIndex method = context.method;
+  const ClientMetadata& metadata = context.metadata;
+  const std::chrono::steady_clock::time_point deadline = context.deadline;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
-
-  // Set by CallAdmission.
-  std::chrono::steady_clock::time_point deadline = {};
-  ClientMetadata metadata = {};
-  SessionSequence session = {};
-  ReceivedMessage request = {};
+  SessionSequence session = {};  // Set by CallAdmission.
 
   raft::Flow flow = {};  // Until the call is authenticated, with the last user of its connection.
   std::atomic<bool> cancelled{false};

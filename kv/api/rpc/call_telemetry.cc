@@ -44,28 +44,27 @@ bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration) {
   return backend.deps.tracer != nullptr && backend.deps.tracer->Wants(duration);
 }
 
-void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context, const Caller& caller,
-               trace::Request request) {
-  const MethodInfo& info = Methods()[method];
+void TraceCall(Backend& backend, const CallContext& context, const Caller& caller, trace::Request request) {
+  const MethodInfo& info = Methods()[context.method];
   request.service = info.service;
   request.method = info.name;
   request.user = caller.principal.user;
   request.reads_keys = info.name == "Range" || info.name == "Txn";
   // Diagnose waits for members that are down, and the status page repeats it.
   if (info.service == services::kDiagnosis) request.may_be_slow = false;
-  backend.deps.tracer->Record(request, [&] { return backend.access.AddressOf(context); });
+  backend.deps.tracer->Record(request, [&] { return context.connection->address; });
 }
 
-CallTelemetry::CallTelemetry(const CallState& call, LoadRecorder& load)
-    : call_(call), load_(load.shard()), connection_(load.ConnectionOf(call.context)) {
+CallTelemetry::CallTelemetry(const CallState& call, usage::LoadMeter::Shard& load)
+    : call_(call), load_(load), connection_(call.context.connection.get()) {
   call.backend.metrics.Started(call.method);
   call.backend.metrics.Received(call.method, call.request_size);
 }
 
-void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.info(), call_.request.bytes()); }
+void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.info(), call_.request.view); }
 
 std::string_view CallTelemetry::FirstKey() const {
-  return first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes()) : std::string_view(first_key_);
+  return first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.view) : std::string_view(first_key_);
 }
 
 void CallTelemetry::RecordLoad(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes,
@@ -97,7 +96,7 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
   }
   RecordLoad(auth, status, response_bytes, now);
   if (!ShouldTraceCall(call_.backend, now - call_.began)) return;
-  TraceCall(call_.backend, call_.method, call_.context, auth.caller(),
+  TraceCall(call_.backend, call_.context, auth.caller(),
             {.traceparent = call_.metadata.traceparent,
              .began = call_.began,
              .ended = now,

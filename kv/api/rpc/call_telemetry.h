@@ -1,11 +1,8 @@
 #pragma once
 
-#include <grpcpp/server_context.h>
-
 #include <string_view>
 
 #include "kv/api/rpc/call_auth.h"
-#include "kv/api/rpc/load_recorder.h"
 
 namespace cairn::kv::api {
 
@@ -16,13 +13,12 @@ std::string_view FirstKeyIn(std::string_view request, bool is_txn);
 bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration);
 
 // Passes a finished call to the tracer, adding the method and the caller.
-void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context, const Caller& caller,
-               trace::Request request);
+void TraceCall(Backend& backend, const CallContext& context, const Caller& caller, trace::Request request);
 
 // Records the metrics, the load and the trace of a unary call.
 class CallTelemetry {
  public:
-  CallTelemetry(const CallState& call, LoadRecorder& load);  // Counts the call as started.
+  CallTelemetry(const CallState& call, usage::LoadMeter::Shard& load);  // Counts the call as started.
 
   [[nodiscard]] ClientConnection& connection() const { return *connection_; }
   void MarkReadOnlyTxn() { read_only_txn_ = true; }
@@ -36,7 +32,7 @@ class CallTelemetry {
 
   const CallState& call_;
   usage::LoadMeter::Shard& load_;
-  const std::shared_ptr<ClientConnection> connection_;
+  ClientConnection* const connection_;
   std::string first_key_;
   bool read_only_txn_ = false;
 };

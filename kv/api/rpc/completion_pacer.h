@@ -9,9 +9,8 @@
 
 namespace cairn::kv::api {
 
-// Delivers completions in bounded batches, and shares their time equally between flows. gRPC reads no socket
-// while its queue has events, so a poller that sent ten thousand responses at once would miss heartbeats for
-// longer than an election timeout (ADR 16). Poller thread only.
+// Delivers completions in bounded batches, and shares their time equally between flows. The poller reads its
+// sockets between batches. Poller thread only.
 class CompletionPacer {
  public:
   using Clock = std::chrono::steady_clock;

@@ -1,9 +1,9 @@
 #include "kv/api/rpc/poller.h"
 
-#include <grpc/support/time.h>
 #include <pthread.h>
 
 #include <algorithm>
+#include <future>
 #include <utility>
 #include <vector>
 
@@ -19,67 +19,46 @@ constexpr int kDeadlinesUntilAbandoned = 60;
 // none: an ordinary election is shorter.
 constexpr int kChecksWithoutLeader = 3;
 
-// A Raft batch is submitted after at most this many events, of a few microseconds each.
-constexpr int kEventsBeforeRaft = 128;
-
-// The next batch of responses waits until all arrivals are read and counted against the limits, but for at
-// most this many events.
-constexpr int kEventsBeforeResponses = 1024;
-// gRPC handles one socket in each poll, which may yield no event. Beside a quiet flow, arrivals count as read
-// only after this many such polls in a row.
-constexpr int kIdlePollsWithQuietFlows = 8;
-
-// How long a busy poller holds a response for others to join it. An idle one holds none.
-constexpr std::chrono::microseconds kMaxResponseDelay{500};
-
-// Monotonic, so that a backward step of the system clock cannot keep a poller asleep.
-gpr_timespec NextTick() {
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                      gpr_time_from_millis(Poller::kTick.count(), GPR_TIMESPAN));
-}
-
 }  // namespace
 
-Poller::Poller(Backend& backend, std::unique_ptr<grpc::ServerCompletionQueue> queue)
-    : backend_(backend), queue_(std::move(queue)) {}
+Poller::Poller(Backend& backend, Http2Port& port, Options options)
+    : backend_(backend),
+      options_(std::move(options)),
+      load_(backend.load.NewShard(std::chrono::steady_clock::now())),
+      http2_(port, loop_, *this),
+      thread_([this] { Run(); }) {
+  pthread_setname_np(thread_.native_handle(), options_.name);
+}
 
 Poller::~Poller() {
-  CAIRN_ASSERT(!thread_.joinable(), "a poller must be joined");
+  loop_.Post([this] {
+    http2_.CloseAll();
+    ending_ = true;
+  });
+  thread_.join();
+  loop_.inbox()->Close();
   CAIRN_ASSERT(streams_.empty(), "{} streams outlive their poller", streams_.size());
 }
 
-void Poller::Start(std::function<void(std::chrono::steady_clock::time_point)> on_tick) {
-  on_tick_ = std::move(on_tick);
-  thread_ = std::thread([this] { Run(); });
-  pthread_setname_np(thread_.native_handle(), "cairn-poll");
+void Poller::Call(absl::FunctionRef<void()> job) {
+  std::packaged_task<void()> task(job);
+  const std::future<void> done = task.get_future();
+  loop_.Post(std::move(task));
+  done.wait();
 }
 
-void Poller::Join() {
-  if (thread_.joinable()) thread_.join();
-}
-
-void Poller::CallUnposted() {
-  CAIRN_ASSERT(posted_ > 0, "no call is posted");
-  --posted_;
-  ShutdownIfIdle();
+void Poller::CallBegan() {
+  ++calls_;
+  backend_.live_calls.Begin();
 }
 
 void Poller::CallEnded() {
+  --calls_;
   backend_.live_calls.End();
-  CallUnposted();
 }
 
-void Poller::ShutdownIfIdle() {
-  if (ending_ && posted_ == 0) queue_->Shutdown();
-}
-
-void Poller::TrackLargeResponse(grpc::ServerContextBase& call) {
-  large_responses_.insert_or_assign(&call, LargeResponse{.began = std::chrono::steady_clock::now()});
-}
-
-void Poller::TrackChunk(grpc::ServerContextBase& call) {
-  large_responses_.insert_or_assign(
-      &call, LargeResponse{.began = std::chrono::steady_clock::now(), .is_chunk = true});
+void Poller::TrackResponse(CallStream& stream, bool is_chunk) {
+  large_responses_[&stream] = {.began = std::chrono::steady_clock::now(), .is_chunk = is_chunk};
 }
 
 void Poller::CancelStalledResponses(std::chrono::steady_clock::time_point now) {
@@ -92,62 +71,40 @@ void Poller::CancelStalledResponses(std::chrono::steady_clock::time_point now) {
     const bool abandoned =
         now - response.began >= kDeadlinesUntilAbandoned * backend_.options.large_response_deadline;
     if (!response.is_chunk && !space_is_needed && !abandoned) return false;
-    call->TryCancel();  // The call then ends as if the client had cancelled.
+    call->Cancel();  // The call then ends as if the client had cancelled.
     return true;
   });
 }
 
 void Poller::Run() {
   auto next_tick = std::chrono::steady_clock::now() + kTick;
-  gpr_timespec deadline = NextTick();
   raft::InlineExecutor inline_executor;
   BatchScheduling scheduling;
-  int events_before_raft = kEventsBeforeRaft;
-  std::chrono::steady_clock::time_point flush_by;
-  for (;;) {
-    void* tag = nullptr;
-    bool ok = false;
-    // Work for Raft from clients and peers is submitted together once the queue is empty.
-    const bool has_raft_work = !raft_.empty() || inline_executor.has_scheduled_turn();
-    const bool holding = !responses_.empty();
-    const bool busy = has_raft_work || holding || HasPacedWork();
-    const auto next = queue_->AsyncNext(&tag, &ok, busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
-    if (next == grpc::CompletionQueue::SHUTDOWN) return;
-    if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<raft::CompletionTag*>(tag)->Complete(ok);
-    if (has_raft_work && (next == grpc::CompletionQueue::TIMEOUT || --events_before_raft == 0)) {
-      events_before_raft = kEventsBeforeRaft;
-      if (!raft_.empty()) raft_.Flush();
-      inline_executor.TakeTurn();
-    }
-    MaybeBeginBatches(next == grpc::CompletionQueue::TIMEOUT);
+  while (!ending_ || calls_ > 0) {
+    if (!http2_.has_turns() && !HasPacedWork()) loop_.RunOneUntil(next_tick);
+    loop_.RunReady();
     const auto now = std::chrono::steady_clock::now();
-    if (!holding) flush_by = now + kMaxResponseDelay;
-    // A wake-up delivers a whole batch of Raft's results, so no more are imminent.
-    if (next == grpc::CompletionQueue::TIMEOUT || completions_.Owns(tag) || now >= flush_by)
-      responses_.Flush();
+    if (now >= next_tick) {
+      Tick(now);
+      next_tick = now + kTick;
+    }
+    for (CompletionPacer* pacer : {&reads_, &writes_, &catch_up_}) pacer->BeginBatch();
+    completions_.Deliver();
+    http2_.RunTurns();
+    // The requests of one round go to Raft together.
+    if (!raft_.empty()) raft_.Flush();
+    inline_executor.TakeTurn();
     // Long reads bring few packets, so there is nothing to batch.
-    const std::size_t long_reads = std::min(registered_calls_, backend_.range_worker.waiting());
-    BatchScheduling::ReportInFlight(registered_calls_ - long_reads, now);
+    BatchScheduling::ReportInFlight(kv_calls_ - std::min(kv_calls_, backend_.range_worker.waiting()), now);
     scheduling.Update(now);
-    if (now < next_tick) continue;
-    Tick(now);
-    next_tick = now + kTick;
-    deadline = NextTick();
   }
 }
 
-void Poller::MaybeBeginBatches(bool idle) {
-  idle_polls_ = idle ? idle_polls_ + 1 : 0;
-  const int needed = quiet_.any() && HasPacedWork() ? kIdlePollsWithQuietFlows : 1;
-  if (idle_polls_ < needed && ++polls_in_batch_ < kEventsBeforeResponses) return;
-  idle_polls_ = polls_in_batch_ = 0;
-  for (CompletionPacer* pacer : {&reads_, &writes_, &catch_up_}) pacer->BeginBatch();
-}
-
 void Poller::Tick(std::chrono::steady_clock::time_point now) {
-  if (on_tick_) on_tick_(now);
+  if (options_.on_tick) options_.on_tick(now);
   const auto milliseconds = now.time_since_epoch() / std::chrono::milliseconds(1);
   quiet_.Advance(raft::MonotonicTime{static_cast<std::uint64_t>(milliseconds)});
+  http2_.Tick(now);
   CancelStalledResponses(now);
   ReauthorizeStreams();
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||

@@ -3,36 +3,73 @@
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
+namespace {
 
-UnaryCall::UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer* pacer, MethodIndex method,
-                     Handler handler, const grpc::ServerContext& context, const grpc::ByteBuffer& request)
-    : state_{.backend = poller.backend(),
-             .method = method,
-             .context = context,
-             .request_size = request.Length(),
-             .share = ResponseReservation(poller.backend().response_memory)},
-      waiter_(state_, poller.completions(), pacer),
-      raft_(state_, waiter_, poller.raft()),
-      telemetry_(state_, poller.load()),
-      sender_(state_, waiter_, transport),
-      task_(Run(handler, request)) {
-  state_.flow = telemetry_.connection().last_flow;
+// The frequent calls, which are paced and measure the load.
+bool IsKvCall(const ServerCall& call) { return Methods()[call.method()].service == services::kKv; }
+
+CompletionPacer* PacerOf(ServerCall& call) {
+  if (!IsKvCall(call)) return nullptr;
+  return Methods()[call.method()].reads ? &call.poller().reads() : &call.poller().writes();
+}
+
+class UnaryDriver final : public StreamDriver {
+ public:
+  UnaryDriver(ServerCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}
+  ~UnaryDriver() override {
+    if (unary_ && IsKvCall(call_)) call_.poller().KvCallEnded();
+  }
+
+  void Start() override { call_.Read(); }
+  void OnRead(const Bytes& message) override {
+    if (IsKvCall(call_)) call_.poller().KvCallBegan();
+    unary_.emplace(call_, handler_, message);
+  }
+  void OnHalfClosed() override { call_.Finish(RequestMissing()); }
+  void OnCancelled() override {
+    if (unary_) unary_->Cancel();
+    call_.backend().metrics.CountCancelled();
+  }
+  [[nodiscard]] bool TryDetach() override { return !unary_ || unary_->done(); }
+
+ private:
+  ServerCall& call_;
+  const UnaryCall::Handler handler_;
+  std::optional<UnaryCall> unary_;
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> UnaryCall::MakeDriver(ServerCall& call, Handler handler) {
+  return std::make_unique<UnaryDriver>(call, handler);
+}
+
+UnaryCall::UnaryCall(ServerCall& call, Handler handler, const Bytes& request)
+    : state_{.backend = call.backend(),
+             .context = call.context(),
+             .request = request,
+             .flow = call.context().connection->last_flow,
+             .share = ResponseReservation(call.backend().response_memory)},
+      waiter_(state_, call.poller().completions(), PacerOf(call)),
+      raft_(state_, waiter_, call.poller().raft()),
+      telemetry_(state_, call.poller().load()),
+      server_call_(call),
+      task_(Run(handler)) {
   task_.Start();
 }
 
-Task UnaryCall::Run(Handler handler, const grpc::ByteBuffer& request) {
-  absl::Status status = co_await Serve(handler, request);
+Task UnaryCall::Run(Handler handler) {
+  absl::Status status = co_await Serve(handler);
   if (!status.ok()) {
     status = ForGoClient(ToEtcdError(status), state_.info(), state_.metadata.api_version);
-    sender_.Set(grpc::ByteBuffer());
+    SetResponse({});
   }
+  CAIRN_ASSERT(!response_.empty() || !status.ok(), "a handler returned OK without a response");
   auth_.Audit(status);
-  telemetry_.RecordEnd(auth_, status, sender_.bytes());
-  if (sender_.HoldForShutdown()) {
-    const absl::Status released = co_await waiter_.Wait();
-    released.IgnoreError();  // A cancelled call must be finished too.
-  }
-  sender_.Send(status);
+  const std::size_t bytes = SizeOf(response_);
+  telemetry_.RecordEnd(auth_, status, bytes);
+  if (bytes >= kLargeResponse) server_call_.TrackLargeResponse();
+  status.ok() ? server_call_.WriteAndFinish(std::move(response_)) : server_call_.Finish(status);
 
   // A client that does not read holds its response, but neither its request nor a slot.
   FreeRequest();
@@ -41,8 +78,8 @@ Task UnaryCall::Run(Handler handler, const grpc::ByteBuffer& request) {
   co_return status;
 }
 
-Task UnaryCall::Serve(Handler handler, const grpc::ByteBuffer& request) {
-  CAIRN_CO_RETURN_IF_ERROR(admission_.Check(request));
+Task UnaryCall::Serve(Handler handler) {
+  CAIRN_CO_RETURN_IF_ERROR(admission_.Check());
   if (!admission_.TryEnter()) {
     CAIRN_CO_RETURN_IF_ERROR(co_await admission_.WaitForSlot(waiter_));
     CAIRN_CO_RETURN_IF_ERROR(admission_.Recheck());
@@ -112,7 +149,7 @@ absl::Status UnaryCall::Respond(Revision revision, const EncodedMessage& body) {
   // Corruption was found, or a load began, during the call. A write may have been applied elsewhere: its
   // outcome is unknown.
   if (!backend().CheckServes(state_.method).ok()) return errors::Stopped();
-  sender_.Set(EncodeResponse(backend().Header(revision), body), SizeOf(body) - MemoryBytesOf(body));
+  SetResponse(EncodeResponse(backend().Header(revision), body));
   return absl::OkStatus();
 }
 
@@ -121,8 +158,13 @@ absl::Status UnaryCall::Respond(const KvResult& result) {
 }
 
 absl::Status UnaryCall::Respond(const google::protobuf::MessageLite& response) {
-  sender_.Set(EncodeMessage(response));
+  SetResponse(EncodeMessage(response));
   return absl::OkStatus();
+}
+
+void UnaryCall::SetResponse(EncodedMessage response) {
+  response_ = std::move(response);
+  state_.share.Set(MemoryBytesOf(response_));
 }
 
 void UnaryCall::FreeRequest() {

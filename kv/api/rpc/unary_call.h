@@ -11,9 +11,8 @@
 #include "kv/api/rpc/call_admission.h"
 #include "kv/api/rpc/call_auth.h"
 #include "kv/api/rpc/call_telemetry.h"
-#include "kv/api/rpc/poller.h"
 #include "kv/api/rpc/raft_submitter.h"
-#include "kv/api/rpc/response_sender.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/model/command.h"
 #include "raft/transport/grpc/arena_message.h"
 
@@ -31,11 +30,12 @@ class UnaryCall {
   // Returns an error, or the result of Respond(). Must not block.
   using Handler = Task (*)(UnaryCall& call);
 
-  // --- For the transport ---
+  // A driver that reads the one message of `call`, and serves it with `handler`.
+  static std::unique_ptr<StreamDriver> MakeDriver(ServerCall& call, Handler handler);
 
-  // Starts serving. `request` is not used after the constructor returns. `pacer` may be null.
-  UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer* pacer, MethodIndex method,
-            Handler handler, const grpc::ServerContext& context, const grpc::ByteBuffer& request);
+  // --- For that driver ---
+
+  UnaryCall(ServerCall& call, Handler handler, const Bytes& request);  // Starts serving.
   ~UnaryCall() { CAIRN_ASSERT(done(), "a call is destroyed while it waits"); }
   void Cancel() { state_.cancelled = true; }
   [[nodiscard]] bool done() const { return task_.done(); }  // The transport has the response.
@@ -50,7 +50,7 @@ class UnaryCall {
   [[nodiscard]] absl::Status CheckCancelled() const { return state_.CheckCancelled(); }
 
   // The encoded and the parsed request are valid until the call ends or Propose() frees them.
-  [[nodiscard]] std::string_view request_bytes() const { return state_.request.bytes(); }
+  [[nodiscard]] std::string_view request_bytes() const { return state_.request.view; }
   template <class Request>
   absl::StatusOr<const Request*> Parse() {
     auto* request = NewArenaMessage<Request>(&arena_);
@@ -91,10 +91,11 @@ class UnaryCall {
   absl::Status Respond(const google::protobuf::MessageLite& response);  // Adds no header.
 
  private:
-  Task Run(Handler handler, const grpc::ByteBuffer& request);
-  Task Serve(Handler handler, const grpc::ByteBuffer& request);
+  Task Run(Handler handler);
+  Task Serve(Handler handler);
   [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view body, WallTime now) const;
   [[nodiscard]] std::size_t MaxCommandBytes() const;
+  void SetResponse(EncodedMessage response);
   void FreeRequest();
 
   CallState state_;
@@ -103,7 +104,8 @@ class UnaryCall {
   CallAuth auth_{state_};
   RaftSubmitter raft_;
   CallTelemetry telemetry_;
-  ResponseSender sender_;
+  ServerCall& server_call_;
+  EncodedMessage response_;
 
   alignas(16) std::array<char, 1024> first_block_;  // Fits an ordinary parsed put or get.
   google::protobuf::Arena arena_{first_block_.data(), first_block_.size()};

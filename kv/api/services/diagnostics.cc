@@ -8,7 +8,7 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/peer_calls.h"
-#include "kv/api/protocol/wire.h"
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
@@ -228,12 +228,11 @@ Task Diagnostics::Serve(UnaryCall& call) {
 absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const raft::UnaryRequest& call) {
   if (call.deadline < std::chrono::system_clock::now()) return errors::TooManyRequests();
   cairn::v1::DiagnoseRequest request;
-  if (!request.ParseFromString(std::string(Contiguous(call.message).bytes())))
-    return MalformedRequest("DiagnoseRequest");
+  if (!request.ParseFromString(ContentOf(call.message))) return MalformedRequest("DiagnoseRequest");
   const AccessRule& rule = RuleFor(Surface::kPeerRpc, call.method);
   const Caller caller{.principal = {.user = request.user(), .login_revision = request.login_revision()}};
   const absl::Status permitted = backend_.access.Check(caller, rule.level);
-  backend_.access.Record(rule, caller, nullptr, permitted);
+  backend_.access.Record(rule, caller, "peer port", permitted);
   CAIRN_RETURN_IF_ERROR(permitted);
   CAIRN_ASSIGN_OR_RETURN(auto response, Collect(caller.principal, /*ask_peers=*/false));
   FillHeader(backend_, backend_.deps.reader.current_revision(), response);
@@ -245,7 +244,7 @@ void Diagnostics::ServePeer(raft::UnaryRequest request) {
   const auto job = [this, call] {
     const auto response = CollectForPeer(*call);
     call->respond(ToGrpcStatus(response.status()),
-                  response.ok() ? EncodeMessage(*response) : grpc::ByteBuffer());
+                  response.ok() ? ToByteBuffer(*response) : grpc::ByteBuffer());
   };
   {
     const absl::MutexLock lock(&mu_);

@@ -29,7 +29,7 @@
 namespace cairn::kv::api {
 namespace {
 
-using MakeStream = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
+using MakeStream = std::unique_ptr<StreamDriver> (*)(ServerCall& call);
 
 struct MethodHandler {
   std::string_view service = {};
@@ -39,6 +39,11 @@ struct MethodHandler {
 };
 
 constexpr auto kHandlers = std::to_array<MethodHandler>({
+    {"etcdserverpb.KV", "Range", &ServeRange},
+    {"etcdserverpb.KV", "Put", &ServePut},
+    {"etcdserverpb.KV", "DeleteRange", &ServeDeleteRange},
+    {"etcdserverpb.KV", "Txn", &ServeTxn},
+    {"etcdserverpb.KV", "Compact", &ServeCompact},
     {"etcdserverpb.KV", "RangeStream", nullptr, &MakeRangeStream},
     {"etcdserverpb.Watch", "Watch", nullptr, &MakeWatchStream},
     {"etcdserverpb.Lease", "LeaseGrant", &ServeLeaseGrant},
@@ -101,6 +106,7 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"grpc.health.v1.Health", "Check", &ServeHealthCheck},
     {"grpc.health.v1.Health", "Watch", nullptr, &MakeHealthWatch},
 });
+static_assert(kHandlers.size() == kMethods, "a method has no handler");
 
 std::array<MethodHandler, kMethods> IndexHandlers() {
   std::array<MethodHandler, kMethods> handlers{};
@@ -118,54 +124,19 @@ Task ServeWhileFollowing(UnaryCall& call) {
   return ServeThroughUpstream(call, HandlerOf(call.method()).unary);
 }
 
-// Reads the one message of a generic call and serves it as a UnaryCall.
-class UnaryDriver final : public StreamDriver, public UnaryTransport {
- public:
-  UnaryDriver(GenericCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}
-  ~UnaryDriver() override { call_.poller().UntrackResponse(call_.context()); }
-
-  void Start() override { call_.Read(); }
-  void OnRead(const grpc::ByteBuffer& message) override {
-    unary_.emplace(call_.poller(), *this, /*pacer=*/nullptr, call_.method(), handler_, call_.context(),
-                   message);
-  }
-  void OnHalfClosed() override { call_.Finish(RequestMissing()); }
-  void OnCancelled() override {
-    if (unary_) unary_->Cancel();
-    call_.backend().metrics.CountCancelled();
-  }
-  [[nodiscard]] bool TryDetach() override { return !unary_ || unary_->done(); }
-
- private:
-  void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) override {
-    if (response.Length() >= kLargeResponse) call_.poller().TrackLargeResponse(call_.context());
-    if (status.ok()) return call_.WriteAndFinish(response);
-    call_.Finish(absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message()));
-  }
-
-  GenericCall& call_;
-  const UnaryCall::Handler handler_;
-  std::optional<UnaryCall> unary_;
-};
-
-}  // namespace
-
-std::vector<RegisteredService::Entry> RegisteredMethods() {
-  const auto entry = [](std::string_view name, UnaryCall::Handler handler, int armed) {
-    return RegisteredService::Entry{MethodNamed("etcdserverpb.KV", name), handler, armed};
-  };
-  return {entry("Range", &ServeRange, 64), entry("Put", &ServePut, 64), entry("Txn", &ServeTxn, 64),
-          entry("DeleteRange", &ServeDeleteRange, 8), entry("Compact", &ServeCompact, 2)};
-}
-
-std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeDriver(ServerCall& call) {
   const MethodHandler& handler = HandlerOf(call.method());
-  if (handler.unary == nullptr && handler.stream == nullptr) return nullptr;
   if (Methods()[call.method()].is_served_as_stream()) return handler.stream(call);
   // The phase may change before the request arrives, so admission and the upstream check it again.
   const bool following = call.backend().phase() < MemberPhase::kFinishing &&
                          HandlingOf(call.method(), MemberPhase::kFollowing) == Handling::kRelay;
-  return std::make_unique<UnaryDriver>(call, following ? &ServeWhileFollowing : handler.unary);
+  return UnaryCall::MakeDriver(call, following ? &ServeWhileFollowing : handler.unary);
+}
+
+}  // namespace
+
+CallStream::Handler& DispatchCall(Poller& poller, CallStream& stream, CallContext&& context) {
+  return ServerCall::Begin(poller, stream, std::move(context), &MakeDriver);
 }
 
 }  // namespace cairn::kv::api

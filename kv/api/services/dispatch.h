@@ -1,19 +1,10 @@
 #pragma once
 
-#include <memory>
-#include <vector>
-
-#include "kv/api/rpc/generic_call.h"
-#include "kv/api/rpc/registered_call.h"
+#include "kv/api/rpc/poller.h"
 
 namespace cairn::kv::api {
 
-// Maps each method to its handler.
-
-// The methods of RegisteredService.
-std::vector<RegisteredService::Entry> RegisteredMethods();
-
-// The driver of a generic call whose method is known.
-std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call);
+// Starts a call with the handler of its method.
+CallStream::Handler& DispatchCall(Poller& poller, CallStream& stream, CallContext&& context);
 
 }  // namespace cairn::kv::api

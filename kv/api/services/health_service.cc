@@ -9,21 +9,24 @@ namespace {
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
 
+HealthCheckResponse::ServingStatus ServingStatusOf(const Backend& backend) {
+  return backend.health().serving() ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING;
+}
+
 // Sends one status. It never changes while the stream is open: shutdown ends the stream.
 class HealthWatch final : public StreamDriver {
  public:
-  explicit HealthWatch(GenericCall& call) : call_(call) {}
+  explicit HealthWatch(ServerCall& call) : call_(call) {}
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
+  void OnRead(const Bytes& message) override {
     HealthCheckRequest request;
-    const ReceivedMessage received = Contiguous(message);
-    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, request)) {
       return call_.Finish(MalformedRequest("HealthCheckRequest"));
     }
     HealthCheckResponse response;
-    response.set_status(request.service().empty() ? HealthCheckResponse::SERVING
+    response.set_status(request.service().empty() ? ServingStatusOf(call_.backend())
                                                   : HealthCheckResponse::SERVICE_UNKNOWN);
     call_.Write(EncodeMessage(response));
   }
@@ -32,7 +35,7 @@ class HealthWatch final : public StreamDriver {
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
 
  private:
-  GenericCall& call_;
+  ServerCall& call_;
 };
 
 }  // namespace
@@ -41,14 +44,11 @@ Task ServeHealthCheck(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<HealthCheckRequest>());
   if (!request->service().empty()) return absl::NotFoundError("unknown service");
   HealthCheckResponse response;
-  const CorruptionState* corruption_state = call.backend().deps.corruption_state;
-  const bool healthy =
-      (corruption_state == nullptr || !corruption_state->is_corrupt()) && call.backend().CheckHasKeys().ok();
-  response.set_status(healthy ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
+  response.set_status(ServingStatusOf(call.backend()));
   return call.Respond(response);
 }
 
-std::unique_ptr<StreamDriver> MakeHealthWatch(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeHealthWatch(ServerCall& call) {
   return std::make_unique<HealthWatch>(call);
 }
 

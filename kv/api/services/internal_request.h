@@ -10,7 +10,7 @@
 
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/results.h"
 #include "kv/apply/kv_result.h"
@@ -50,7 +50,7 @@ class InternalRequest final : private Completion {
  public:
   using Next = absl::AnyInvocable<void(absl::StatusOr<KvResult> response)>;
 
-  explicit InternalRequest(GenericCall& call) : call_(call) {}
+  explicit InternalRequest(ServerCall& call) : call_(call) {}
 
   void Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
   // For cleanup: a caller that has lost its permission must not leave a key that blocks other waiters.
@@ -70,7 +70,7 @@ class InternalRequest final : private Completion {
   void Complete(absl::StatusOr<KvResult> response);  // Any thread, once for each Begin().
   void OnCompletion() override;
 
-  GenericCall& call_;
+  ServerCall& call_;
   Next next_;                          // Null unless pending.
   absl::StatusOr<KvResult> response_;  // While pending, owned by the thread that calls Complete().
   std::atomic<bool> abandoned_{false};

@@ -17,7 +17,7 @@ void MemoryBudgets::Lower(std::size_t& bytes, std::size_t smallest_mib, std::siz
 void MemoryBudgets::Fit(kv::ApiOptions& options) const {
   Lower(options.max_request_bytes_in_flight, 8, /*requests=*/3);
   Lower(options.max_response_bytes_in_flight, 40, /*requests=*/4);
-  Lower(options.grpc_memory_bytes, 64, /*requests=*/8);
+  Lower(options.http2_memory_bytes, 64, /*requests=*/8);
   Lower(options.http_buffer_bytes, 8);
   options.max_requests_in_flight = resources_.Scale(2048, options.max_requests_in_flight);
   options.max_waiting_requests = resources_.Scale(4096, options.max_waiting_requests);

@@ -4,14 +4,16 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "raft/base/assert.h"
+#include "raft/replica/runtime/inline_executor.h"
 
 namespace cairn::raft {
 namespace {
 
-// With a shared queue, the longest delay before a new call is noticed.
-constexpr std::chrono::milliseconds kArrivalPollInterval{5};
+// The replica takes its turn once the queue is empty, or after this many events.
+constexpr int kEventsBeforeTurn = 64;
 
 }  // namespace
 
@@ -19,13 +21,9 @@ CompletionLoop::CompletionLoop(std::string name) : name_(std::move(name)) {}
 
 CompletionLoop::~CompletionLoop() { Stop(); }
 
-void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals,
-                           grpc::CompletionQueue* shared_queue) {
-  // Only the periodic check for arrivals notices a timer that another thread has set.
-  CAIRN_ASSERT(shared_queue == nullptr || arrivals == Arrivals::kYes,
-               "a loop with a shared queue must poll for arrivals");
+void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals, Task after_poll) {
   queue_ = std::move(queue);
-  shared_queue_ = shared_queue;
+  after_poll_ = std::move(after_poll);
   arrivals_ = arrivals;
   {
     const std::lock_guard lock(mutex_);
@@ -141,12 +139,12 @@ void CompletionLoop::EndIo() {
 
 bool CompletionLoop::MayPark() const {
   if (!running_ || alarm_pending_) return false;
-  return shared_queue_ != nullptr || (io_ == 0 && arrivals_ == Arrivals::kNo);
+  return io_ == 0;
 }
 
 bool CompletionLoop::Park() {
-  Clock::time_point until = NextTimer();
-  if (arrivals_ == Arrivals::kYes) until = std::min(until, Clock::now() + kArrivalPollInterval);
+  if (arrivals_ == Arrivals::kYes) return false;
+  const Clock::time_point until = NextTimer();
   std::unique_lock lock(mutex_);
   if (!MayPark()) return false;
   parked_ = true;
@@ -169,16 +167,25 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 }
 
 void CompletionLoop::Run() {
+  std::optional<InlineExecutor> executor;
+  if (arrivals_ == Arrivals::kYes) executor.emplace();
+  int events = 0;
   bool draining = false;  // Handling events that arrived while parked.
   while (true) {
     if (!draining && Park()) {
       draining = true;
       RunTasks();
     }
-    const auto next = CompleteNext(draining ? gpr_time_0(GPR_CLOCK_MONOTONIC) : NextDeadline());
+    const bool has_turn = executor && executor->has_scheduled_turn();
+    const auto next = CompleteNext(draining || has_turn ? gpr_time_0(GPR_CLOCK_MONOTONIC) : NextDeadline());
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
     draining = draining && next == grpc::CompletionQueue::GOT_EVENT;
     RunDueTimers();
+    if (has_turn && (next == grpc::CompletionQueue::TIMEOUT || ++events == kEventsBeforeTurn)) {
+      events = 0;
+      executor->TakeTurn();
+    }
+    if (after_poll_) after_poll_();
   }
 }
 

@@ -27,8 +27,7 @@ namespace cairn::raft {
 // the queue, since gRPC aborts if an operation starts on a closed queue.
 //
 // All threads that poll completion queues share the process's I/O and wake each other for it (gRPC 1.51,
-// ev_epoll1_linux.cc), so each extra poller slows every request. The loop therefore polls only when it must,
-// and uses another thread's queue if given one.
+// ev_epoll1_linux.cc), so each extra poller slows every request. The loop therefore polls only when it must.
 class CompletionLoop {
  public:
   using Task = absl::AnyInvocable<void()>;
@@ -41,12 +40,10 @@ class CompletionLoop {
   CompletionLoop(const CompletionLoop&) = delete;
   CompletionLoop& operator=(const CompletionLoop&) = delete;
 
-  // `arrivals`: whether a server delivers new calls to `queue`. If set, `shared_queue` takes the operations
-  // instead, and its thread must complete each CompletionTag until Stop(). The loop then checks for new calls
-  // periodically, and timers may be a few milliseconds late.
+  // `arrivals`: whether a server delivers new calls to `queue`. Such a loop always polls, and runs the
+  // replica's turns for what it receives. `after_poll`, if set, runs on the thread outside any turn.
   enum class Arrivals : bool { kNo, kYes };
-  void Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals,
-             grpc::CompletionQueue* shared_queue = nullptr);
+  void Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals, Task after_poll = nullptr);
 
   // Waits for all holds and posted tasks, joins the thread and drops remaining timers. Cancel the holders
   // first. Idempotent.
@@ -70,9 +67,7 @@ class CompletionLoop {
   void EndIo();
 
   // The queue for new operations. REQUIRES: started.
-  [[nodiscard]] grpc::CompletionQueue* queue() const {
-    return shared_queue_ == nullptr ? queue_.get() : shared_queue_;
-  }
+  [[nodiscard]] grpc::CompletionQueue* queue() const { return queue_.get(); }
 
  private:
   // The alarm that wakes the thread for posted tasks.
@@ -97,7 +92,7 @@ class CompletionLoop {
 
   const std::string name_;
   std::unique_ptr<grpc::CompletionQueue> queue_;
-  grpc::CompletionQueue* shared_queue_ = nullptr;
+  Task after_poll_;
   Arrivals arrivals_ = Arrivals::kNo;
   std::thread thread_;
 

@@ -14,5 +14,3 @@ cairn_test(kv_api_test
           services/streams/snapshot_stream_test.cc services/space_check_test.cc services/streams/watch_test.cc shutdown_test.cc ../../raft/transport/recorder.cc
   DEPS cairn_raw_client cairn_memory_store cairn_api cairn_transport cairn_client cairn_membership cairn_apply cairn_watch cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_health nlohmann_json::nlohmann_json
   PCH client)
-
-cairn_test(kv_response_batch_test SOURCES rpc/response_batch_test.cc DEPS cairn_api_rpc PCH grpc)

@@ -1,10 +1,10 @@
 #include <absl/cleanup/cleanup.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
-#include "raft/transport/grpc/window_updates.h"
 #include "tests/raft/transport/recorder.h"
-#include "tests/raft/transport/tcp_segments.h"
 
 namespace cairn::raft {
 namespace {
@@ -26,17 +26,6 @@ class FlowControl : public ::testing::Test {
   testing::TestMember receiver_{2};
   std::uint64_t sent_ = 0;
 };
-
-TEST_F(FlowControl, ASmallFrameGetsNoPacketInReturn) {
-  if (!CanDeferWindowUpdates()) GTEST_SKIP() << "needs a static gRPC 1.51";
-  for (int i = 0; i < 1000; ++i) {
-    Send(100);
-    ASSERT_TRUE(AllArrive());
-  }
-  const std::uint32_t segments = testing::SegmentsSentFrom(receiver_.port());
-  EXPECT_GT(segments, 0U);
-  EXPECT_LT(segments, 200U);
-}
 
 TEST_F(FlowControl, AMessageThatFillsTheWindowBetweenTwoReadsArrives) {
   receiver_.recorder.Hold();

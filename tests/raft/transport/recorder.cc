@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "raft/transport/grpc/completion_tag.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::raft::testing {
@@ -87,31 +86,17 @@ void Recorder::OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<Snapsh
   seen_.arrived.emplace_back(from, term, std::move(sink));
 }
 
-ServedQueue::ServedQueue()
-    : thread_([this] {
-        void* tag = nullptr;
-        bool ok = false;
-        while (queue_.Next(&tag, &ok)) static_cast<CompletionTag*>(tag)->Complete(ok);
-      }) {}
-
-ServedQueue::~ServedQueue() {
-  queue_.Shutdown();
-  thread_.join();
-}
-
 TestMember::TestMember(std::uint64_t id, std::uint64_t cluster, std::uint64_t incarnation) {
   options.self = NodeId{id};
   options.cluster = ClusterId{cluster};
   options.incarnation = Incarnation{incarnation == 0 ? 7000 + id : incarnation};
   options.listen_urls = {"http://127.0.0.1:0"};
   options.rejected_pause = std::chrono::milliseconds(50);
-  if (id % 2 == 0) served.emplace();
 }
 
 absl::Status TestMember::Start() {
   transport = std::make_unique<Transport>(options, hooks);
-  if (absl::Status started = transport->Start(recorder, served ? &served->queue() : nullptr); !started.ok())
-    return started;
+  if (absl::Status started = transport->Start(recorder); !started.ok()) return started;
   url_ = transport->listen_urls().at(0);
   options.listen_urls = {url_};  // The next start takes the same port.
   return absl::OkStatus();

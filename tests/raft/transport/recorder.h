@@ -2,7 +2,6 @@
 
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
-#include <grpcpp/completion_queue.h>
 
 #include <cstdlib>
 #include <functional>
@@ -96,20 +95,7 @@ class Recorder final : public ReplicaEvents {
   bool disk_full_ = false;
 };
 
-// A completion queue with a polling thread, like a member's client poller.
-class ServedQueue {
- public:
-  ServedQueue();
-  ~ServedQueue();  // REQUIRES: no further operation starts on the queue.
-  grpc::CompletionQueue& queue() { return queue_; }
-
- private:
-  grpc::CompletionQueue queue_;
-  std::thread thread_;
-};
-
-// A transport on a free loopback port, which it keeps across restarts. Even IDs use a shared completion
-// queue, as in production; odd IDs use the transport's own.
+// A transport on a free loopback port, which it keeps across restarts.
 class TestMember {
  public:
   explicit TestMember(std::uint64_t id, std::uint64_t cluster = 100, std::uint64_t incarnation = 0);
@@ -127,8 +113,7 @@ class TestMember {
   TransportOptions options;
   Recorder recorder;
   TransportHooks hooks = recorder.hooks();
-  std::optional<ServedQueue> served;
-  std::unique_ptr<Transport> transport;  // Destroyed before the queue.
+  std::unique_ptr<Transport> transport;
 
  private:
   std::string url_;

@@ -38,7 +38,7 @@ absl::StatusOr<QueueRequest> DecodeCampaign(std::string_view bytes) {
                       .value = std::move(*request.mutable_value())};
 }
 
-grpc::ByteBuffer EncodeCampaignResponse(const Backend& backend, const QueueFront& front) {
+EncodedMessage EncodeCampaignResponse(const Backend& backend, const QueueFront& front) {
   v3electionpb::CampaignResponse response;
   FillHeader(backend, front.revision, response);
   LeaderKey& leader = *response.mutable_leader();
@@ -91,7 +91,7 @@ absl::Status RespondWithLeader(UnaryCall& call, const absl::StatusOr<KvResult>& 
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call) { return MakeQueueCall(call, kCampaign); }
+std::unique_ptr<StreamDriver> MakeCampaign(ServerCall& call) { return MakeQueueCall(call, kCampaign); }
 
 Task ServeProclaim(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ProclaimRequest>());

@@ -2,13 +2,13 @@
 
 #include <memory>
 
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/rpc/unary_call.h"
 
 // v3electionpb.Election: the leader is the front of a queue (queue_key.h) and publishes its key's value.
 namespace cairn::kv::api {
 
-std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call);
+std::unique_ptr<StreamDriver> MakeCampaign(ServerCall& call);
 // Any candidate may proclaim; its value is published once it leads.
 Task ServeProclaim(UnaryCall& call);
 Task ServeLeader(UnaryCall& call);

@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 
 using etcdserverpb::WatchResponse;
 
-KeyWatch::KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake)
+KeyWatch::KeyWatch(ServerCall& call, absl::AnyInvocable<void()> on_wake)
     : call_(call),
       on_wake_(std::move(on_wake)),
       waker_(std::make_shared<Waker>(call.poller().completions(), static_cast<Completion&>(*this))) {}

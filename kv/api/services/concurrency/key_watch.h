@@ -9,7 +9,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/async/waker.h"
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/watch/watch_stream.h"
 
 namespace cairn::kv::api {
@@ -19,7 +19,7 @@ namespace cairn::kv::api {
 // returns true.
 class KeyWatch final : private Completion {
  public:
-  KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake);
+  KeyWatch(ServerCall& call, absl::AnyInvocable<void()> on_wake);
 
   // Replaces the previous watches and drops their unread responses.
   void Open(std::span<const etcdserverpb::WatchCreateRequest> watches);
@@ -34,7 +34,7 @@ class KeyWatch final : private Completion {
  private:
   void OnCompletion() override;
 
-  GenericCall& call_;
+  ServerCall& call_;
   absl::AnyInvocable<void()> on_wake_;
   const std::shared_ptr<Waker> waker_;
   std::unique_ptr<WatchStream> stream_;  // Null when closed.

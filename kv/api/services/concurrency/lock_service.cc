@@ -21,7 +21,7 @@ absl::StatusOr<QueueRequest> DecodeLock(std::string_view bytes) {
       .name = std::move(*request.mutable_name()), .lease = LeaseId{request.lease()}, .value = {}};
 }
 
-grpc::ByteBuffer EncodeLockResponse(const Backend& backend, const QueueFront& front) {
+EncodedMessage EncodeLockResponse(const Backend& backend, const QueueFront& front) {
   v3lockpb::LockResponse response;
   FillHeader(backend, front.revision, response);
   response.set_key(front.key.key());
@@ -37,7 +37,7 @@ constexpr QueueRecipe kLock = {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeLock(GenericCall& call) { return MakeQueueCall(call, kLock); }
+std::unique_ptr<StreamDriver> MakeLock(ServerCall& call) { return MakeQueueCall(call, kLock); }
 
 Task ServeUnlock(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<v3lockpb::UnlockRequest>());

@@ -21,15 +21,13 @@ namespace {
 // slow client. Buffers one response of the hub.
 class ObserveStream final : public StreamDriver {
  public:
-  explicit ObserveStream(GenericCall& call)
-      : call_(call), internal_(call), watch_(call, [this] { Pump(); }) {}
+  explicit ObserveStream(ServerCall& call) : call_(call), internal_(call), watch_(call, [this] { Pump(); }) {}
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
-    const ReceivedMessage received = Contiguous(message);
+  void OnRead(const Bytes& message) override {
     v3electionpb::LeaderRequest request;
-    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, request)) {
       return call_.Finish(MalformedRequest("LeaderRequest"));
     }
     name_ = std::move(*request.mutable_name());
@@ -126,7 +124,7 @@ class ObserveStream final : public StreamDriver {
     call_.Write(EncodeMessage(response));
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   InternalRequest internal_;
   KeyWatch watch_;
 
@@ -141,6 +139,6 @@ class ObserveStream final : public StreamDriver {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeObserve(GenericCall& call) { return std::make_unique<ObserveStream>(call); }
+std::unique_ptr<StreamDriver> MakeObserve(ServerCall& call) { return std::make_unique<ObserveStream>(call); }
 
 }  // namespace cairn::kv::api

@@ -31,20 +31,20 @@ using StepResult = absl::StatusOr<KvResult>;
 // lease creates a new key. If either write has an unknown outcome, the key expires with its lease.
 class QueueCall final : public StreamDriver {
  public:
-  QueueCall(GenericCall& call, const QueueRecipe& recipe)
+  QueueCall(ServerCall& call, const QueueRecipe& recipe)
       : call_(call), recipe_(recipe), internal_(call), watch_(call, [this] { OnWatch(); }) {}
   ~QueueCall() override { ReleaseBytes(); }
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
+  void OnRead(const Bytes& message) override {
     Backend& backend = call_.backend();
-    bytes_ = message.Length();
+    bytes_ = message.view.size();
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes_, std::memory_order_relaxed);
     if (all + bytes_ > backend.options.max_request_bytes_in_flight) {
       return call_.Finish(errors::TooManyRequests());
     }
-    absl::StatusOr<QueueRequest> request = recipe_.decode(Contiguous(message).bytes());
+    absl::StatusOr<QueueRequest> request = recipe_.decode(message.view);
     if (!request.ok()) return call_.Finish(request.status());
     request_ = *std::move(request);
     if (request_.lease == LeaseId{0}) return Grant();
@@ -212,7 +212,7 @@ class QueueCall final : public StreamDriver {
     call_.backend().request_bytes_in_flight.fetch_sub(std::exchange(bytes_, 0), std::memory_order_relaxed);
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   const QueueRecipe& recipe_;
   InternalRequest internal_;
   KeyWatch watch_;
@@ -230,7 +230,7 @@ class QueueCall final : public StreamDriver {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeQueueCall(GenericCall& call, const QueueRecipe& recipe) {
+std::unique_ptr<StreamDriver> MakeQueueCall(ServerCall& call, const QueueRecipe& recipe) {
   return std::make_unique<QueueCall>(call, recipe);
 }
 

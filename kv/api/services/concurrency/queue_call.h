@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "kv/api/backend/backend.h"
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/services/concurrency/queue_key.h"
 #include "kv/model/revision.h"
 
@@ -35,13 +35,13 @@ struct QueueRecipe {
   enum class OldValue : std::uint8_t { kStays, kIsReplaced };
 
   absl::StatusOr<QueueRequest> (*decode)(std::string_view bytes);
-  grpc::ByteBuffer (*encode_response)(const Backend& backend, const QueueFront& front);
+  EncodedMessage (*encode_response)(const Backend& backend, const QueueFront& front);
   OldValue old_value;
   absl::Status (*key_is_gone)();  // The error if the key has expired or was deleted.
 };
 
 // A call that joins a queue and responds when its key is the front. It is unary on the wire but served as a
 // stream: it may wait for hours, and a draining server waits for unary calls but ends streams.
-std::unique_ptr<StreamDriver> MakeQueueCall(GenericCall& call, const QueueRecipe& recipe);
+std::unique_ptr<StreamDriver> MakeQueueCall(ServerCall& call, const QueueRecipe& recipe);
 
 }  // namespace cairn::kv::api

@@ -31,7 +31,7 @@ struct Renewal {
 class KeepAliveDriver final : public StreamDriver,
                               private OrderedRequests<Renewal, absl::StatusOr<std::int64_t>> {
  public:
-  explicit KeepAliveDriver(GenericCall& call) : OrderedRequests(call.poller().completions()), call_(call) {}
+  explicit KeepAliveDriver(ServerCall& call) : OrderedRequests(call.poller().completions()), call_(call) {}
 
   void Start() override {
     // Each renewal is authorised by itself.
@@ -39,10 +39,9 @@ class KeepAliveDriver final : public StreamDriver,
     valid.ok() ? call_.Read() : call_.Finish(valid);
   }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
-    const ReceivedMessage received = Contiguous(message);
+  void OnRead(const Bytes& message) override {
     etcdserverpb::LeaseKeepAliveRequest request;
-    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, request)) {
       return call_.Finish(MalformedRequest("LeaseKeepAliveRequest"));
     }
     Backend& backend = call_.backend();
@@ -101,13 +100,13 @@ class KeepAliveDriver final : public StreamDriver,
     if (pending().size() < kMaxPendingRenewals) call_.Read();
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   bool writing_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(ServerCall& call) {
   return std::make_unique<KeepAliveDriver>(call);
 }
 

@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 
 // etcdserverpb.Lease/LeaseKeepAlive.
 namespace cairn::kv::api {
 
-std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(GenericCall& call);
+std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(ServerCall& call);
 
 }  // namespace cairn::kv::api

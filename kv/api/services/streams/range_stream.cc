@@ -1,8 +1,6 @@
 #include "kv/api/services/streams/range_stream.h"
 
 #include <google/protobuf/arena.h>
-#include <grpc/support/time.h>
-#include <grpcpp/alarm.h>
 
 #include <algorithm>
 #include <atomic>
@@ -15,7 +13,6 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/callback_tag.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/apply/validate.h"
@@ -50,7 +47,7 @@ EncodedMessage Wrap(EncodedMessage message) {
 // ends with its chunk, so a slow client delays no other.
 class RangeStream final : public StreamDriver, private Completion {
  public:
-  explicit RangeStream(GenericCall& call) : call_(call) {}
+  explicit RangeStream(ServerCall& call) : call_(call) {}
   ~RangeStream() override {
     ReleaseChunk();
     call_.backend().request_bytes_in_flight.fetch_sub(request_bytes_, std::memory_order_relaxed);
@@ -58,16 +55,15 @@ class RangeStream final : public StreamDriver, private Completion {
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
+  void OnRead(const Bytes& message) override {
     Backend& backend = call_.backend();
-    request_bytes_ = message.Length();
+    request_bytes_ = message.view.size();
     const std::size_t all =
         backend.request_bytes_in_flight.fetch_add(request_bytes_, std::memory_order_relaxed);
     if (all + request_bytes_ > backend.options.max_request_bytes_in_flight) {
       return call_.Finish(errors::TooManyRequests());
     }
-    const ReceivedMessage received = Contiguous(message);
-    if (!request_->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, *request_)) {
       return call_.Finish(MalformedRequest("RangeRequest"));
     }
     call_.load().SetKey(request_->key());
@@ -102,10 +98,6 @@ class RangeStream final : public StreamDriver, private Completion {
     Resume();
     call_.DestroyIfDone();  // May destroy this.
   }
-  void OnAlarm(bool /*ok*/) {
-    Resume();
-    call_.DestroyIfDone();  // May destroy this.
-  }
 
   void Resume() {
     waiting_ = false;
@@ -133,9 +125,7 @@ class RangeStream final : public StreamDriver, private Completion {
 
   void WaitForBudget() {
     waiting_ = true;
-    const auto pause = gpr_time_from_millis(kBudgetPollInterval.count(), GPR_TIMESPAN);
-    alarm_.Set(&call_.poller().queue(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), pause),
-               static_cast<raft::CompletionTag*>(&alarm_tag_));
+    call_.poller().loop().After(kBudgetPollInterval, [this] { OnCompletion(); });
   }
 
   // Runs on the worker's only thread, so no other chunk is read between the budget check and the reservation.
@@ -170,7 +160,7 @@ class RangeStream final : public StreamDriver, private Completion {
     if (over_budget_) return WaitForBudget();
     if (piece->body.empty() && !piece->last) return ReadOnWorker();
     // Only the client's time counts towards the deadline, not the server's.
-    call_.poller().TrackChunk(call_.context());
+    call_.TrackChunk();
     if (!piece->last) return call_.Write(EncodePieces(Wrap(std::move(piece->body))));
     const Revision revision = cursor_->revision();
     cursor_.reset();  // Without waiting for the client to read.
@@ -181,7 +171,7 @@ class RangeStream final : public StreamDriver, private Completion {
 
   // Called when the chunk has been sent or never will be.
   void ReleaseChunk() {
-    call_.poller().UntrackResponse(call_.context());
+    call_.UntrackResponse();
     if (waiting_) return;  // Already released; the worker now accounts for the next chunk.
     share_.Set(0);
   }
@@ -191,25 +181,23 @@ class RangeStream final : public StreamDriver, private Completion {
     if (!waiting_) cursor_.reset();  // Else the worker may be using it.
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   google::protobuf::Arena arena_;
   RangeRequest* request_ = NewArenaMessage<RangeRequest>(&arena_);
   std::size_t request_bytes_ = 0;  // In request_bytes_in_flight.
   // Waiting for Raft, the worker or budget. The worker may use the following fields meanwhile.
   bool waiting_ = false;
-  std::atomic<bool> abandoned_{false};  // Also at the client's deadline: gRPC cancels then.
+  std::atomic<bool> abandoned_{false};  // Also at the client's deadline.
   absl::Status wait_status_;
   std::unique_ptr<RangeCursor> cursor_;
   std::optional<absl::StatusOr<RangePiece>> piece_;
   bool over_budget_ = false;                                    // Why `piece_` is empty.
   ResponseReservation share_{call_.backend().response_memory};  // Accounts for the chunk until it is sent.
-  grpc::Alarm alarm_;
-  CallbackTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
 };
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeRangeStream(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeRangeStream(ServerCall& call) {
   return std::make_unique<RangeStream>(call);
 }
 

@@ -18,7 +18,6 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
-#include "kv/api/rpc/client_metadata.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
@@ -133,23 +132,21 @@ MessageWriter EncodeCommandResult(const KvResult& result, std::uint32_t field) {
 // client resends from that command, and the session deduplicates.
 class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
  public:
-  explicit PipelineDriver(GenericCall& call)
+  explicit PipelineDriver(ServerCall& call)
       : OrderedRequests(call.poller().completions()), call_(call), results_(call.backend().response_memory) {}
   ~PipelineDriver() override {
-    call_.poller().UntrackResponse(call_.context());
     call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
   }
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
+  void OnRead(const Bytes& message) override {
     const trace::Time began = trace::Clock::now();
-    const ReceivedMessage received = Contiguous(message);
-    end_ = CheckNumberOfCommands(received.bytes());
+    end_ = CheckNumberOfCommands(message.view);
     if (!end_.ok()) return Pump();
     google::protobuf::Arena arena;
     auto& request = *NewArenaMessage<PipelineRequest>(&arena);
-    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, request)) {
       return call_.Finish(MalformedRequest("PipelineRequest"));
     }
     if (request.session() != 0) session_ = SessionId{request.session()};
@@ -175,7 +172,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   void OnWritten() override {
     writing_ = false;
-    call_.poller().UntrackResponse(call_.context());
+    call_.UntrackResponse();
     Pump();
     MaybeRead();
   }
@@ -239,7 +236,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   void Trace(const Proposed& command, const Result& result) {
     const trace::Time now = trace::Clock::now();
     if (!ShouldTraceCall(call_.backend(), now - command.began)) return;
-    trace::Request request{.traceparent = ReadMetadata(call_.context()).traceparent,
+    trace::Request request{.traceparent = call_.context().metadata.traceparent,
                            .began = command.began,
                            .ended = now,
                            .progress = {.proposed = true},
@@ -252,7 +249,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     } else {
       request.code = ToEtcdError(result.status()).code();
     }
-    TraceCall(call_.backend(), call_.method(), call_.context(), call_.caller(), request);
+    TraceCall(call_.backend(), call_.context(), call_.caller(), request);
   }
 
   void OnResults() override {
@@ -282,7 +279,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
       responses.Int(kFirstField, static_cast<std::int64_t>(first));
       writing_ = true;
       // Tracked however small, because the results behind it hold memory.
-      call_.poller().TrackChunk(call_.context());
+      call_.TrackChunk();
       return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(responses).Finish()));
     }
     if (!pending().empty()) return;
@@ -304,7 +301,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (pending().size() < kMaxPendingCommands && bytes_ + results_.bytes() < kMaxPendingBytes) call_.Read();
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   SessionId session_;
   std::uint64_t next_ = 0;       // The expected sequence number, while commands are pending.
   std::uint64_t oldest_ = 0;     // That of the oldest pending command.
@@ -316,7 +313,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeSessionPipeline(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeSessionPipeline(ServerCall& call) {
   return std::make_unique<PipelineDriver>(call);
 }
 

@@ -2,8 +2,6 @@
 
 #include <absl/functional/any_invocable.h>
 #include <fmt/format.h>
-#include <grpc/support/time.h>
-#include <grpcpp/alarm.h>
 
 #include <atomic>
 #include <chrono>
@@ -15,7 +13,6 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/callback_tag.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/backup/backup_source.h"
@@ -32,24 +29,14 @@ namespace {
 constexpr std::size_t kBlobBytes = 32 << 10;
 
 // Poll interval while waiting for another backup to end.
-constexpr int kBackupPollMillis = 50;
+constexpr std::chrono::milliseconds kBackupPollInterval{50};
 
 // cairn's releases that name no format are known only by their use of gRPC for C++: the caller may set a
-// deadline and prefix the user agent. The JSON gateway's calls look the same, apart from their handoff token.
-bool LooksLikeCairnClient(const grpc::ServerContext& context) {
-  const auto& metadata = context.client_metadata();
-  const auto agent = metadata.find("user-agent");
-  return agent != metadata.end() &&
-         std::string_view(agent->second.data(), agent->second.size()).find("grpc-c++/") !=
-             std::string_view::npos &&
-         !metadata.contains(ResponseHandoff::kMetadataKey);
-}
-
-absl::StatusOr<bool> WantsCairnFormat(const grpc::ServerContext& context) {
-  const auto [first, end] = context.client_metadata().equal_range("cairn-snapshot-format");
-  if (first == end) return LooksLikeCairnClient(context);
-  if (first->second == "cairn") return true;
-  if (first->second == "etcd") return false;
+// deadline and prefix the user agent.
+absl::StatusOr<bool> WantsCairnFormat(const ClientMetadata& metadata) {
+  if (!metadata.snapshot_format) return metadata.user_agent.find("grpc-c++/") != std::string::npos;
+  if (metadata.snapshot_format == "cairn") return true;
+  if (metadata.snapshot_format == "etcd") return false;
   return absl::InvalidArgumentError("cairn-snapshot-format must be cairn or etcd");
 }
 
@@ -79,10 +66,9 @@ absl::StatusOr<std::string> ConfirmStateOrWarn(const Backend& backend) {
 // the stream ends or times out.
 class SnapshotStream final : public StreamDriver, private Completion {
  public:
-  explicit SnapshotStream(GenericCall& call) : call_(call) {}
+  explicit SnapshotStream(ServerCall& call) : call_(call) {}
 
   ~SnapshotStream() override {
-    call_.poller().UntrackResponse(call_.context());
     if (!counted_) return;
     // Closing a source deletes a directory tree; the backup counts until that is done.
     OnWorker([&backend = call_.backend(), source = std::move(source_)]() mutable {
@@ -95,11 +81,11 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const grpc::ByteBuffer& /*message*/) override {  // It has no fields.
+  void OnRead(const Bytes& /*message*/) override {  // It has no fields.
     if (!call_.backend().deps.make_image) {
       return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
     }
-    const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context());
+    const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context().metadata);
     if (!cairn_format.ok()) return call_.Finish(cairn_format.status());
     cairn_format_ = *cairn_format;
     BeginOrWait();
@@ -129,12 +115,10 @@ class SnapshotStream final : public StreamDriver, private Completion {
     if (counted_) return ReadAhead();
     call_.backend().backups.fetch_sub(1);
     queued_ = true;
-    const auto pause = gpr_time_from_millis(kBackupPollMillis, GPR_TIMESPAN);
-    alarm_.Set(&call_.poller().queue(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), pause),
-               static_cast<raft::CompletionTag*>(&alarm_tag_));
+    call_.poller().loop().After(kBackupPollInterval, [this] { OnTimer(); });
   }
 
-  void OnAlarm(bool /*ok*/) {
+  void OnTimer() {
     queued_ = false;
     if (!call_.finished() && !call_.done()) BeginOrWait();
     call_.DestroyIfDone();  // May destroy this.
@@ -196,8 +180,8 @@ class SnapshotStream final : public StreamDriver, private Completion {
     idle_ = false;
     while (sent_ == current_.bytes.size()) {
       if (reading_ || !next_) {
-        idle_ = true;                                     // OnCompletion() continues.
-        call_.poller().UntrackResponse(call_.context());  // This wait is not the client's fault.
+        idle_ = true;             // OnCompletion() continues.
+        call_.UntrackResponse();  // This wait is not the client's fault.
         return;
       }
       absl::StatusOr<Piece> next = *std::exchange(next_, std::nullopt);
@@ -206,7 +190,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
       sent_ = 0;
       if (!current_.last) ReadAhead();
     }
-    call_.poller().TrackChunk(call_.context());
+    call_.TrackChunk();
     etcdserverpb::SnapshotResponse message;
     message.set_version(call_.backend().options.etcd_version);
     message.set_blob(current_.bytes.substr(sent_, kBlobBytes));
@@ -217,11 +201,9 @@ class SnapshotStream final : public StreamDriver, private Completion {
     call_.Write(EncodeMessage(message));
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   bool cairn_format_ = false;
-  bool queued_ = false;  // The alarm is set.
-  grpc::Alarm alarm_;
-  CallbackTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
+  bool queued_ = false;                 // A timer is set.
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.
   Piece current_;                       // Being sent.
@@ -238,7 +220,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeSnapshotStream(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeSnapshotStream(ServerCall& call) {
   return std::make_unique<SnapshotStream>(call);
 }
 

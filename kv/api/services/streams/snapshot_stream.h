@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 
 // etcdserverpb.Maintenance/Snapshot: a backup in cairn's or etcd's format (docs/operating/backups.md).
 namespace cairn::kv::api {
 
-std::unique_ptr<StreamDriver> MakeSnapshotStream(GenericCall& call);
+std::unique_ptr<StreamDriver> MakeSnapshotStream(ServerCall& call);
 
 }  // namespace cairn::kv::api

@@ -24,10 +24,9 @@ constexpr std::size_t kMaxPendingRequests = 1024;
 
 class WatchDriver final : public StreamDriver, private Completion {
  public:
-  explicit WatchDriver(GenericCall& call)
+  explicit WatchDriver(ServerCall& call)
       : call_(call),
         waker_(std::make_shared<Waker>(call.poller().completions(), static_cast<Completion&>(*this))) {}
-  ~WatchDriver() override { UntrackResponse(); }
 
   void Start() override {
     stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
@@ -42,33 +41,28 @@ class WatchDriver final : public StreamDriver, private Completion {
     Pump();
   }
 
-  void OnRead(const grpc::ByteBuffer& message) override {
-    const ReceivedMessage received = Contiguous(message);
+  void OnRead(const Bytes& message) override {
     google::protobuf::Arena arena;
     auto* request = NewArenaMessage<etcdserverpb::WatchRequest>(&arena);
-    if (!request->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+    if (!ParseMessage(message, *request)) {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }
     stream_->Handle(*request);
-    call_.load().Add({.requests = 1, .received_bytes = message.Length()});
+    call_.load().Add({.requests = 1, .received_bytes = message.view.size()});
     if (!writing_) Pump();
     MaybeRead();
   }
 
   void OnWritten() override {
     writing_ = false;
-    UntrackResponse();
+    call_.UntrackResponse();
     Pump();
     MaybeRead();
   }
 
   // OnHalfClosed() does nothing: a half-closed client still receives events.
 
-  void OnCancelled() override {
-    UntrackResponse();
-    next_.reset();
-    stream_.reset();
-  }
+  void OnCancelled() override { stream_.reset(); }
 
   void OnAuthChanged() override {
     if (stream_ == nullptr) return;
@@ -165,37 +159,29 @@ class WatchDriver final : public StreamDriver, private Completion {
     call_.DestroyIfDone();  // May destroy this.
   }
 
-  // Sends the next response, if any; otherwise the hub wakes the driver later. Looks one response ahead, so
-  // that the messages of an event with many watchers share packets.
+  // Sends the next response, if any; otherwise the hub wakes the driver later.
   void Pump() {
     if (stream_ == nullptr || call_.finished()) return;
-    if (!next_) next_ = Take();
-    if (!next_ && reconnecting_) {
+    std::optional<EncodedMessage> message = Take();
+    if (!message && reconnecting_) {
       return call_.Finish(absl::UnavailableError(
           "etcdserver: an auth change has invalidated this stream's login; log in and watch again"));
     }
-    if (!next_) return;
-    const grpc::ByteBuffer message = *std::exchange(next_, std::nullopt);
-    next_ = Take();
+    if (!message) return;
     writing_ = true;
     // A client that does not read must not hold the budget for large responses (WatchOptions) indefinitely. A
     // small response costs no more than its watch.
-    if (IsLarge(message) || (next_ && IsLarge(*next_))) call_.poller().TrackLargeResponse(call_.context());
-    call_.Write(message, next_ ? GenericCall::FlushMode::kWithTheNext : GenericCall::FlushMode::kNow);
+    if (SizeOf(*message) > call_.backend().options.receive_limit()) call_.TrackLargeResponse();
+    call_.Write(*std::move(message));
   }
 
-  [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
+  [[nodiscard]] std::optional<EncodedMessage> Take() {
     const std::optional<EncodedMessage> response = stream_->Take();
     ChargeCatchUp();
     if (!response || discard_responses_) return std::nullopt;
     call_.load().Add({.sent_bytes = SizeOf(*response)});
     return EncodePieces(*response);
   }
-  [[nodiscard]] bool IsLarge(const grpc::ByteBuffer& message) const {
-    return message.Length() > call_.backend().options.receive_limit();
-  }
-
-  void UntrackResponse() { call_.poller().UntrackResponse(call_.context()); }
 
   // Responses may be pending even if Take() returns none: it may be scanning between two fragments.
   void MaybeRead() {
@@ -203,10 +189,9 @@ class WatchDriver final : public StreamDriver, private Completion {
     if (stream_->responses_waiting() < kMaxPendingRequests) call_.Read();
   }
 
-  GenericCall& call_;
+  ServerCall& call_;
   std::shared_ptr<Waker> waker_;
-  std::unique_ptr<WatchStream> stream_;   // Null once the client has gone.
-  std::optional<grpc::ByteBuffer> next_;  // Goes out after the one that is being written.
+  std::unique_ptr<WatchStream> stream_;  // Null once the client has gone.
   CatchUpTurn turn_{*this};
   std::optional<CompletionPacer::Clock::time_point> step_began_;  // Of a catch-up step not yet charged.
   bool awaits_turn_ = false;
@@ -220,7 +205,7 @@ class WatchDriver final : public StreamDriver, private Completion {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeWatchStream(GenericCall& call) {
+std::unique_ptr<StreamDriver> MakeWatchStream(ServerCall& call) {
   return std::make_unique<WatchDriver>(call);
 }
 

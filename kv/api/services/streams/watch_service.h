@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/server_call.h"
 
 // etcdserverpb.Watch: the transport of a kv::WatchStream.
 namespace cairn::kv::api {
 
-std::unique_ptr<StreamDriver> MakeWatchStream(GenericCall& call);
+std::unique_ptr<StreamDriver> MakeWatchStream(ServerCall& call);
 
 }  // namespace cairn::kv::api

@@ -1,7 +1,6 @@
 #include "kv/integrity/repair/runtime/offline_probes.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
 
 #include "kv/integrity/repair/runtime/report.h"
 #include "kv/telemetry/log/log.h"
@@ -12,9 +11,10 @@ namespace {
 
 // Closing a TLS connection silently looks like a rejected certificate. No SETTINGS frame comes first, so that
 // a client never counts the connection as ready and sends no call on it.
-void SendGoaway(int socket) {
+void SendGoaway(const kv::api::AcceptedConnection& connection) {
   constexpr std::string_view kGoaway{"\0\0\x08\x07\0\0\0\0\0\0\0\0\0\0\0\0\0", 17};
-  ::send(socket, kGoaway.data(), kGoaway.size(), MSG_NOSIGNAL);
+  connection.socket->Write(kGoaway);
+  connection.socket->EndOutput();
 }
 
 }  // namespace
@@ -33,9 +33,7 @@ OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
     return;
   }
   acceptor_ = *std::move(acceptor);
-  acceptor_->Start(
-      [](const auto& socket, const std::string& /*bytes*/) { SendGoaway(socket.get()); },
-      [this](auto socket, std::string bytes) { http_.Add(std::move(socket), std::move(bytes)); });
+  acceptor_->Start(&SendGoaway, std::bind_front(&kv::api::HttpServer::Add, &http_));
 }
 
 kv::api::HttpResponse OfflineProbes::Health(std::string_view problem) {

@@ -1,7 +1,6 @@
 #include "kv/integrity/repair/runtime/repair_server.h"
 
-#include "kv/api/protocol/errors.h"
-#include "kv/api/protocol/wire.h"
+#include "kv/api/protocol/peer_messages.h"
 
 namespace cairn::node {
 
@@ -9,13 +8,13 @@ void RepairServer::Serve(raft::UnaryRequest request) {
   constexpr std::size_t kMaxRequestBytes = 4096;
   kv::v1::RepairRequest parsed;
   if (request.message.Length() > kMaxRequestBytes ||
-      !parsed.ParseFromString(std::string(kv::api::Contiguous(request.message).bytes()))) {
+      !parsed.ParseFromString(kv::api::ContentOf(request.message))) {
     return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed RepairRequest"}, {});
   }
   const auto respond = [call = std::make_shared<raft::UnaryRequest>(std::move(request))](
                            const kv::repair::Response& response) {
     call->respond(kv::api::ToGrpcStatus(response.status()),
-                  response.ok() ? kv::api::EncodeMessage(*response) : grpc::ByteBuffer());
+                  response.ok() ? kv::api::ToByteBuffer(*response) : grpc::ByteBuffer());
   };
   if (!Post([this, parsed, respond] { service_.Serve(parsed, respond); }))
     respond(absl::UnavailableError("it is busy or stopping"));

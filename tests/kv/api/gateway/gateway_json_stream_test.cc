@@ -40,10 +40,10 @@ etcdserverpb::TxnResponse RandomTxnResponse(Rng& rng, int depth) {
 }
 
 absl::StatusOr<std::string> ConvertInPieces(Rng& rng, const std::string& encoded, std::size_t piece_bytes) {
-  std::vector<grpc::Slice> slices(1);
-  for (std::size_t at = 0; at < encoded.size(); at += slices.back().size())
-    slices.emplace_back(encoded.substr(at, rng.Below(100)));
-  JsonStream stream(*etcdserverpb::TxnResponse::descriptor(), {slices.data(), slices.size()}, piece_bytes);
+  EncodedMessage slices{Bytes::Own("")};
+  for (std::size_t at = 0; at < encoded.size(); at += slices.back().view.size())
+    slices.push_back(Bytes::Own(encoded.substr(at, rng.Below(100))));
+  JsonStream stream(*etcdserverpb::TxnResponse::descriptor(), slices, piece_bytes);
   std::string json;
   while (!stream.done()) {
     const std::size_t before = json.size();

@@ -29,7 +29,8 @@ class PairClient {
     socket_.reset(ends[0]);
     const timeval timeout{.tv_sec = 20, .tv_usec = 0};
     ::setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-    server.Add(UniqueFd(ends[1]), std::move(first_bytes));
+    server.Add(
+        {.socket = std::make_unique<Socket>(UniqueFd(ends[1])), .first_bytes = std::move(first_bytes)});
   }
 
   void Send(std::string_view bytes) {

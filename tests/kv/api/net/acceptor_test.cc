@@ -30,17 +30,17 @@ class AcceptorTest : public testing::Test {
     ASSERT_TRUE(bound.ok()) << bound.status();
     acceptor_ = *std::move(bound);
     port_ = acceptor_->ports().at(0);
-    acceptor_->Start([this](UniqueFd socket, std::string bytes) { Keep(http2_, socket, bytes); },
-                     [this](UniqueFd socket, std::string bytes) { Keep(http1_, socket, bytes); });
+    acceptor_->Start([this](const AcceptedConnection& accepted) { Keep(http2_, accepted); },
+                     [this](const AcceptedConnection& accepted) { Keep(http1_, accepted); });
   }
 
   struct Received {
     UniqueFd socket;
     std::string bytes;
   };
-  void Keep(std::vector<Received>& list, UniqueFd& socket, std::string& bytes) {
+  void Keep(std::vector<Received>& list, const AcceptedConnection& accepted) {
     const absl::MutexLock lock(&mu_);
-    list.push_back({std::move(socket), std::move(bytes)});
+    list.push_back({accepted.socket->Release(), accepted.first_bytes});
   }
   std::string Await(const std::vector<Received>& list, std::size_t count) {
     const absl::MutexLock lock(&mu_);

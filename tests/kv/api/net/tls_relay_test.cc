@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <netinet/in.h>
-#include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include <csignal>
@@ -14,8 +13,6 @@
 
 namespace cairn::kv::api {
 namespace {
-
-constexpr std::string_view kTlsGreeting = "GET / HTTP/1.1\r\n";
 
 void BlockWithTimeout(int fd) {
   ::fcntl(fd, F_SETFL, 0);
@@ -38,19 +35,15 @@ class TlsPort : public testing::Test, public tls::TestPki {
     options.listen = {{.host = "127.0.0.1", .port = 0, .tls = source_}, {.host = "127.0.0.1", .port = 0}};
     acceptor_ = Acceptor::Bind(options).value();
     const auto receive = [this](UniqueFd socket, const std::string& first_bytes) {
-      Accept(socket.get(), first_bytes);
+      EXPECT_EQ(first_bytes, Http2Preface());
+      BlockWithTimeout(socket.get());
       server_ = std::move(socket);
       delivered_.Notify();
     };
-    acceptor_->Start(receive, receive);
+    acceptor_->StartRelayed(receive);
   }
 
   void TearDown() override { acceptor_.reset(); }
-  virtual void Greet() { Send(kTlsGreeting); }
-  virtual void Accept(int socket, const std::string& first_bytes) {
-    EXPECT_EQ(first_bytes, kTlsGreeting);
-    BlockWithTimeout(socket);
-  }
 
   void Connect(const tls::KeyPair& identity) {
     if (acceptor_ == nullptr) Listen();
@@ -65,13 +58,20 @@ class TlsPort : public testing::Test, public tls::TestPki {
       SSL_use_PrivateKey(client_.get(), tls::ParsePrivateKey(identity.key)->get());
     }
     SSL_set_fd(client_.get(), socket_.get());
-    if (SSL_connect(client_.get()) == 1) Greet();
+    if (SSL_connect(client_.get()) == 1) Send(Http2Preface());
   }
 
   void Send(std::string_view bytes) {
     SSL_write(client_.get(), bytes.data(), static_cast<int>(bytes.size()));
   }
   bool Delivered() { return delivered_.WaitForNotificationWithTimeout(absl::Seconds(20)); }
+
+  // Fewer bytes at the end of the input.
+  std::string ServerReads(std::size_t size) {
+    std::string bytes(size, '\0');
+    const ssize_t got = ::recv(server_.get(), bytes.data(), size, MSG_WAITALL);
+    return got < 0 ? "an error" : bytes.substr(0, static_cast<std::size_t>(got));
+  }
 
   std::string ClientReadsToEnd() {
     std::string all;
@@ -132,19 +132,6 @@ TEST_F(TlsPort, AResponseArrivesThoughTheServerClosesWithUnreadInput) {
   server_.reset();
   Send("more");
   EXPECT_EQ(ClientReadsToEnd(), "response");
-}
-
-TEST_F(TlsPort, ShutdownSendsWhatWasWritten) {
-  Connect(Issue("client"));
-  ASSERT_TRUE(Delivered());
-  acceptor_->Stop();
-  ASSERT_EQ(::send(server_.get(), "response", 8, 0), 8);
-  const std::jthread closer([this] {
-    acceptor_->CloseTlsConnections(std::chrono::steady_clock::now() + std::chrono::seconds(20));
-  });
-  EXPECT_EQ(ClientReadsToEnd(), "response");
-  EXPECT_EQ(SSL_get_shutdown(client_.get()), SSL_RECEIVED_SHUTDOWN);
-  socket_.reset();
 }
 
 TEST_F(TlsPort, AnEstablishedConnectionDoesNotWaitForHandshakes) {
@@ -226,140 +213,16 @@ TEST_F(TlsPort, ASilentClientTimesOut) {
   ExpectRejected("timed out");
 }
 
-// The server uses its descriptor as gRPC does.
-class DirectTls : public TlsPort {
- protected:
-  void Greet() override { Send(Http2Preface()); }
-  void Accept(int socket, const std::string& /*first_bytes*/) override {
-    epoll_event event{.events = events_, .data = {}};
-    EXPECT_EQ(::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, socket, &event), 0);
-  }
-
-  bool Open() {
-    Connect(identity_);
-    return Delivered();
-  }
-
-  bool Await(std::uint32_t wanted, int milliseconds = 20'000) {
-    for (epoll_event event{}; ::epoll_wait(epoll_.get(), &event, 1, milliseconds) == 1;) {
-      if ((event.events & wanted) != 0) return true;
-    }
-    return false;
-  }
-
-  // `call` is recvmsg or sendmsg.
-  ssize_t InTwoPieces(auto call, std::span<char> bytes, int flags = 0) {
-    const std::size_t cut = std::min<std::size_t>(9, bytes.size());
-    iovec pieces[] = {{bytes.data(), cut}, {bytes.data() + cut, bytes.size() - cut}};
-    msghdr message{};
-    message.msg_iov = pieces;
-    message.msg_iovlen = 2;
-    return call(server_.get(), &message, flags);
-  }
-
-  // Stops early at the end of the input, or at an error.
-  std::string ServerReads(std::size_t size) {
-    std::string all(size, '\0');
-    std::span<char> left(all);
-    while (!left.empty()) {
-      const ssize_t got = InTwoPieces(&::recvmsg, left.first(std::min<std::size_t>(left.size(), 50'000)));
-      read_error_ = got < 0 ? errno : 0;
-      if (read_error_ == EAGAIN && Await(EPOLLIN)) continue;
-      if (got <= 0) break;
-      left = left.subspan(static_cast<std::size_t>(got));
-    }
-    return all.substr(0, size - left.size());
-  }
-
-  // Returns what is left when a write fails.
-  std::span<char> ServerWrites(std::span<char> bytes) {
-    for (ssize_t sent = 0; !bytes.empty() && (sent = InTwoPieces(&::sendmsg, bytes, MSG_NOSIGNAL)) > 0;)
-      bytes = bytes.subspan(static_cast<std::size_t>(sent));
-    return bytes;
-  }
-
-  const tls::KeyPair identity_ = Issue("client");
-  std::uint32_t events_ = EPOLLIN | EPOLLOUT | EPOLLET;
-  UniqueFd epoll_{::epoll_create1(0)};
-  int read_error_ = 0;
-};
-
-TEST_F(DirectTls, CarriesMoreThanAllBuffersHoldAndResumesABlockedWrite) {
-  ASSERT_TRUE(Open());
-  std::string sent;
-  for (int i = 0; sent.size() < (16 << 20); ++i) sent += std::to_string(i) + std::string(250, '.');
-  std::span<char> left = ServerWrites(sent);
-  ASSERT_FALSE(left.empty());
-  const std::jthread client([&] {
-    Send(sent);
-    SSL_shutdown(client_.get());
-    EXPECT_TRUE(ClientReadsToEnd() == sent);
-    EXPECT_NE(SSL_get_shutdown(client_.get()) & SSL_RECEIVED_SHUTDOWN, 0);
-  });
-  EXPECT_TRUE(ServerReads(sent.size() + 1) == sent);
-  EXPECT_EQ(read_error_, 0);
-  while (!(left = ServerWrites(left)).empty()) ASSERT_TRUE(Await(EPOLLOUT));
-  server_.reset();
-}
-
-TEST_F(DirectTls, TheServerIsWokenForInputThatOpenSslMayHold) {
-  ASSERT_TRUE(Open());
-  EXPECT_TRUE(Await(EPOLLIN));
-}
-
-TEST_F(DirectTls, AWriteThatIsNotInterceptedIsEncryptedToo) {
-  ASSERT_TRUE(Open());
-  ASSERT_EQ(::write(server_.get(), "secret", 6), 6);
-  server_.reset();
-  EXPECT_EQ(ClientReadsToEnd(), "secret");
-}
-
-TEST_F(DirectTls, AServerThatPollsInAnotherWayIsRelayed) {
-  events_ = EPOLLIN;
-  ASSERT_TRUE(Open());
-  Send("x");
-  ASSERT_TRUE(Await(EPOLLIN));
-  char byte = 0;
-  EXPECT_EQ(::read(server_.get(), &byte, 1), 1);
-}
-
-TEST_F(DirectTls, RevocationDropsUnreadInputAndEndsWrites) {
-  ASSERT_TRUE(Open());
-  Send("ab");
-  ASSERT_EQ(ServerReads(1), "a");
-  Revoke(identity_);
-  ASSERT_TRUE(source_->Reload().value() || source_->Reload().value());
-  ASSERT_TRUE(Await(EPOLLHUP));
-  EXPECT_EQ(ServerReads(1), "");
-  std::string response = "response";
-  EXPECT_EQ(ServerWrites(response).size(), response.size());
-  EXPECT_EQ(ClientReadsToEnd(), "");
-}
-
-TEST_F(DirectTls, AClosedDescriptorHasNoEventsAndItsNumberCanBeReused) {
-  ASSERT_TRUE(Open());
-  int pair[2];
-  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
-  const UniqueFd near(pair[0]);
-  const UniqueFd far(pair[1]);
-  const int number = server_.get();
-  Send("old");
-  server_.reset();
-  EXPECT_FALSE(Await(EPOLLIN, 0));
-  server_ = UniqueFd(::dup2(near.get(), number));
-  ASSERT_EQ(::write(far.get(), "new", 3), 3);
-  EXPECT_EQ(ServerReads(3), "new");
-}
-
-TEST_F(DirectTls, BytesOutsideARecordFailTheConnection) {
-  ASSERT_TRUE(Open());
+TEST_F(TlsPort, BytesOutsideARecordFailTheConnection) {
+  Connect(Issue("client"));
+  ASSERT_TRUE(Delivered());
   ASSERT_EQ(::write(socket_.get(), "not a record", 12), 12);
   EXPECT_EQ(ServerReads(1), "");
-  EXPECT_EQ(read_error_, ECONNRESET);
 }
 
-TEST_F(DirectTls, AFloodOfRecordsWithoutDataFailsTheConnection) {
-  ASSERT_TRUE(Open());
+TEST_F(TlsPort, AFloodOfRecordsWithoutDataFailsTheConnection) {
+  Connect(Issue("client"));
+  ASSERT_TRUE(Delivered());
   SSL_set_block_padding(client_.get(), 4096);
   const std::jthread client([this] {
     for (int i = 0; i < 100; ++i) {
@@ -369,18 +232,18 @@ TEST_F(DirectTls, AFloodOfRecordsWithoutDataFailsTheConnection) {
     Send("x");
   });
   EXPECT_EQ(ServerReads(1), "");
-  EXPECT_EQ(read_error_, ECONNRESET);
   server_.reset();
 }
 
-TEST_F(DirectTls, ContinuesAfterAKeyUpdateAndWithShortRecords) {
+TEST_F(TlsPort, ContinuesAfterAKeyUpdateAndWithShortRecords) {
   SSL_set_tlsext_max_fragment_length(client_.get(), TLSEXT_max_fragment_length_512);
-  ASSERT_TRUE(Open());
+  Connect(Issue("client"));
+  ASSERT_TRUE(Delivered());
   ASSERT_EQ(SSL_key_update(client_.get(), SSL_KEY_UPDATE_REQUESTED), 1);
   std::string bytes(5000, 'x');
   Send(bytes);
   EXPECT_EQ(ServerReads(bytes.size()), bytes);
-  EXPECT_TRUE(ServerWrites(bytes).empty());
+  EXPECT_EQ(::send(server_.get(), bytes.data(), bytes.size(), 0), std::ssize(bytes));
   server_.reset();
   EXPECT_EQ(ClientReadsToEnd(), bytes);
 }

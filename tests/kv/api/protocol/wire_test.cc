@@ -12,7 +12,11 @@
 namespace cairn::kv::api {
 namespace {
 
-std::string Flat(const grpc::ByteBuffer& buffer) { return std::string(Contiguous(buffer).bytes()); }
+std::string Flat(const EncodedMessage& message) {
+  std::string bytes;
+  for (const Bytes& piece : message) bytes += piece.view;
+  return bytes;
+}
 
 TEST(Wire, HeaderIsWhatProtobufWouldWrite) {
   const std::uint64_t most = std::numeric_limits<std::uint64_t>::max();
@@ -48,26 +52,13 @@ TEST(Wire, PiecesOfAllSizesKeepTheirOrder) {
 TEST(Wire, LargePiecesAreReferencedUntilTheyHaveBeenSent) {
   const auto bytes = std::make_shared<const std::string>(100'000, 'x');
   EncodedMessage body = {{.owner = bytes, .view = *bytes}};
-  auto buffer = std::make_unique<grpc::ByteBuffer>(EncodeResponse({1, 2, 3, 4}, body));
+  EncodedMessage response = EncodeResponse({1, 2, 3, 4}, body);
   body.clear();
   EXPECT_EQ(bytes.use_count(), 2);
-  std::vector<grpc::Slice> slices;
-  ASSERT_TRUE(buffer->Dump(&slices).ok());
-  ASSERT_EQ(slices.size(), 2U);
-  EXPECT_EQ(reinterpret_cast<const char*>(slices[1].begin()), bytes->data());
-  slices.clear();
-  buffer.reset();
+  ASSERT_EQ(response.size(), 2U);
+  EXPECT_EQ(response[1].view.data(), bytes->data());
+  response.clear();
   EXPECT_EQ(bytes.use_count(), 1);
-}
-
-TEST(Wire, ReceivedPiecesBecomeContiguous) {
-  const std::array<grpc::Slice, 2> slices = {grpc::Slice(std::string(5000, 'a')),
-                                             grpc::Slice(std::string(10, 'b'))};
-  EXPECT_EQ(Contiguous(grpc::ByteBuffer(slices.data(), 2)).bytes(),
-            std::string(5000, 'a') + std::string(10, 'b'));
-  EXPECT_EQ(Contiguous(grpc::ByteBuffer(slices.data(), 1)).bytes().data(),
-            reinterpret_cast<const char*>(slices[0].begin()));
-  EXPECT_TRUE(Contiguous(grpc::ByteBuffer()).bytes().empty());
 }
 
 }  // namespace

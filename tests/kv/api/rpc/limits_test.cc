@@ -87,9 +87,7 @@ TEST_F(Limits, TheHealthReadIsAdmittedUnderOverload) {
   for (std::thread& client : clients) client.join();
 }
 
-// gRPC compares its limit with the size on the wire: a few kilobytes of gzip would be gigabytes here before
-// anybody looked. Go's etcd knows no compression either.
-TEST_F(Limits, CompressedRequestsAreRejectedUnread) {
+TEST_F(Limits, TheReceiveLimitAppliesAfterDecompression) {
   Start();
   for (const grpc_compression_algorithm algorithm : {GRPC_COMPRESS_GZIP, GRPC_COMPRESS_DEFLATE}) {
     etcdserverpb::PutRequest request;
@@ -99,7 +97,9 @@ TEST_F(Limits, CompressedRequestsAreRejectedUnread) {
     grpc::ClientContext context;
     SetDeadline(context);
     context.set_compression_algorithm(algorithm);
-    EXPECT_EQ(kv_->Put(&context, request, &response).error_code(), grpc::StatusCode::UNIMPLEMENTED);
+    EXPECT_EQ(kv_->Put(&context, request, &response).error_code(), algorithm == GRPC_COMPRESS_GZIP
+                                                                       ? grpc::StatusCode::RESOURCE_EXHAUSTED
+                                                                       : grpc::StatusCode::UNIMPLEMENTED);
   }
   EXPECT_TRUE(Put("k", "v").ok());
 }
@@ -248,15 +248,9 @@ TEST_F(Limits, CallsOfOneConnectionAreBounded) {
   RawClient greedy(port_);
   greedy.Send(Http2Preface());
   greedy.ReadUntil(std::string("\0\0\0\x04\x01", 5));  // It knows our settings by then,
-  greedy.Send(Http2SettingsAck());                     // and says so: gRPC asks no more of others.
+  greedy.Send(Http2SettingsAck());                     // and says so.
   for (int stream = 1; stream < 100; stream += 2) greedy.Send(Http2Headers(stream, "/etcdserverpb.KV/Put"));
-  if (grpc::Version().starts_with("1.51.")) {
-    EXPECT_TRUE(greedy.AwaitClose());
-  } else {
-    // Current gRPC keeps the connection: RST_STREAM with REFUSED_STREAM for the ninth call.
-    const std::string rejection("\0\0\x04\x03\0\0\0\0\x11\0\0\0\x07", 13);
-    EXPECT_NE(greedy.ReadUntil(rejection).find(rejection), std::string::npos);
-  }
+  EXPECT_TRUE(greedy.AwaitClose());
   EXPECT_TRUE(Put("k", "v").ok());
 }
 

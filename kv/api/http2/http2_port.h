@@ -1,0 +1,27 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace cairn::kv::api {
+
+class HttpServer;
+
+// What the HTTP/2 connections of all loops share; outlives them.
+struct Http2Port {
+  HttpServer& http;  // Gets the requests that are not gRPC.
+  const std::size_t loops = 1;
+  const std::size_t max_message_bytes = 2 << 20;
+  const std::uint32_t max_streams = 65536;  // Of one connection.
+  // For open streams and their buffered input. Beyond it, connections above the average get no more.
+  const std::size_t memory_bytes = std::size_t{1} << 30;
+  const std::chrono::milliseconds ping_interval_min = std::chrono::seconds(5);
+  const std::chrono::milliseconds settings_timeout = std::chrono::seconds(10);
+
+  std::atomic<std::size_t> memory_used{0};  // Updated once in a connection's turn.
+  std::atomic<std::size_t> connections{0};
+};
+
+}  // namespace cairn::kv::api

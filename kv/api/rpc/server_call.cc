@@ -1,0 +1,247 @@
+#include "kv/api/rpc/server_call.h"
+
+#include <utility>
+
+#include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/call_telemetry.h"
+#include "kv/model/errors.h"
+#include "raft/base/assert.h"
+#include "raft/base/utf8.h"
+
+namespace cairn::kv::api {
+
+ServerCall::ServerCall(Poller& poller, CallStream& stream, CallContext&& context, MakeDriver make_driver)
+    : poller_(poller), stream_(stream), context_(std::move(context)), make_driver_(make_driver) {}
+
+ServerCall::~ServerCall() { driver_.reset(); }  // It may use the other fields.
+
+CallStream::Handler& ServerCall::Begin(Poller& poller, CallStream& stream, CallContext&& context,
+                                       MakeDriver make_driver) {
+  poller.CallBegan();
+  auto* const call = new ServerCall(poller, stream, std::move(context), make_driver);
+  call->is_stream() ? call->AdmitStream() : call->StartDriver();
+  return *call;
+}
+
+bool ServerCall::is_stream() const { return Methods()[method_].is_served_as_stream(); }
+
+void ServerCall::AdmitStream() {
+  began_ = std::chrono::steady_clock::now();
+  poller_.StreamBegan(*this);
+  const std::size_t streams = backend().streams.fetch_add(1, std::memory_order_relaxed) + 1;
+  backend().metrics.Started(method_);
+  const std::string_view api_version = context_.metadata.api_version;
+  backend().metrics.CountClient(Methods()[method_].type, IsUtf8(api_version) ? api_version : "");
+  if (backend().draining.load(std::memory_order_acquire)) return Finish(errors::Stopped());
+  if (streams > backend().options.max_streams) return Finish(errors::TooManyRequests());
+  if (!IsUtf8(api_version)) return Finish(InvalidClientApiVersion());
+  if (!Methods()[method_].allowed_on_learner && backend().IsLearner())
+    return Finish(ForGoClient(errors::NotSupportedForLearner(), Methods()[method_], api_version));
+  if (const absl::Status serves = backend().CheckServes(method_); !serves.ok()) return Finish(serves);
+  if (require_leader_ && !backend().deps.group.has_leader()) return Finish(errors::NoLeader());
+  Authenticate(false);
+}
+
+void ServerCall::StartDriver() {
+  driver_ = make_driver_(*this);
+  if (is_stream()) load_.emplace(poller_.load(), context_, caller_.principal.user);
+  driver_->Start();
+}
+
+void ServerCall::Authenticate(bool after_barrier) {
+  AccessControl::AuthResult admission = backend().access.Authenticate(context_);
+  if (admission.may_be_stale && !after_barrier &&
+      (admission.login_pending || backend().deps.group.has_leader())) {
+    awaits_barrier_ = true;
+    return poller_.raft().ReadBarrier([this](absl::Status status) {
+      barrier_status_ = std::move(status);
+      poller_.completions().Push(*this);
+    });
+  }
+  caller_ = std::move(admission.caller);
+  if (!admission.status.ok()) return Finish(admission.status);
+  backend().access.Record(RuleFor(method_), caller_, context_.connection->address, absl::OkStatus());
+  StartDriver();
+}
+
+void ServerCall::OnCompletion() {
+  awaits_barrier_ = false;
+  if (!finish_called_ && !done_) {
+    barrier_status_.ok() ? Authenticate(true) : Finish(ToEtcdError(barrier_status_));
+  }
+  DestroyIfDone();
+}
+
+LeaderWait::Limit ServerCall::leader_limit() {
+  const auto deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout;
+  return {.deadline = deadline, .wait = !require_leader_, .cancelled = &done_, .overload_deadline = deadline};
+}
+
+absl::Status ServerCall::Require(Requirement requirement) {
+  requirement_ = std::move(requirement);
+  return backend().access.Check(caller_, RuleFor(method_).level, requirement_);
+}
+
+void ServerCall::RecordDenial(const absl::Status& status) {
+  if (auth::IsDenial(status))
+    backend().access.Record(RuleFor(method_), caller_, context_.connection->address, status);
+}
+
+bool ServerCall::FinishIfDenied() {
+  const AccessLevel need = RuleFor(method_).level;
+  if (!is_stream() || (need != AccessLevel::kPermission && need != AccessLevel::kRoot)) return false;
+  const absl::Status status = backend().access.Check(caller_, need, requirement_);
+  if (!status.ok()) Finish(status);
+  return !status.ok();
+}
+
+void ServerCall::OnAuthChanged() {
+  if (finish_called_ || done_ || driver_ == nullptr) return;
+  driver_->OnAuthChanged();
+  if (!requirement_) return;
+  if (const absl::Status status = Require(requirement_); !status.ok()) Abort(status);
+}
+
+void ServerCall::Read() {
+  CAIRN_ASSERT(!reading_, "one read at a time");
+  if (finish_called_ || done_) return;
+  reading_ = true;
+  stream_.Read();
+}
+
+void ServerCall::OnMessage(const Bytes& message) {
+  reading_ = false;
+  if (finish_called_) return;
+  const std::size_t bytes = message.view.size();
+  const std::size_t limit = backend().options.receive_limit();
+  if (is_stream()) backend().metrics.Received(method_, bytes);
+  if (bytes > limit) return OnBadMessage(MessageTooLarge(bytes, limit));
+  driver_->OnRead(message);
+  CountLoad({.requests = 1, .received_bytes = bytes});
+}
+
+void ServerCall::OnHalfClosed() {
+  reading_ = false;
+  half_closed_ = true;
+  if (!finish_called_) driver_->OnHalfClosed();
+}
+
+void ServerCall::OnBadMessage(const absl::Status& reason) {
+  reading_ = false;
+  if (finish_called_) return;
+  if (!is_stream()) {
+    backend().metrics.Started(method_);
+    backend().metrics.Handled(method_, reason.code(), {});
+  }
+  Finish(reason);
+}
+
+void ServerCall::Write(EncodedMessage message) {
+  CAIRN_ASSERT(!writing_ && !finish_called_, "writing={} finished={}", writing_, finish_called_);
+  if (done_ || FinishIfDenied()) return;
+  writing_ = true;
+  if (is_stream()) {
+    const std::size_t bytes = SizeOf(message);
+    backend().metrics.Sent(method_, bytes);
+    CountLoad({.sent_bytes = bytes});
+  }
+  stream_.Write(std::move(message));
+}
+
+void ServerCall::OnWritten() {
+  writing_ = false;
+  if (!finish_called_) driver_->OnWritten();
+}
+
+void ServerCall::WriteAndFinish(EncodedMessage message) {
+  Write(std::move(message));
+  if (!finish_called_) Finish(absl::OkStatus());
+}
+
+void ServerCall::Finish(const absl::Status& status) {
+  CAIRN_ASSERT(!finish_called_, "finished twice");
+  finish_called_ = true;
+  if (is_stream()) {
+    RecordDenial(status);
+    CountEnd(status.code());
+    if (load_ && status == errors::TooManyRequests()) load_->Add({.requests = 1, .rejected = 1});
+  }
+  if (!done_) return stream_.Finish(status);
+  finishing_ = true;
+  poller_.loop().Post([this] {
+    finishing_ = false;
+    DestroyIfDone();
+  });
+}
+
+void ServerCall::Track(bool is_chunk) {
+  tracked_ = !done_;
+  if (tracked_) poller_.TrackResponse(stream_, is_chunk);
+}
+
+void ServerCall::UntrackResponse() {
+  if (std::exchange(tracked_, false)) poller_.UntrackResponse(stream_);
+}
+
+void ServerCall::CountEnd(absl::StatusCode code) {
+  counted_ = true;
+  const auto now = std::chrono::steady_clock::now();
+  backend().metrics.Handled(method_, code, now - began_);
+  if (!ShouldTraceCall(backend(), now - began_)) return;
+  TraceCall(backend(), context_, caller_,
+            {.traceparent = context_.metadata.traceparent,
+             .began = began_,
+             .ended = now,
+             .code = code,
+             .may_be_slow = false});
+}
+
+void ServerCall::OnClosed(bool cancelled) {
+  UntrackResponse();
+  reading_ = writing_ = false;
+  done_ = true;
+  cancelling_ = true;
+  if (driver_ && cancelled) driver_->OnCancelled();
+  cancelling_ = false;
+  DestroyIfDone();
+}
+
+void ServerCall::OnLeaderLost() {
+  if (require_leader_) Abort(errors::NoLeader());
+}
+
+void ServerCall::OnServiceLimited() {
+  if (const absl::Status serves = backend().CheckServes(method_); !serves.ok()) Abort(serves);
+}
+
+void ServerCall::OnServerStopping() { Abort(errors::Stopped()); }
+
+void ServerCall::CountLoad(const usage::Load& load) {
+  if (load_ && !driver_->counts_own_load()) load_->Add(load);
+}
+
+void ServerCall::OnLoadDue() {
+  if (!load_) return;
+  driver_->OnLoadDue();
+  load_->Flush();
+}
+
+void ServerCall::Abort(const absl::Status& reason) {
+  if (finish_called_ || done_) return;
+  if (driver_ == nullptr || !driver_->HandleAbort(reason)) Finish(reason);
+}
+
+void ServerCall::DestroyIfDone() {
+  if (cancelling_ || !done_ || finishing_ || awaits_barrier_) return;
+  if (driver_ && !driver_->TryDetach()) return;  // Checked last, since success is final.
+  if (is_stream()) {
+    poller_.StreamEnded(*this);
+    backend().streams.fetch_sub(1, std::memory_order_relaxed);
+    if (!counted_) CountEnd(absl::StatusCode::kCancelled);
+  }
+  Poller& poller = poller_;
+  delete this;
+  poller.CallEnded();
+}
+
+}  // namespace cairn::kv::api
