@@ -77,14 +77,20 @@ void Poller::CancelStalledResponses(std::chrono::steady_clock::time_point now) {
 }
 
 void Poller::Run() {
-  auto next_tick = std::chrono::steady_clock::now() + kTick;
+  auto now = std::chrono::steady_clock::now();
+  auto next_tick = now + kTick;
   raft::InlineExecutor inline_executor;
   BatchScheduling scheduling;
+  bool has_more_events = false;
   while (!ending_ || calls_ > 0) {
-    if (!http2_.has_turns() && !HasPacedWork()) loop_.RunOneUntil(next_tick);
-    loop_.RunReady();
-    const auto now = std::chrono::steady_clock::now();
+    if (!has_more_events && !http2_.has_turns() && !HasPacedWork()) {
+      if (round_interval_.get().count() > 0) std::this_thread::sleep_until(now + round_interval_.get());
+      loop_.RunOneUntil(next_tick);
+    }
+    has_more_events = loop_.RunReady();
+    now = std::chrono::steady_clock::now();
     if (now >= next_tick) {
+      round_interval_.Update(now - next_tick + kTick);
       Tick(now);
       next_tick = now + kTick;
     }

@@ -14,6 +14,7 @@
 #include "kv/api/http2/http2_server.h"
 #include "kv/api/rpc/completion_pacer.h"
 #include "kv/api/rpc/raft_batcher.h"
+#include "kv/api/rpc/round_interval.h"
 
 namespace cairn::kv::api {
 
@@ -67,7 +68,7 @@ class Poller final : public CallReceiver {
   void CallBegan();
   void CallEnded();
   // Only unary KV calls measure load: a stream or a lock may be idle for hours.
-  void KvCallBegan() { ++kv_calls_; }
+  void KvCallBegan() { round_interval_.CountCall(++kv_calls_); }
   void KvCallEnded() { --kv_calls_; }
   void StreamBegan(StreamObserver& stream) { streams_.insert(&stream); }
   void StreamEnded(StreamObserver& stream) { streams_.erase(&stream); }
@@ -99,6 +100,7 @@ class Poller final : public CallReceiver {
   usage::LoadMeter::Shard& load_;
   std::size_t calls_ = 0;
   std::size_t kv_calls_ = 0;
+  RoundInterval round_interval_;
   bool ending_ = false;
   std::unordered_set<StreamObserver*> streams_;
   struct LargeResponse {
