@@ -5,6 +5,7 @@
 #include <array>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <system_error>
@@ -31,20 +32,35 @@ raft::Incarnation NewIncarnation() {
 
 std::string MarkerPath(const std::string& path) { return path + "/" + LockedDirectory::kRestoring; }
 
-absl::Status CheckUnused(const std::string& path, std::string_view flag) {
+std::string MarkerLine(raft::Incarnation incarnation) {
+  return fmt::format("incarnation {:016x}\n", incarnation.value());
+}
+
+// The log gets its identity first. The marker in `data` shows whether an interrupted restore wrote it.
+bool IsLogOfInterruptedRestore(const std::string& path, const std::string& data) {
+  if (std::error_code error; fs::exists(data + "/identity", error)) return false;
+  const std::optional<OwnerRecord> owner = LockedDirectory::OwnerOf(path).value_or(std::nullopt);
+  return owner &&
+         files::ReadAll(MarkerPath(data)).value_or("").find(MarkerLine(owner->identity.incarnation)) !=
+             std::string::npos;
+}
+
+absl::Status CheckUnused(const std::string& path, std::string_view flag, const std::string& data) {
   std::error_code error;
   const bool interrupted = fs::exists(MarkerPath(path), error) && !fs::exists(path + "/identity", error);
-  if (interrupted || !LockedDirectory::HasContent(path)) return absl::OkStatus();
+  if (interrupted || !LockedDirectory::HasContent(path) || IsLogOfInterruptedRestore(path, data))
+    return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("{} exists and is not empty; give another {}, or move this one away", path, flag));
 }
 
 // Locks the directory, writes the restore marker, and removes the remains of an interrupted restore.
-absl::StatusOr<std::unique_ptr<LockedDirectory>> BeginRestore(const std::string& path,
-                                                              std::string_view flag) {
-  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Avoids creating a lock file in a foreign directory.
+absl::StatusOr<std::unique_ptr<LockedDirectory>> BeginRestore(const std::string& path, std::string_view flag,
+                                                              const std::string& data) {
+  // Avoids creating a lock file in a foreign directory.
+  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag, data));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<LockedDirectory> directory, LockedDirectory::Open(path, flag));
-  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));
+  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag, data));
   CAIRN_RETURN_IF_ERROR(files::Append(MarkerPath(path), "a backup is being restored here\n"));
   CAIRN_RETURN_IF_ERROR(files::Sync(path));
   std::error_code error;
@@ -96,9 +112,9 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
                                                 std::int64_t revision_bump) {
   const Bootstrap bootstrap = MakeBootstrap(settings);
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LockedDirectory> data,
-                         BeginRestore(settings.data_directory, "--data-dir"));
+                         BeginRestore(settings.data_directory, "--data-dir", settings.data_directory));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LockedDirectory> log,
-                         BeginRestore(settings.log_directory, "--wal-dir"));
+                         BeginRestore(settings.log_directory, "--wal-dir", settings.data_directory));
   const std::string directory = data->path() + "/store";
   const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
   if (!contents.ok()) {
@@ -114,6 +130,8 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
                    .incarnation = incarnation},
       .complete = true,
       .cluster_of_flags = bootstrap.cluster};
+  CAIRN_RETURN_IF_ERROR(files::Append(MarkerPath(data->path()), MarkerLine(incarnation)));
+  CAIRN_RETURN_IF_ERROR(files::Sync(MarkerPath(data->path())));
   CAIRN_RETURN_IF_ERROR(log->WriteOwner(owner));
   CAIRN_RETURN_IF_ERROR(FinishRestore(log->path()));
   if (settings.as_etcd) CAIRN_RETURN_IF_ERROR(MemberFolder(data->path()).WritePlaceholder(incarnation));

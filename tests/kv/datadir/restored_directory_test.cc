@@ -10,6 +10,7 @@
 
 #include "kv/apply/database.h"
 #include "kv/datadir/data_directory.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
@@ -126,6 +127,26 @@ TEST_F(RestoredDirectory, AnInterruptedRestoreIsRejectedAndCanBeRepeated) {
   EXPECT_THAT(std::string(MessageOf(Open(settings).status())),
               HasSubstr("a backup was being restored into " + settings.data_directory));
   backup_ = std::move(whole);
+  EXPECT_TRUE(Restore(settings).ok());
+  EXPECT_TRUE(Open(settings).ok());
+}
+
+TEST_F(RestoredDirectory, ARepeatedRestoreReplacesItsOwnSeparateLogAndNoOther) {
+  class FailAfterLog final : public files::Observer {
+    absl::Status Before(std::string_view /*operation*/, const std::string& path) override {
+      return files::Size(path + "/identity").ok() ? absl::UnavailableError("interrupted") : absl::OkStatus();
+    }
+  } observer;
+  Settings settings = SettingsOf("a");
+  settings.log_directory = settings.data_directory + "-wal";
+  files::SetObserver(&observer);
+  EXPECT_FALSE(Restore(settings).ok());
+  files::SetObserver(nullptr);
+  ASSERT_TRUE(files::Size(settings.log_directory + "/identity").ok());
+
+  Settings other = settings;
+  other.data_directory += "-other";
+  EXPECT_THAT(std::string(MessageOf(Restore(other).status())), HasSubstr("is not empty"));
   EXPECT_TRUE(Restore(settings).ok());
   EXPECT_TRUE(Open(settings).ok());
 }
