@@ -13,6 +13,7 @@
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
 #include "kv/datadir/member_folder.h"
+#include "kv/datadir/swap_marker.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/node.h"
 #include "kv/node/node_conversion.h"
@@ -79,7 +80,7 @@ class MemberRunner {
 
  private:
   absl::Status Serve(Node& node);
-  void RenewPlaceholder();
+  void UpdateMemberFolder();
   void OnFatal(const absl::Status& status);
   absl::Status TakeFatal();
   int Shutdown(Node& node, const absl::Status& reason);
@@ -107,7 +108,7 @@ std::optional<int> MemberRunner::RunOnce() {
     return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, kDamageAdvice)));
   }
   const absl::Status ended = Serve(**node);
-  if (ended.ok()) RenewPlaceholder();
+  if (ended.ok()) UpdateMemberFolder();
   const std::optional<Damage> damage = ended.ok() ? (*node)->RepairableDamage() : DamageOf(ended);
   if (!damage || !settings_.self_repair) return Shutdown(**node, ended);
 
@@ -126,7 +127,7 @@ std::optional<int> MemberRunner::RunOnce() {
 absl::Status MemberRunner::Serve(Node& node) {
   // Up to here nothing was served, so a signal ended the process immediately, even during a long recovery.
   stop_.CatchNext();
-  RenewPlaceholder();
+  UpdateMemberFolder();
   ReleaseFreeHeap();
   // While leases exist, steps advance cluster time, so they must come well within an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
@@ -135,7 +136,8 @@ absl::Status MemberRunner::Serve(Node& node) {
   for (std::chrono::milliseconds wait{0}; !stop_.Wait(wait) && !node.RepairableDamage(); wait = step_time) {
     TrimHeap(resources_.memory_bytes);
     // After a crash, a start script would take the directory for empty.
-    if (settings_.as_etcd && !placeholder_failed_ && member_folder_.WasDeletedAfterSwap()) RenewPlaceholder();
+    if (settings_.as_etcd && !placeholder_failed_ && member_folder_.WasDeletedAfterSwap())
+      UpdateMemberFolder();
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
       LogError(
@@ -152,12 +154,12 @@ absl::Status MemberRunner::Serve(Node& node) {
 }
 
 // Not fatal: a member must also start on a full disk.
-void MemberRunner::RenewPlaceholder() {
-  if (!settings_.as_etcd) return;
-  if (member_folder_.WasEmptiedAfterSwap())
+void MemberRunner::UpdateMemberFolder() {
+  if (settings_.as_etcd && member_folder_.WasEmptiedAfterSwap())
     LogWarning(
         "'member' was deleted, which keeps cairn's data; to reset this member, empty all of --data-dir");
-  const absl::Status status = member_folder_.RenewPlaceholder();
+  absl::Status status = SwapMarker(settings_.data_directory).Renew();
+  if (settings_.as_etcd) status.Update(member_folder_.RenewPlaceholder());
   placeholder_failed_ = !status.ok();
   if (placeholder_failed_)
     LogWarning("cannot update the folder 'member'", {{"reason", std::string(MessageOf(status))}});

@@ -9,6 +9,7 @@
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/datadir/restored_directory.h"
+#include "kv/datadir/swap_marker.h"
 #include "kv/migrate/etcd_source.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/checksum.h"
@@ -104,9 +105,10 @@ std::optional<std::string> Layout::AcceptedStore() const {
 std::string Layout::HowToGoBack() const {
   return fmt::format(
       "stop cairnd on all members, run `rm -rf {} "
-      "{}/{{store,identity,members,peers,damaged,repairs,reserve,converting,{},{}}}` in bash on each, and "
+      "{}/{{store,identity,members,peers,damaged,repairs,reserve,converting,{},{},member/{}}}` in bash on "
+      "each, and "
       "start etcd; writes made on cairn are lost",
-      ShellQuoted(log_), ShellQuoted(data_), kv::etcd::kConvertedFile, kEtcdGuardFile);
+      ShellQuoted(log_), ShellQuoted(data_), kv::etcd::kConvertedFile, kEtcdGuardFile, kSwapMarkerFile);
 }
 
 std::string Layout::HowToDeleteEtcdFiles() const {
@@ -118,7 +120,7 @@ absl::Status Layout::CheckNoRemains() const {
   const bool clean = IsTakenOver() ? PathExists(work())
                                    : !HasChosenStore() && !LockedDirectory::HasContent(log_) &&
                                          !LockedDirectory::HasContent(work());
-  if (clean) return absl::OkStatus();
+  if (clean) return IsTakenOver() ? absl::OkStatus() : CheckEtcdFilesCurrent();
   // They may be the operator's own, such as etcd's --log-outputs, so do not advise deleting them.
   if (!IsTakenOver() && !PathExists(log_ + "/identity") && !PathExists(work())) {
     return absl::FailedPreconditionError(
@@ -131,22 +133,39 @@ absl::Status Layout::CheckNoRemains() const {
                   data_, log_, HowToGoBack()));
 }
 
-absl::Status Layout::CheckEtcdHasNotRun() const {
+absl::Status Layout::CheckEtcdFilesCurrent() const {
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t current, DatabaseFingerprint(etcd_database()));
+  if (SwapMarker(data_).MarkedDatabase() != current) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "{0}/member is from a converted directory, and lacks the writes made on cairn. To keep those, move or "
+      "mount that whole directory. To convert etcd's outdated data again, delete {0}/member/{1}",
+      data_, kSwapMarkerFile));
+}
+
+absl::Status Layout::CheckEtcdFilesUnchanged() const {
   if (!HasEtcdFiles()) return absl::OkStatus();
   std::uint64_t recorded = 0;
   CAIRN_RETURN_IF_ERROR(ReadFields(data_, kv::etcd::kConvertedFile, {{"database", &recorded}}));
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t current, DatabaseFingerprint(etcd_database()));
-  if (current == recorded) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      fmt::format("etcd has run on {} since cairnd took it over, or 'member' was replaced, so each may have "
-                  "writes that the other "
-                  "lacks. To keep etcd's: {}. To keep cairn's: {}",
-                  data_, HowToGoBack(), NeedsConversion() ? "replace this member" : HowToDeleteEtcdFiles()));
+  if (current == recorded && !SwapMarker(data_).ShowsReplacement()) return absl::OkStatus();
+  const std::string cause = current == recorded
+                                ? fmt::format(
+                                      "{}/member was replaced with a copy of etcd's files, but cairn's newer "
+                                      "data beside it is unchanged",
+                                      data_)
+                                : fmt::format(
+                                      "etcd has run on {} since cairnd took it over, or 'member' was "
+                                      "replaced, so each may have writes that the other lacks",
+                                      data_);
+  return absl::FailedPreconditionError(fmt::format(
+      "{}. To keep etcd's data: {}. To keep cairn's: {}", cause, HowToGoBack(),
+      NeedsConversion() ? "replace this member"
+                        : fmt::format("move {0}/member and {0}/{1} away", data_, kEtcdGuardFile)));
 }
 
 absl::Status Layout::TakeOver() const {
   if (IsTakenOver()) {
-    CAIRN_RETURN_IF_ERROR(CheckEtcdHasNotRun());
+    CAIRN_RETURN_IF_ERROR(CheckEtcdFilesUnchanged());
   } else {
     CAIRN_RETURN_IF_ERROR(files::MakeDirectory(work()));
     CAIRN_RETURN_IF_ERROR(files::Sync(data_));

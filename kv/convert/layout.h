@@ -35,7 +35,7 @@ class Layout {
 
   // Rejects the remains of a finished conversion, which may hold later writes.
   [[nodiscard]] absl::Status CheckNoRemains() const;
-  // Keeps etcd from starting here. Fails if it has run since the first call.
+  // Keeps etcd from starting here. Fails if it has run, or its files were replaced, since the first call.
   [[nodiscard]] absl::Status TakeOver() const;
 
   [[nodiscard]] absl::StatusOr<Ballot> ReadPromise() const;
@@ -52,7 +52,8 @@ class Layout {
  private:
   [[nodiscard]] std::string work() const { return data_ + "/converting"; }
   [[nodiscard]] bool has_own_wal_directory() const { return log_ != data_ + "/log"; }
-  [[nodiscard]] absl::Status CheckEtcdHasNotRun() const;
+  [[nodiscard]] absl::Status CheckEtcdFilesUnchanged() const;
+  [[nodiscard]] absl::Status CheckEtcdFilesCurrent() const;
 
   std::string data_;
   std::string etcd_wal_;

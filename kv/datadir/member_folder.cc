@@ -18,7 +18,6 @@ namespace cairn::node {
 namespace {
 
 constexpr char kEtcdDatabase[] = "member/snap/db";
-constexpr char kConversionRecord[] = "converted-from-etcd";
 constexpr std::string_view kPlaceholderStart = "format 1\nplaceholder ";
 constexpr char kPlaceholderNote[] =
     "This is a data directory of cairn, which etcd cannot use. The data is beside 'member', not in it.\n"
@@ -101,8 +100,8 @@ absl::Status MemberFolder::CheckUnchanged() const {
   if (HasEtcdDatabase())
     return converted ? absl::OkStatus() : Changed("has files of etcd, which ran or was restored there");
   const std::optional<Placeholder> recorded = ReadPlaceholder(data_, kEtcdGuardFile);
-  if (recorded && !converted && !(Has(kEtcdDatabase) && Has("member/wal")))
-    return Changed("or a part of it was deleted");
+  // Nothing is recorded while etcd's files are there, so deleting those to free their space is no change.
+  if (recorded && !(Has(kEtcdDatabase) && Has("member/wal"))) return Changed("or a part of it was deleted");
   if (!HasPlaceholder()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
   const std::optional<Placeholder> found = ReadPlaceholder(data_ + "/member/snap", "db");
@@ -114,7 +113,8 @@ absl::Status MemberFolder::CheckUnchanged() const {
 }
 
 absl::Status MemberFolder::RenewPlaceholder() const {
-  CAIRN_RETURN_IF_ERROR(CheckUnchanged());
+  // Under a running member this is no reset, but an operator who frees the space of etcd's files again.
+  if (!WasDeletedAfterSwap()) CAIRN_RETURN_IF_ERROR(CheckUnchanged());
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
   return !owner || HasEtcdDatabase() ? absl::OkStatus() : WritePlaceholder(owner->identity.incarnation);
 }

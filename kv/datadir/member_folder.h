@@ -11,6 +11,7 @@ namespace cairn::node {
 
 // etcd exits if its data directory has both `member` and `proxy`, or a `proxy` that is no directory.
 inline constexpr char kEtcdGuardFile[] = "proxy";
+inline constexpr char kConversionRecord[] = "converted-from-etcd";
 
 // DATA-DIR/member, which scripts around etcd take for a member's whole state. cairn keeps no data there,
 // because operators delete it after a swap. Under etcd's names it holds a placeholder, which scripts find and

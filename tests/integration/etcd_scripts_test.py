@@ -1,5 +1,6 @@
 """What scripts around etcd do to DATA-DIR/member, and the log lines that they wait for."""
 
+import re
 import subprocess
 
 import isolated
@@ -65,11 +66,43 @@ class EtcdScriptsTest(isolated.IsolatedTest):
         self.serve("true", ETCD)
         self.serve(f"{ETCDCTL} put k v; mv d/member old; until test -s d/member/snap/db; do sleep 0.1; done")
         self.assertNotIn("rm -rf", (self.directory / "d/proxy").read_text())
-        for script in ("true", "rm -r d/member"):
-            self.shell(script)
-            self.serve(f"{ETCDCTL} get k | grep v")
-        self.shell("rm -r d/member; mv old d/member")
+        self.serve(f"{ETCDCTL} get k | grep v; mv d/member again; until test -s d/member/snap/db; do sleep 0.1; done")
+        self.shell("rm -r d/member")
+        self.assert_rejected("was deleted")
+        self.shell("mv old d/member")
         self.assert_rejected("'member' was replaced")
+        self.shell("rm -r d/member d/proxy")
+        self.serve(f"{ETCDCTL} get k | grep v")
+
+    def swap(self, program):
+        """Leaves the directory in `swapped`, and copies of its `member` in `before` and `after`."""
+        self.serve(f"{ETCDCTL} put k old", ETCD)
+        self.shell("cp -a d/member before")
+        self.serve("true", program)
+        self.shell("cp -a d/member after")
+        self.serve(f"{ETCDCTL} put k new", program)
+        self.shell("mv d swapped")
+
+    def test_putting_back_the_files_of_etcd_stops_the_server(self):
+        self.swap(CAIRND)
+        self.shell("mkdir -m 700 d; cp -a after d/member")
+        self.assert_rejected("lacks the writes made on cairn")
+        for script in ("cp -a before/. d/member", "cp before/snap/db d/member/snap", "cp -a before d/member/member",
+                       "rm -r d/member; cp -a after d/member", "rm -r d/member; cp -a before d/member"):
+            self.shell(f"rm -r d; cp -a swapped d; {script}")
+            self.assert_rejected("To keep cairn's: move d/member and d/proxy away")
+        self.shell("rm -r d/member d/proxy")
+        self.serve(f"{ETCDCTL} get k | grep new", CAIRND)
+        self.shell("cp -a swapped/member d")
+        self.shell(re.search("To keep etcd's data: .*?`(rm -rf .*?)`", self.call(f"./etcd {FLAGS}", code=1))[1])
+        self.serve(f"{ETCDCTL} get k | grep old", ETCD)
+
+    def test_a_swapped_directory_can_be_copied_and_cleaned_up(self):
+        self.swap("./etcd")
+        for script in ("cp -r swapped d", "mkdir d; tar -cC swapped . | tar -xC d", "mv swapped d; rm -r d/member"):
+            self.shell(f"rm -rf d; {script}")
+            for _ in range(2):
+                self.serve(f"{ETCDCTL} get k | grep new")
 
     def test_a_new_log_is_not_kept_in_the_member_folder(self):
         program = "./etcd --wal-dir=d/member/wal"

@@ -70,7 +70,7 @@ def wait_for_log(node, text):
 
 
 def etcd_files(node):
-    return {path: hashlib.sha1(path.read_bytes()).digest() for path in (node.data / "member").rglob("*") if path.is_file()}
+    return {path: hashlib.sha1(path.read_bytes()).digest() for path in (node.data / "member").glob("*/*") if path.is_file()}
 
 
 def delete_cairn_files(node):
