@@ -56,7 +56,7 @@ std::string NameOfMember(const State& own, std::uint64_t member) {
   return fmt::format("{:x}", member);
 }
 
-Comparison::Verdict Comparison::Decide(const State& own, std::vector<State> present, Absent absent) {
+Comparison::Verdict Comparison::Decide(const State& own, std::vector<State> present) {
   CAIRN_ASSERT(BallotOf(own.origin()) == Ballot(), "an accepted store must be proposed unchanged");
   CAIRN_ASSERT(HasSummaryFor(own, own), "no summary at index {}", own.origin().last_index());
   CAIRN_ASSERT(own.summary().outcome() == Summary::COMPLETE, "the proposer has no digest");
@@ -76,7 +76,7 @@ Comparison::Verdict Comparison::Decide(const State& own, std::vector<State> pres
     if (IsQuorum(own.origin(), [&](std::uint64_t id) { return Holds(id, digest); }))
       return Take(digest, present);
   }
-  return WithoutQuorum(present, absent);
+  return WithoutQuorum(present);
 }
 
 bool Comparison::Holds(std::uint64_t member, std::uint64_t digest) const {
@@ -134,7 +134,7 @@ Comparison::Verdict Comparison::ByTrust(const std::string& name, const std::vect
   return stop("which " + DescribeSummary(found->second));
 }
 
-Comparison::Verdict Comparison::WithoutQuorum(const std::vector<State>& states, Absent absent) const {
+Comparison::Verdict Comparison::WithoutQuorum(const std::vector<State>& states) const {
   const State& own = states.front();
   const std::uint64_t digest = own.summary().digest();
   std::set<std::uint64_t> missing;
@@ -154,11 +154,30 @@ Comparison::Verdict Comparison::WithoutQuorum(const std::vector<State>& states, 
                                    missing.empty() ? "Restart" : "Start the missing members, or restart",
                                    Describe(own))};
   }
-  if (!missing.empty() && absent == Absent::kAwait) return {};
-  return {.kind = VerdictKind::kTake,
-          .member = own.member(),
-          .digest = digest,
-          .problem = "only a minority of etcd's members could be compared: " + Describe(own)};
+  return WithEqualMinority(states);
+}
+
+Comparison::Verdict Comparison::WithEqualMinority(const std::vector<State>& states) const {
+  const State& own = states.front();
+  CAIRN_ASSERT(!Differ(own), "{}", Describe(own));
+  std::set<std::string> unknown;
+  for (const auto& voters : own.origin().quorum()) {
+    for (const std::uint64_t id : voters.ids()) {
+      if (!summaries_.contains(id)) unknown.insert(NameOfMember(own, id));
+    }
+  }
+  // No voter has other data to choose: etcd too would overwrite those that are behind with a snapshot.
+  if (unknown.empty()) {
+    return {.kind = VerdictKind::kTake,
+            .member = own.member(),
+            .digest = own.summary().digest(),
+            .problem = "only a minority of etcd's members has the current data: " + Describe(own)};
+  }
+  return {.kind = VerdictKind::kStop,
+          .problem =
+              fmt::format("only a minority of etcd's members could be compared. Start this version of cairnd "
+                          "on {}, or restart with --trust-etcd-member={:x} to keep that member's data: {}",
+                          fmt::join(unknown, ", "), own.member(), Describe(own))};
 }
 
 }  // namespace cairn::node::convert

@@ -19,7 +19,6 @@ std::string NameOfMember(const State& own, std::uint64_t member);
 // Decides whose data a proposer proposes (docs/adr/0029-conversion-in-place.md). It does no I/O.
 class Comparison {
  public:
-  enum class Absent : std::uint8_t { kAwait, kIgnore };
   struct Verdict {
     enum class Kind : std::uint8_t {
       kWait,
@@ -32,9 +31,8 @@ class Comparison {
     std::string problem = {};  // With kTake, a warning or empty.
   };
 
-  // `absent` matters only if no member disagrees, and too few can be compared to form a quorum.
   // REQUIRES: `own` has no accepted store, and has the digest of its own data.
-  Verdict Decide(const State& own, std::vector<State> present, Absent absent);
+  Verdict Decide(const State& own, std::vector<State> present);
 
  private:
   [[nodiscard]] bool Holds(std::uint64_t member, std::uint64_t digest) const;
@@ -42,7 +40,8 @@ class Comparison {
   [[nodiscard]] std::string Describe(const State& own) const;
   [[nodiscard]] Verdict Take(std::uint64_t digest, const std::vector<State>& states) const;
   [[nodiscard]] Verdict ByTrust(const std::string& name, const std::vector<State>& states) const;
-  [[nodiscard]] Verdict WithoutQuorum(const std::vector<State>& states, Absent absent) const;
+  [[nodiscard]] Verdict WithoutQuorum(const std::vector<State>& states) const;
+  [[nodiscard]] Verdict WithEqualMinority(const std::vector<State>& states) const;
 
   // By member. Remembered, so that a difference does not end when a member stops.
   std::map<std::uint64_t, kv::v1::DataSummary> summaries_;

@@ -18,7 +18,6 @@ namespace {
 
 constexpr absl::Duration kPollInterval = absl::Milliseconds(100);
 constexpr absl::Duration kRetryPause = absl::Seconds(1);
-constexpr absl::Duration kWaitForAbsent = absl::Seconds(10);
 constexpr std::size_t kMaxFailureBytes = 1000;
 
 bool EndAtSameEntry(const auto& one, const auto& other) {
@@ -114,10 +113,7 @@ absl::Status Participant::Propose(const Peers::Poll& poll) {
   }
   if (!HasSummaryFor(state_, state_) || state_.summary().outcome() != kv::v1::DataSummary::COMPLETE)
     return OfferCandidate(state_);
-  await_absent_until_ = std::min(await_absent_until_, absl::Now() + kWaitForAbsent);
-  const Comparison::Verdict verdict = comparison_.Decide(
-      state_, poll.converting,
-      absl::Now() < await_absent_until_ ? Comparison::Absent::kAwait : Comparison::Absent::kIgnore);
+  const Comparison::Verdict verdict = comparison_.Decide(state_, poll.converting);
   if (verdict.kind == Comparison::Verdict::Kind::kTake) return AcceptCandidate(verdict, poll);
   NoteProblem(verdict);
   Wait(poll);

@@ -56,7 +56,6 @@ class Participant {
   PeerServer server_{deps_.self, deps_.etcd};
   Peers peers_{deps_.self, deps_.environment};
   std::optional<std::string> chosen_;
-  absl::Time await_absent_until_ = absl::InfiniteFuture();
   std::string reported_problem_;
   absl::Time next_report_ = absl::InfinitePast();
 };

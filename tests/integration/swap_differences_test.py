@@ -1,10 +1,12 @@
 """A swap compares etcd's members, and neither trusts one of them nor rejects those that only lag."""
 
+import re
 import subprocess
 import unittest
 
 import suite
 from migration import ETCD, ETCDCTL
+from rpc import Rpc
 from swap import contents, etcd_cluster, kill, leader_first, on, start, stop, wait_for_log
 
 
@@ -62,6 +64,27 @@ class SwapDifferencesTest(unittest.TestCase):
             start(current, behind)
             self.assertEqual(contents(behind), before)
             self.assertNotRegex(current.log_text(), "members differ|only a minority")
+
+    def test_a_minority_that_cannot_be_compared_needs_the_operator(self):
+        with etcd_cluster(3, "--snapshot-count=4", "--election-timeout=2000") as cluster:
+            current, absent, behind = leader_first(cluster)
+            kill(behind)
+            rpc = Rpc(current.client)
+            while len(segments := sorted(current.data.glob("member/wal/*.wal"))) < 2:
+                rpc.DeleteRange(key=b"x" * 1_400_000)  # Fills the log, but not the database.
+            for _ in range(12):
+                rpc.Put(key=b"order/1", value=b"paid")
+            kill(absent)
+            stop(current)
+            segments[0].unlink()  # As etcd does later.
+            start(current, behind, ready=False)
+            wait_for_log(behind, "only a minority")
+            advice = re.search(f"cairnd on {absent.name} .*(--trust-etcd-member=\\w+).*too far behind", behind.log_text())
+            self.assertFalse(cluster.healthy(current))
+            kill(behind)
+            behind.extra = [advice[1]]
+            start(behind)
+            self.assert_order([current, behind], "paid")
 
     def test_a_transaction_that_only_etcd_accepts_is_replayed(self):
         with etcd_cluster(1) as cluster:

@@ -79,8 +79,7 @@ class AgreementModel {
     kv::v1::StoreOrigin& origin = *state.mutable_origin();
     if (!origin.has_ballot()) {
       if (!HasSummaryFor(state, state)) return Summarize(state, state);
-      const auto verdict =
-          members_[state.member() - 1].comparison.Decide(state, present, Comparison::Absent::kIgnore);
+      const auto verdict = members_[state.member() - 1].comparison.Decide(state, present);
       if (verdict.kind == Comparison::Verdict::Kind::kStop) stopped_ = true;
       if (verdict.kind != Comparison::Verdict::Kind::kTake) return;
       state.clear_summary();

@@ -27,9 +27,7 @@ class Comparisons : public testing::Test {
     }
     return state;
   }
-  Comparison::Verdict Decide(const std::vector<State>& present) {
-    return comparison_.Decide(own_, present, Comparison::Absent::kIgnore);
-  }
+  Comparison::Verdict Decide(const std::vector<State>& present) { return comparison_.Decide(own_, present); }
 
   State own_ = With(1, 7);
   Comparison comparison_;
@@ -49,14 +47,21 @@ TEST_F(Comparisons, OnlyAMajorityOverridesAMemberThatCannotConvert) {
   EXPECT_EQ(Decide({With(3, 7)}).kind, Kind::kTake);
 }
 
-TEST_F(Comparisons, AMemberThatIsTooFarBehindOrOfAnEarlierReleaseOnlyDelays) {
+TEST_F(Comparisons, AMemberThatIsTooFarBehindOrOfAnEarlierReleaseMakesNoMajority) {
   State earlier;
   earlier.set_member(2);
   for (const State& peer : {earlier, With(2, 0, Summary::BEHIND)}) {
-    EXPECT_EQ(comparison_.Decide(own_, {peer}, Comparison::Absent::kAwait).kind, Kind::kWait);
-    EXPECT_EQ(Decide({peer}).kind, Kind::kTake);
-    EXPECT_NE(Decide({peer}).problem, "");
+    const Comparison::Verdict verdict = Decide({peer});
+    EXPECT_EQ(verdict.kind, Kind::kStop);
+    EXPECT_NE(verdict.problem.find("n3 (3), or restart with --trust-etcd-member=1 "), std::string::npos);
   }
+  EXPECT_EQ(Decide({With(3, 7)}).kind, Kind::kTake);
+}
+
+TEST_F(Comparisons, AMinoritySufficesIfAllOtherVotersAreTooFarBehind) {
+  const Comparison::Verdict verdict = Decide({With(2, 0, Summary::BEHIND), With(3, 0, Summary::BEHIND)});
+  EXPECT_EQ(verdict.kind, Kind::kTake);
+  EXPECT_NE(verdict.problem, "");
 }
 
 TEST_F(Comparisons, TheTrustedMemberMustBeUnambiguousAndPresent) {
