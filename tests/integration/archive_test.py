@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import tempfile
@@ -15,6 +16,7 @@ import suite
 from backup_test import ctl, restore_command
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from slow_clock import start_an_hour_behind
 
 
 def now():
@@ -131,6 +133,26 @@ class ArchiveTest(ArchiveCase):
             self.assertEqual(self.at(node, "--user=root:pw get k"), f"k\n{value}\n")
             self.assertEqual(self.at(node, "--user=root:pw user list"), users)
             self.assertEqual(self.at(node, "--user=root:pw lease list").count(lease), leases)
+
+    def test_undo_rejects_a_time_that_the_clock_of_the_archive_contradicts(self):
+        cluster = self.members(3)
+        right, _, slow = cluster.nodes
+        self.start(cluster, cluster.nodes[:2])
+        slow.extra = ["--election-timeout=50000"]  # The archive has the leader's clock.
+        start_an_hour_behind(slow)
+        cluster.wait_ready()
+        wait_for(lambda: self.at(slow, "put k good") and re.search(r"\d\d:\d\d:\d\d", self.at(slow, "history k")), "a stamp")
+        good = read_all(right).header.revision
+        self.archived()
+        moment = now()
+        self.archived()
+        self.at(slow, "put k mistake")  # By its stamp, this precedes the moment.
+        self.archived()
+        for command in (f"undo k --yes --to {moment}", f"diff k --from {moment}"):
+            self.assertIn(f"a clock was wrong: it can mean revisions {good} to {good + 1}",
+                          self.at(right, f"{command} {self.flag}", code=1))
+        self.at(right, f"undo k --yes --to {good} {self.flag}")
+        self.assertEqual(read_all(right).kvs[0].value, b"good")
 
     def test_a_restart_continues_a_history_and_other_clusters_get_their_own(self):
         cluster = self.members(1)
