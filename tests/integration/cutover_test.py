@@ -90,9 +90,14 @@ class Cutover(unittest.TestCase):
         for added in [self.old.start("RoleAdd", name=str(i)) for i in range(800)]:
             added.result()
 
-        def delay(method):  # At least nine calls in a row.
-            if method != "RoleGet" and "holding writes" in node.log_text() and "taking over" not in node.log_text():
-                time.sleep(1.4)
+        held_since = []
+
+        # Each delay is far below a call's timeout, and the time that a slow machine needs is part of the 13 s.
+        def delay(_):
+            if not held_since and "fencing etcd" in node.log_text():
+                held_since.append(time.monotonic())
+            if held_since and time.monotonic() < held_since[0] + 13:
+                time.sleep(0.25)
 
         relay.blocks = delay
         cut_over(self.cluster)
