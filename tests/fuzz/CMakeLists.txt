@@ -29,6 +29,8 @@ foreach(source backup/backup_format backup/sha256 migrate/bolt_reader migrate/bo
   list(APPEND fuzz_etcd_sources ${CMAKE_SOURCE_DIR}/kv/${source}.cc)
 endforeach()
 set(fuzz_wire_deps cairn_base cairn_proto_raft gRPC::grpc++)
+set(fuzz_http2_sources http2_port.cc ${CMAKE_SOURCE_DIR}/tests/kv/api/http2/http2_client.cc
+    ${CMAKE_SOURCE_DIR}/tests/kv/api/http2/port_harness.cc)
 
 function(cairn_fuzz_target name target)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
@@ -55,10 +57,14 @@ cairn_fuzz_target(encrypted_object kEncryptedObject SOURCES objects.cc DEPS cair
 cairn_fuzz_target(jwt_claims kJwtClaims SOURCES jwt_claims.cc DEPS cairn_login)
 cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_jepsen_history)
 cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
+cairn_fuzz_target(http2_port kHttp2Port SOURCES ${fuzz_http2_sources} DEPS cairn_api_http2)
+cairn_fuzz_target(grpc_framing kGrpcFraming SOURCES ${fuzz_http2_sources} DEPS cairn_api_http2)
+cairn_fuzz_target(websocket kWebSocket SOURCES websocket.cc DEPS cairn_api_http)
 
 cairn_test(fuzz_smoke_test
   SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stamps.cc stored_bytes.cc
           etcd_files.cc etcd_recovery.cc jwt_claims.cc objects.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
+          websocket.cc ${fuzz_http2_sources}
   DEPS cairn_api cairn_apply cairn_backup cairn_convert_core cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
        cairn_objects ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
   PCH grpc)

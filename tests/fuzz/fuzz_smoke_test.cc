@@ -69,7 +69,7 @@ INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                                            &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText,
                                            &kEtcdDatabase, &kEtcdRecovery, &kEtcdWal, &kJwtClaims,
                                            &kObjectSettings, &kAwsResponses, &kEncryptedObject, &kMomentText,
-                                           &kStampRows),
+                                           &kStampRows, &kHttp2Port, &kGrpcFraming, &kWebSocket),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

@@ -32,5 +32,8 @@ extern const Target kEtcdDatabase;
 extern const Target kEtcdRecovery;
 extern const Target kEtcdWal;
 extern const Target kJwtClaims;
+extern const Target kHttp2Port;
+extern const Target kGrpcFraming;
+extern const Target kWebSocket;
 
 }  // namespace cairn::fuzz

@@ -1,6 +1,7 @@
 cairn_library(cairn_raw_client SOURCES raw_client.cc DEPS cairn_base)
 add_subdirectory(net)
 add_subdirectory(http)
+add_subdirectory(http2)
 
 cairn_test(kv_api_test
   SOURCES admin/http_test.cc fake_group.cc fake_hub.cc fake_store.cc gateway/gateway_json_test.cc
