@@ -13,7 +13,7 @@ namespace {
 // A turn ends after 128 small requests, or as many bytes.
 constexpr std::size_t kTurnCost = raft::CostOf(0, 128);
 constexpr int kWritesPerTurn = 4;
-// A client with more frames than this behind a full socket is not read.
+// A client is not read while this many frames wait for it.
 constexpr std::size_t kMaxUnsentFrames = 1024;
 // Up to this size, a head that is too large fails only its request.
 constexpr std::size_t kMaxDecodedHeadBytes = 4 * RequestHead::kMaxBytes;
@@ -155,7 +155,8 @@ void Http2Connection::OnPing(const nghttp2_ping& ping) {
 }
 
 void Http2Connection::OpenStream(StreamId id) {
-  if (session_.IsOverBudget()) {
+  // nghttp2 1.52 opens streams until the GOAWAY is written. Their client retries them, so they must not run.
+  if (last_stream_chosen_ || session_.IsOverBudget()) {
     nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
   } else if (IsGrpcContentType(head_.Find("content-type")) && head_.Find(":method") == "POST") {
     streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
@@ -201,8 +202,8 @@ void Http2Connection::TakeTurn() {
 }
 
 bool Http2Connection::MayRead() const {
-  return readable_ &&
-         (!socket_->blocked() || nghttp2_session_get_outbound_queue_size(session_.get()) < kMaxUnsentFrames);
+  return readable_ && (state_ != State::kOpen ||
+                       nghttp2_session_get_outbound_queue_size(session_.get()) < kMaxUnsentFrames);
 }
 
 Http2Stream* Http2Connection::TakeNext(std::deque<StreamId>& queue) {
@@ -330,6 +331,7 @@ void Http2Connection::BeginGoaway() {
 }
 
 void Http2Connection::SubmitGoaway(std::uint32_t error_code, std::string_view reason) {
+  last_stream_chosen_ = true;
   nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE,
                         nghttp2_session_get_last_proc_stream_id(session_.get()), error_code, AsOctets(reason),
                         reason.size());

@@ -94,6 +94,7 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   bool has_more_output_ = false;
   bool has_settings_ = false;
   bool awaits_goaway_ack_ = false;
+  bool last_stream_chosen_ = false;  // The final GOAWAY is queued or sent.
   Clock::time_point last_read_ = Clock::now();
   Clock::time_point close_at_;  // Waiting for SETTINGS, for a ping's response, or for the client to close.
 };

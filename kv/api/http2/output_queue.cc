@@ -13,7 +13,9 @@ void OutputQueue::Append(std::string_view bytes) {
 
 void OutputQueue::Append(Bytes piece) {
   constexpr std::size_t kReferencedBytes = 2048;
-  if (piece.view.size() < kReferencedBytes) return Append(piece.view);
+  // No budget counts a copy, and each frame moves the rest of it.
+  constexpr std::size_t kMaxCopiedBytes = 32 << 10;
+  if (piece.view.size() < kReferencedBytes && size_ < kMaxCopiedBytes) return Append(piece.view);
   pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(std::exchange(first_, 0)));
   if (!tail_.empty()) pieces_.push_back(Bytes::Own(std::exchange(tail_, {})));
   size_ += piece.view.size();

@@ -7,7 +7,7 @@
 
 namespace cairn::kv::api {
 
-// The unsent bytes of a stream. Small pieces are copied; large ones are referenced until they are sent.
+// The unsent bytes of a stream. The first small pieces are copied; others are referenced until they are sent.
 class OutputQueue {
  public:
   void Append(std::string_view bytes);
