@@ -1,0 +1,67 @@
+"""grpc-go, in etcdctl and in `etcd grpc-proxy`, which puts all its calls on one connection. ETCD_BIN selects the version."""
+
+import os
+import subprocess
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from interop import GrpcTests, PythonClient, running, wait_for_port
+from migration import etcd_program
+
+ENVIRONMENT = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
+
+
+class GrpcProxyTest(GrpcTests, unittest.TestCase):
+    keeps_codes = False  # It forwards only the text of etcd's own errors.
+
+    def connect(self):
+        [port] = free_ports(1)
+        self.enterContext(running(
+            etcd_program("etcd"), "grpc-proxy", "start", f"--endpoints={self.node.client}", f"--listen-addr=127.0.0.1:{port}",
+            f"--advertise-client-url=127.0.0.1:{port}", "--max-send-bytes=4000000",
+            cwd=self.cluster.directory, env=ENVIRONMENT, stderr=subprocess.DEVNULL))
+        wait_for_port(port)
+        return PythonClient(f"127.0.0.1:{port}")
+
+
+class EtcdctlTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(cairnd_from_environment(), 1)
+        [self.node] = self.cluster.nodes
+        self.node.extra = [f"--listen-client-urls=http://{self.node.client},unix://{self.cluster.directory}/socket:0"]
+        self.enterContext(self.cluster)
+
+    def check(self, endpoint):
+        command = [etcd_program("etcdctl"), f"--endpoints={endpoint}", "--dial-timeout=30s", "--command-timeout=30s"]
+        how = {"env": ENVIRONMENT, "cwd": self.cluster.directory, "text": True}
+
+        def etcdctl(*arguments, stdin=""):
+            result = subprocess.run([*command, *arguments], input=stdin, capture_output=True, timeout=90, check=False, **how)
+            return result.stderr if result.returncode else result.stdout
+
+        values = [os.urandom(500_000).hex() for _ in range(6)]
+        for i, value in enumerate(values):
+            self.assertEqual(etcdctl("put", f"k{i}", stdin=value), "OK\n")
+        self.assertTrue(etcdctl("get", "k", "--prefix", "--print-value-only").split() == values)
+        self.assertIn("Error: etcdserver: requested lease not found", etcdctl("put", "k", "v", "--lease=5"))
+        events = self.cluster.directory / "events"
+        with events.open("w") as output, running(*command, "watch", "w", "--rev=1", stdout=output, **how):
+            etcdctl("put", "w", "before")
+            wait_for(lambda: "before" in events.read_text(), "the first event")
+            self.node.process.terminate()
+            self.assertEqual(self.node.wait(), 0)
+            self.node.start()
+            self.cluster.wait_ready()
+            etcdctl("put", "w", "after")
+            wait_for(lambda: events.read_text() == "PUT\nw\nbefore\nPUT\nw\nafter\n", events.read_text)
+
+    def test_over_tcp(self):
+        self.check(self.node.client)
+
+    def test_over_a_unix_socket(self):
+        self.check("unix://socket:0")
+
+
+if __name__ == "__main__":
+    suite.main()

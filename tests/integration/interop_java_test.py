@@ -1,0 +1,31 @@
+"""grpc-java on Netty, which jetcd uses."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import suite
+from interop import CLIENTS, GrpcTests, ProgramClient
+
+JARS = [f"/usr/share/java/{name}.jar" for name in (
+    "grpc-api", "grpc-context", "grpc-core", "grpc-netty", "guava", "perfmark-api", "netty-buffer", "netty-codec",
+    "netty-codec-http", "netty-codec-http2", "netty-common", "netty-handler", "netty-resolver", "netty-transport")]
+
+
+@unittest.skipUnless(shutil.which("javac") and all(map(os.path.exists, JARS)),
+                     "needs default-jdk-headless, libgrpc-java, libguava-java, libnetty-java and libperfmark-java")
+class JavaTest(GrpcTests, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        classes = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.path = ":".join([classes, *JARS])
+        subprocess.run(["javac", "-cp", cls.path, "-d", classes, CLIENTS / "Client.java"], timeout=120, check=True)
+
+    def connect(self):
+        return ProgramClient(self, "java", "-XX:TieredStopAtLevel=1", "-cp", self.path, "Client", self.node.client)
+
+
+if __name__ == "__main__":
+    suite.main()

@@ -1,0 +1,21 @@
+"""grpc-js, which the npm package etcd3 uses. NODE_PATH names the node_modules directory that has it."""
+
+import shutil
+import subprocess
+import unittest
+
+import suite
+from interop import CLIENTS, GrpcTests, ProgramClient
+
+INSTALLED = shutil.which("node") and subprocess.run(
+    ["node", "-e", "require.resolve('@grpc/grpc-js')"], capture_output=True, timeout=60, check=False).returncode == 0
+
+
+@unittest.skipUnless(INSTALLED, "needs node, and the npm package @grpc/grpc-js in NODE_PATH")
+class NodeTest(GrpcTests, unittest.TestCase):
+    def connect(self):
+        return ProgramClient(self, "node", CLIENTS / "client.js", self.node.client)
+
+
+if __name__ == "__main__":
+    suite.main()
