@@ -108,7 +108,7 @@ void GatewayCall::ScheduleSend() {
 void GatewayCall::SendNext() {
   if (message_) {
     EncodedMessage message = *std::exchange(message_, std::nullopt);
-    if (!IsLarge(message)) return SendWhole(std::move(message));
+    if (!IsLarge(message)) return SendWhole(message);
     large_.emplace(ResponseTypeOf(method_), std::move(message), kJsonPieceBytes);
   }
   if (large_) return SendLargePiece();
@@ -127,13 +127,13 @@ bool GatewayCall::IsLarge(const EncodedMessage& message) const {
          (MemoryBytesOf(message) < bytes || backend_.response_memory.full());
 }
 
-void GatewayCall::SendWhole(EncodedMessage message) {
+void GatewayCall::SendWhole(const EncodedMessage& message) {
   std::string json = is_unary() ? "" : "{\"result\":";
   if (const absl::Status status = AppendResponseJson(method_, message, json); !status.ok())
     return Abort(status);
-  if (!is_unary()) return SendPiece(std::move(json) + "}\n", std::move(message));
+  if (!is_unary()) return SendPiece(std::move(json) + "}\n");
   HttpResponse response = JsonHead(200);
-  response.keep = ChargeBudget(json, {});
+  response.keep = ChargeBudget(json);
   response.body = std::move(json);
   request_.exchange.Respond(std::move(response));
   Close(/*cancelled=*/false);
@@ -146,12 +146,13 @@ void GatewayCall::SendLargePiece() {
     if (!is_unary()) json += "}\n";
     large_.reset();
   }
-  SendPiece(std::move(json), {});
+  SendPiece(std::move(json));
 }
 
-void GatewayCall::SendPiece(std::string json, EncodedMessage source) {
+void GatewayCall::SendPiece(std::string json) {
   BeginChunked();
-  std::shared_ptr<const void> held = ChargeBudget(json, std::move(source));
+  json.shrink_to_fit();  // A stalled client keeps it.
+  std::shared_ptr<const void> held = ChargeBudget(json);
   request_.exchange.Write(std::move(json), std::move(held),
                           [&gateway = gateway_, id = id_] { gateway.Post(id, &GatewayCall::SendNext); });
 }
@@ -160,10 +161,9 @@ void GatewayCall::BeginChunked() {
   if (!std::exchange(begun_, true)) request_.exchange.Begin(JsonHead(200));
 }
 
-std::shared_ptr<const void> GatewayCall::ChargeBudget(const std::string& json, EncodedMessage source) {
-  auto held = std::make_shared<std::pair<ResponseReservation, EncodedMessage>>(backend_.response_memory,
-                                                                               std::move(source));
-  held->first.Set(json.size());
+std::shared_ptr<const void> GatewayCall::ChargeBudget(const std::string& json) {
+  auto held = std::make_shared<ResponseReservation>(backend_.response_memory);
+  held->Set(json.size());
   return held;
 }
 

@@ -60,13 +60,13 @@ class GatewayCall final : private CallStream {
   void ScheduleSend();
   void SendNext();
   [[nodiscard]] bool IsLarge(const EncodedMessage& message) const;
-  void SendWhole(EncodedMessage message);
+  void SendWhole(const EncodedMessage& message);
   void SendLargePiece();
-  void SendPiece(std::string json, EncodedMessage source);
+  void SendPiece(std::string json);
   void BeginChunked();
   void SendStatus(const absl::Status& status);
-  // Charges `json` to the response budget, and keeps `source` in its own, while the result lives.
-  [[nodiscard]] std::shared_ptr<const void> ChargeBudget(const std::string& json, EncodedMessage source);
+  // Charges `json` to the response budget while the result lives.
+  [[nodiscard]] std::shared_ptr<const void> ChargeBudget(const std::string& json);
   void Close(bool cancelled);  // Destroys the call.
 
   Host& gateway_;

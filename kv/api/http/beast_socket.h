@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/beast/core/buffers_prefix.hpp>
 #include <boost/beast/core/buffers_range.hpp>
@@ -43,12 +44,24 @@ class BeastSocket {
   template <class Handler>
   friend void async_teardown(boost::beast::role_type /*role*/, BeastSocket& stream, Handler&& handler) {
     stream.socket_->EndOutput();
-    stream.socket_->AwaitFlushed(
-        [handler = std::forward<Handler>(handler)]() mutable { handler(ErrorCode()); });
+    stream.Linger(EventLoop::Clock::now() + kLingerTime, std::forward<Handler>(handler));
   }
 
  private:
   using Done = absl::AnyInvocable<void(ErrorCode, std::size_t)>;
+
+  static constexpr std::chrono::seconds kLingerTime{2};
+
+  // Closing with unread input would reset the connection, and the client would lose the reason.
+  void Linger(EventLoop::Clock::time_point until, absl::AnyInvocable<void(ErrorCode)> done) {
+    std::array<char, Socket::kWriteBytes> ignored;
+    const ReadResult read = socket_->Read(ignored);
+    const bool over = read.closed() || EventLoop::Clock::now() >= until;
+    loop_.After(std::chrono::milliseconds(over || read.bytes > 0 ? 0 : 10),
+                [this, over, until, done = std::move(done)]() mutable {
+                  over ? done({}) : Linger(until, std::move(done));
+                });
+  }
 
   void Read(std::span<char> buffer, Done done) {
     if (!input_.empty() || buffer.empty()) {

@@ -20,9 +20,20 @@ bool GrantQueue::Grant::Request(std::size_t bytes) {
   return granted();
 }
 
+void GrantQueue::Grant::GrantNow() {
+  CAIRN_ASSERT(waiting(), "granted twice");
+  share_.waiting_.erase(position_);
+  share_.used_ += bytes_;
+  ++share_.granted_;
+  share_.queue_.arriving_ += bytes_;
+  state_ = State::kGranted;
+  period_ = share_.queue_.period_;
+}
+
 void GrantQueue::Grant::Serve(std::size_t bytes) {
   if (state_ == State::kServing && bytes == bytes_) return;
   GrantQueue& queue = share_.queue_;
+  if (granted()) --share_.granted_;
   if (granted() && period_ == queue.period_) queue.arriving_ -= bytes_;
   if (waiting()) {
     share_.waiting_.erase(position_);
@@ -57,11 +68,7 @@ void GrantQueue::GrantInTurns() {
       continue;
     }
     if (arriving_ > 0 && arriving_ + next->bytes_ > max_arriving_) return;
-    share.waiting_.pop_front();
-    share.used_ += next->bytes_;
-    arriving_ += next->bytes_;
-    next->state_ = Grant::State::kGranted;
-    next->period_ = period_;
+    next->GrantNow();
     turns_.splice(turns_.end(), turns_, turns_.begin());
     next->on_granted_();
   }

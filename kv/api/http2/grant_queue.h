@@ -27,6 +27,8 @@ class GrantQueue {
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
 
+    [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
+    [[nodiscard]] bool has_granted() const { return granted_ > 0; }
     [[nodiscard]] bool congested() const { return used_ > queue_.share_bytes_ || waiting_.size() > 1; }
     [[nodiscard]] bool relaxed() const { return used_ <= queue_.share_bytes_ / 2 && waiting_.empty(); }
 
@@ -36,7 +38,8 @@ class GrantQueue {
     GrantQueue& queue_;
     std::list<Grant*> waiting_;
     std::size_t used_ = 0;
-    bool has_turn_ = false;  // In turns_.
+    std::size_t granted_ = 0;  // Incomplete messages.
+    bool has_turn_ = false;    // In turns_.
   };
 
   // One message of a stream at a time.
@@ -51,6 +54,7 @@ class GrantQueue {
 
     // Queues on the first call for a message. Returns granted().
     bool Request(std::size_t bytes);
+    void GrantNow();  // Whatever the limits. REQUIRES: waiting().
     // The message is complete, with or without a grant, and counts in the share until Release().
     void Serve(std::size_t bytes);
     void Release() { Serve(0); }

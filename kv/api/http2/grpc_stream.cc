@@ -3,6 +3,7 @@
 #include <absl/container/inlined_vector.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/api/http/gzip.h"
@@ -60,6 +61,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
   }
 
   void OnData(std::string_view bytes) override {
+    bytes_to_skip_ -= std::min(bytes_to_skip_, bytes.size());
     if (!input_error_.ok() || !writable()) return;
     reader_.Append(bytes);
     // A granted message has its memory already.
@@ -68,8 +70,12 @@ class GrpcStream final : public Http2Stream, private CallStream {
     SetBufferBytes(reader_.capacity());
   }
 
+  // HAProxy turns a status that precedes the end of the request into a cancellation. So the rest of a
+  // rejected message is skipped first, unless it is far too large.
   void FailInput(absl::Status reason) {
     input_error_ = std::move(reason);
+    if (reader_.prefix() && reader_.missing() <= 2 * session().port().max_message_bytes)
+      bytes_to_skip_ = reader_.missing();
     DropInput();
   }
 
@@ -91,6 +97,10 @@ class GrpcStream final : public Http2Stream, private CallStream {
       if (absl::Status status = MaybeTakeMessage(message); !status.ok()) FailInput(std::move(status));
     }
     SetBufferBytes(reader_.capacity());
+    if (bytes_to_skip_ > 0 && !input_ended()) {
+      OpenWindow(bytes_to_skip_, 0);
+      return 0;
+    }
     reading_ = false;
     if (message) {
       grant().Serve(message->view.size() > Http2Session::kSmallWindow ? message->view.size() : 0);
@@ -123,7 +133,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
     if (input_ended())
       return reader_.buffered() == 0 ? absl::OkStatus() : absl::InternalError("unexpected EOF");
     if (bytes > Http2Session::kSmallWindow) {
-      if (!grant().Request(compressed ? limit : bytes)) return absl::OkStatus();
+      if (!RequestGrant(compressed ? limit : bytes)) return absl::OkStatus();
       if (reader_.capacity() < bytes && session().IsOverBudget()) return errors::TooManyRequests();
       reader_.ReserveMessage();
     }
@@ -216,6 +226,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
   absl::Status input_error_;
   absl::Status status_;
   std::size_t inflated_bytes_ = 0;  // In this OnInput().
+  std::size_t bytes_to_skip_ = 0;   // Still to come before input_error_ is reported.
   bool has_encoding_ = false;
   bool reading_ = false;
 };

@@ -123,7 +123,7 @@ int Http2Connection::OnHeader(std::string_view name, std::string_view value) {
 void Http2Connection::OnData(StreamId id, std::string_view bytes) {
   // Only streams apply backpressure, so that one cannot block the others.
   nghttp2_session_consume_connection(session_.get(), bytes.size());
-  if (Http2Stream* const stream = Http2Stream::Find(session_.get(), id)) stream->OnData(bytes);
+  if (Http2Stream* const stream = Http2Stream::Find(session_.get(), id)) stream->Receive(bytes);
 }
 
 void Http2Connection::OnFrame(const nghttp2_frame& frame) {
@@ -310,6 +310,11 @@ void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
   session_.RestoreWindowIfRelaxed();
+  if (session_.DetectStall()) {
+    for (const auto& [id, stream] : streams_) {
+      if (stream->awaits_grant()) stream->ScheduleInput();
+    }
+  }
   if (now - last_read_ >= kIdleBeforePing && close_at_ == Clock::time_point::max()) {
     nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, nullptr);
     close_at_ = now + kPingTimeout;

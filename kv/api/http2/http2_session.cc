@@ -13,6 +13,10 @@ namespace {
 // The connection's window, in stream windows. It bounds what arrives before a smaller one takes effect.
 constexpr std::size_t kWindowsPerConnection = 16;
 
+constexpr int kTicksUntilStalled = 3;
+// After this many, messages that find no memory are rejected, which unblocks the others.
+constexpr int kTicksUntilRejected = 50;
+
 const nghttp2_option* SessionOptions() {
   static const nghttp2_option* const options = [] {
     nghttp2_option* made = nullptr;
@@ -79,9 +83,24 @@ void Http2Session::SetStreamWindow(std::size_t bytes) {
   Wake();
 }
 
+bool Http2Session::DetectStall() {
+  stalled_ticks_ = share_.has_waiting() && share_.has_granted() ? stalled_ticks_ + 1 : 0;
+  if (stalled_ticks_ >= kTicksUntilStalled) has_stalled_ = true;
+  return has_stalled_ && share_.has_waiting();
+}
+
+bool Http2Session::MayExceedShare(std::size_t bytes) const {
+  return stalled_ticks_ >= kTicksUntilRejected ||
+         (has_stalled_ && PortMemory() + bytes <= port_.memory_bytes / 8 * 7);
+}
+
+std::size_t Http2Session::PortMemory() const {
+  return port_.memory_used.load(std::memory_order_relaxed) + memory_ - published_memory_;
+}
+
 bool Http2Session::IsOverBudget() const {
   return memory_ * port_.connections.load(std::memory_order_relaxed) > port_.memory_bytes &&
-         port_.memory_used.load(std::memory_order_relaxed) + memory_ - published_memory_ > port_.memory_bytes;
+         PortMemory() > port_.memory_bytes;
 }
 
 void Http2Session::PublishMemory() {

@@ -35,6 +35,12 @@ class Http2Session {
   void ShrinkWindowIfCongested();
   void RestoreWindowIfRelaxed();
 
+  // A proxy may stop forwarding all streams while one has no window, so that a message that waits for a grant
+  // blocks those that have one. After such a stall, only memory limits the connection's grants.
+  void OnGrantedData() { stalled_ticks_ = 0; }
+  [[nodiscard]] bool DetectStall();  // Each tick. True if the waiting streams should ask again.
+  [[nodiscard]] bool MayExceedShare(std::size_t bytes) const;
+
   void ChangeMemory(std::size_t before, std::size_t after) { memory_ += after - before; }
   [[nodiscard]] bool IsOverBudget() const;
   void PublishMemory();
@@ -49,6 +55,7 @@ class Http2Session {
 
  private:
   [[nodiscard]] std::size_t FullWindow() const;
+  [[nodiscard]] std::size_t PortMemory() const;
   void SetStreamWindow(std::size_t bytes);
 
   Http2Port& port_;
@@ -56,6 +63,8 @@ class Http2Session {
   absl::AnyInvocable<void()> wake_;
   std::unique_ptr<nghttp2_session, decltype(&nghttp2_session_del)> session_{nullptr, &nghttp2_session_del};
   std::size_t stream_window_ = FullWindow();
+  int stalled_ticks_ = 0;
+  bool has_stalled_ = false;
   std::size_t memory_ = 0;
   std::size_t published_memory_ = 0;
 };

@@ -42,6 +42,16 @@ nghttp2_nv Http2Stream::StaticField(std::string_view name, std::string_view valu
   return field;
 }
 
+void Http2Stream::Receive(std::string_view bytes) {
+  if (grant_.granted()) session_.OnGrantedData();
+  OnData(bytes);
+}
+
+bool Http2Stream::RequestGrant(std::size_t bytes) {
+  if (!grant_.Request(bytes) && session_.MayExceedShare(bytes)) grant_.GrantNow();
+  return grant_.granted();
+}
+
 void Http2Stream::ScheduleInput() {
   if (closed_ || std::exchange(input_scheduled_, true)) return;
   session_.readable.push_back(id_);

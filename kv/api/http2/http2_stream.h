@@ -23,7 +23,7 @@ class Http2Stream {
 
   // --- From nghttp2's callbacks: these run no handler ---
 
-  virtual void OnData(std::string_view bytes) = 0;
+  void Receive(std::string_view bytes);
   void EndInput() { input_ended_ = true; }
   void ScheduleInput();
   void MoveOutputTo(std::string& out, std::size_t bytes);
@@ -34,12 +34,14 @@ class Http2Stream {
 
   std::size_t DeliverInput();  // Returns the bytes that it has processed.
   void DeliverWritten();
+  [[nodiscard]] bool awaits_grant() const { return grant_.waiting(); }
   void CheckDeadline(Clock::time_point now);
   virtual void OnClosed() = 0;
 
  protected:
   Http2Stream(Http2Session& session, Http2Session::StreamId id, std::size_t head_bytes);
 
+  virtual void OnData(std::string_view bytes) = 0;  // Inside nghttp2.
   virtual std::size_t OnInput() = 0;
   virtual void OnWritten() = 0;
   virtual void OnDeadline() = 0;
@@ -48,6 +50,7 @@ class Http2Stream {
   static nghttp2_nv Field(std::string_view name, std::string_view value);
   static nghttp2_nv StaticField(std::string_view name, std::string_view value);  // Not copied.
 
+  [[nodiscard]] bool RequestGrant(std::size_t bytes);  // If false, OnInput() runs again later.
   // Lets the client send `needed` more bytes, and tops its window up, less what is `buffered`.
   void OpenWindow(std::size_t needed, std::size_t buffered);
   void SetBufferBytes(std::size_t bytes);

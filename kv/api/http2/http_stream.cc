@@ -2,6 +2,7 @@
 
 #include <absl/strings/numbers.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -81,7 +82,15 @@ class HttpStream final : public Http2Stream {
   }
   [[nodiscard]] bool ReadsBody() const { return keeps_body_ && !body_.too_large && rejection_ == 0; }
 
+  // curl loses a response that arrives during its upload, so an unwanted body is skipped first, within
+  // reason.
+  [[nodiscard]] bool SkipsBody() const {
+    return !input_ended() && (continued_ || request_.Header("expect").empty()) &&
+           std::max(received_bytes_, request_.body_bytes) <= 4 * options_.max_body_bytes;
+  }
+
   void OnData(std::string_view bytes) override {
+    received_bytes_ += bytes.size();
     if (!ReadsBody()) return;
     const std::size_t size = body_.bytes.size() + bytes.size();
     if (size > Http2Session::kSmallWindow && session().IsOverBudget()) rejection_ = 429;
@@ -96,6 +105,11 @@ class HttpStream final : public Http2Stream {
     if (served_) return 0;
     if (ReadsBody() && !input_ended()) {
       AskForBody();
+      return 0;
+    }
+    if (SkipsBody()) {
+      grant().Release();
+      OpenWindow(Socket::kWriteBytes, 0);
       return 0;
     }
     if (ReadsBody() && !request_.chunked && body_.bytes.size() != request_.body_bytes) rejection_ = 400;
@@ -121,7 +135,7 @@ class HttpStream final : public Http2Stream {
     const std::size_t size = body_.bytes.size();
     if (size < Http2Session::kSmallWindow) return OpenWindow(1, size);
     // One byte more shows that the body is too large.
-    if (grant().Request(BodyLimit())) OpenWindow(BodyLimit() - size + 1, size);
+    if (RequestGrant(BodyLimit())) OpenWindow(BodyLimit() - size + 1, size);
   }
 
   void TakeOver(absl::AnyInvocable<void()> on_disconnect) {
@@ -196,6 +210,7 @@ class HttpStream final : public Http2Stream {
   HttpRequest request_;  // Until it is served.
   HttpBody body_;
   std::string allowed_origin_;
+  std::size_t received_bytes_ = 0;
   int rejection_ = 0;
   bool head_only_ = false;
   bool keeps_body_ = false;
