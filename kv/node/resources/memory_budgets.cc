@@ -33,6 +33,7 @@ void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
   Lower(options.store.count_log_bytes, 1);
   Lower(options.store.sort_bytes, 32);  // One sorted stream takes 16.
   Lower(options.feed_bytes, 4);         // As HubOptions::ring_bytes.
+  resources_.EnlargeCaches(options.store);
 }
 
 void MemoryBudgets::Fit(kv::HubOptions& options) const {

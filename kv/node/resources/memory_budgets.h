@@ -12,7 +12,7 @@
 
 namespace cairn::node {
 
-// Lowers the default sizes of caches and budgets to fit the memory limit (docs/operating/sizing.md).
+// Fits the default sizes of caches and budgets to the memory limit (docs/operating/sizing.md).
 //
 // Members differ in memory, so nothing here may decide the result of an applied command
 // (DatabaseOptions::max_session_response_bytes) or the size of what a peer may send

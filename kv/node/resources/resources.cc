@@ -17,6 +17,9 @@ namespace {
 // A request is copied by gRPC, the log and the store, and several are in flight.
 constexpr std::uint64_t kMemoryPerRequestByte = 32;
 
+// Below this limit, the budgets under overload can use all of it.
+constexpr std::uint64_t kMemoryForBudgets = std::uint64_t{4} << 30;
+
 // These files report a size of 0, so files::ReadAll() would read nothing.
 std::string ReadKernelFile(const std::string& path) {
   std::ostringstream text;
@@ -39,6 +42,15 @@ std::size_t Resources::Scale(std::size_t smallest, std::size_t full) const {
       std::min(static_cast<double>(smallest) * factor, static_cast<double>(full)));
 }
 
+// Under a third of it: installing a snapshot opens a second store, and the kernel caches the table files.
+// The key index keeps its size, which bounds the time of a restart.
+void Resources::EnlargeCaches(kv::StoreOptions& options) const {
+  // The record cache copies its list of blocks for each new one.
+  constexpr std::uint64_t kRecordCacheGrowthMax = 1 << 30;
+  options.block_cache_bytes += spare_bytes / 4;
+  options.record_cache_bytes += std::min(spare_bytes / 16, kRecordCacheGrowthMax);
+}
+
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores) {
   Resources resources{.cores = affinity_cores};
   if (cgroup.cores && *cgroup.cores < static_cast<std::uint64_t>(affinity_cores))
@@ -47,6 +59,11 @@ Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, 
   const std::uint64_t limit = settings.memory_limit.value_or(cgroup.memory_bytes.value_or(0));
   if (limit == 0) return resources;
   resources.memory_bytes = limit;
+  const std::uint64_t needed = kMemoryPerRequestByte * settings.max_request_bytes;
+  if (settings.memory_limit) {
+    const std::uint64_t usable = std::min(limit, cgroup.memory_bytes.value_or(limit));
+    resources.spare_bytes = usable - std::min(usable, std::max(kMemoryForBudgets, needed));
+  }
   if (limit < kSmallestMemoryLimit) {
     resources.warnings.push_back(
         fmt::format("the cgroup allows {} MiB of memory, but the smallest budgets need {} MiB; load can get "
@@ -57,7 +74,7 @@ Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, 
     resources.warnings.push_back(fmt::format("--memory-limit is {} MiB, but the cgroup allows only {} MiB",
                                              limit >> 20, *cgroup.memory_bytes >> 20));
   }
-  if (const std::uint64_t needed = kMemoryPerRequestByte * settings.max_request_bytes; limit < needed) {
+  if (limit < needed) {
     resources.warnings.push_back(fmt::format(
         "requests as large as --max-request-bytes can exceed the memory limit of {} MiB; allow {} MiB",
         limit >> 20, needed >> 20));

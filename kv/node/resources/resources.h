@@ -8,6 +8,7 @@
 
 #include "kv/config/settings.h"
 #include "kv/node/resources/cgroup.h"
+#include "kv/store/options.h"
 
 namespace cairn::node {
 
@@ -16,9 +17,14 @@ struct Resources {
   std::optional<std::uint64_t> memory_bytes = {};
   int cores = 1;
   std::vector<std::string> warnings = {};
+  // The part of --memory-limit that the budgets leave. A cgroup's limit alone gives none, because other
+  // processes may share it, and caches never shrink.
+  std::uint64_t spare_bytes = 0;
 
   // A budget that is `smallest` at kSmallestMemoryLimit and grows in proportion to the limit, up to `full`.
   [[nodiscard]] std::size_t Scale(std::size_t smallest, std::size_t full) const;
+  // Adds shares of the spare memory to the caches.
+  void EnlargeCaches(kv::StoreOptions& options) const;
 };
 
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
+#include <utility>
 
 namespace cairn::node {
 namespace {
@@ -100,6 +102,32 @@ TEST(Resources, BudgetsGrowWithTheLimitUpToTheirFullSize) {
   EXPECT_EQ(Resources{.memory_bytes = 384 << 20}.Scale(8, 64), 12U);
   EXPECT_EQ(Resources{.memory_bytes = ~std::uint64_t{0}}.Scale(8, 64), 64U);
   EXPECT_EQ(Resources().Scale(8, 64), 64U);
+}
+
+constexpr std::uint64_t kGiB = 1 << 30;
+
+// The block cache and the record cache, in MiB.
+std::pair<std::size_t, std::size_t> CachesWith(std::optional<std::uint64_t> flag,
+                                               const CgroupLimits& cgroup = {}) {
+  Settings settings;
+  settings.memory_limit = flag;
+  kv::StoreOptions options;
+  ChooseResources(settings, cgroup, 1).EnlargeCaches(options);
+  return {options.block_cache_bytes >> 20, options.record_cache_bytes >> 20};
+}
+
+TEST(Resources, CachesGrowWithWhatTheBudgetsLeaveOfTheLimit) {
+  EXPECT_THAT(CachesWith(2 * kGiB), testing::Pair(64U, 48U));
+  EXPECT_THAT(CachesWith(4 * kGiB), testing::Pair(64U, 48U));
+  EXPECT_THAT(CachesWith(8 * kGiB), testing::Pair(1088U, 304U));
+  EXPECT_THAT(CachesWith(64 * kGiB), testing::Pair(15424U, 1072U));
+}
+
+TEST(Resources, CachesGrowOnlyByTheFlagAndWithinTheCgroup) {
+  EXPECT_THAT(CachesWith(std::nullopt), testing::Pair(64U, 48U));
+  EXPECT_THAT(CachesWith(0), testing::Pair(64U, 48U));
+  EXPECT_THAT(CachesWith(std::nullopt, {.memory_bytes = 64 * kGiB}), testing::Pair(64U, 48U));
+  EXPECT_EQ(CachesWith(64 * kGiB, {.memory_bytes = 8 * kGiB}), CachesWith(8 * kGiB));
 }
 
 }  // namespace
