@@ -17,7 +17,7 @@ cairn_library(cairn_bench_parts
           operation/get.cc operation/grant.cc operation/keep_alive.cc operation/kinds.cc operation/mixed.cc operation/put.cc operation/put_pipeline.cc
           operation/range.cc operation/txn.cc operation/watch.cc operation/kubernetes.cc
           report/json_report.cc report/page_data.cc report/text_report.cc report/warnings.cc report/write_page.cc
-          load_flags.cc run_load.cc ${page_files}
+          load_flags.cc run_load.cc load/rate_search.cc ${page_files}
   DEPS cairn_client cairn_html_page cairn_jepsen_cluster cairn_version absl::synchronization CLI11::CLI11 nlohmann_json::nlohmann_json
   PCH grpc)
 cairn_binary(cairn-bench SOURCES main.cc DEPS cairn_allocator cairn_bench_parts cairn_grpc_log PCH grpc)

@@ -88,6 +88,16 @@ void AddKubernetesFlags(CLI::App& app, LoadOptions& options) {
       ->check(CLI::Range(1, 10'000'000))
       ->capture_default_str();
   app.add_option_function<int>(
+         "--nodes",
+         [&app, &options](int nodes) {
+           const LoadOptions given = std::exchange(options, WithNodeLeases(options, nodes));
+           if (given.rate) options.rate = given.rate;
+           if (app.count("--clients") > 0) options.clients = given.clients;
+         },
+         "instead of the mix, renew the Leases of this many nodes: each every 10 s, or at --rate")
+      ->check(CLI::Range(1, 10'000'000))
+      ->excludes("--key-space");
+  app.add_option_function<int>(
          "--lease-ttl", [&options](int ttl) { options.lease_ttl = std::chrono::seconds(ttl); },
          "seconds until events expire (default: 10)")
       ->check(CLI::Range(2, 86'400));
@@ -181,6 +191,10 @@ LoadCommand ParseLoad(const OperationKind& kind, int argc, char** argv) {
       ->envname("CAIRN_BENCH_PASSWORD");
   AddCommonFlags(app, options, seconds);
   AddOperationFlags(kind.name, app, options);
+  app.add_option_function<int>(
+         "--max-p99", [&command](int millis) { command.max_p99 = std::chrono::milliseconds(millis); },
+         "milliseconds; repeats the load to find the highest rate, up to --rate, with a p99 below this")
+      ->check(CLI::Range(1, 3'600'000));
   app.add_flag("--json", command.json, "print the result as one line of JSON");
   app.add_option("--html", command.html, "write a page with the result to this file, too");
   try {
@@ -199,6 +213,8 @@ LoadCommand ParseLoad(const OperationKind& kind, int argc, char** argv) {
     status = ResolveOptions(options).status();
   }
   if (status.ok()) status = SplitUser(options);
+  if (status.ok() && command.max_p99 && !options.rate)
+    status = absl::InvalidArgumentError("--max-p99 needs --rate, the highest rate to try");
   if (!status.ok()) {
     fmt::print(stderr, "Error: {}\n", MessageOf(status));
     command.exit_code = kUsage;

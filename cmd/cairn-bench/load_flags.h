@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -12,8 +13,9 @@ namespace cairn::bench {
 struct LoadCommand {
   LoadOptions options;
   bool json = false;
-  std::string html;              // Empty: no page.
-  std::optional<int> exit_code;  // Set if help or a usage error was printed.
+  std::string html;                                  // Empty: no page.
+  std::optional<int> exit_code;                      // Set if help or a usage error was printed.
+  std::optional<std::chrono::milliseconds> max_p99;  // Set: search for the highest rate within it.
 };
 
 // argv[0] is the operation's name. Only flags that apply to that operation are accepted.

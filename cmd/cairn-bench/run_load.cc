@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "cmd/cairn-bench/load/measure.h"
+#include "cmd/cairn-bench/load/rate_search.h"
 #include "cmd/cairn-bench/load_flags.h"
 #include "cmd/cairn-bench/report/json_report.h"
 #include "cmd/cairn-bench/report/page_data.h"
@@ -21,12 +22,24 @@ absl::StatusOr<Measurement> MeasureWithProgress(const LoadOptions& options) {
   return Measure(options, progress);
 }
 
+absl::StatusOr<Measurement> MeasureOrSearch(const LoadCommand& command) {
+  LoadOptions options = command.options;
+  if (!command.max_p99 || !options.rate) return MeasureWithProgress(options);
+  const std::chrono::milliseconds max_p99 = *command.max_p99;
+  return FindHighestRate(*options.rate, max_p99, [&](double rate) {
+    options.rate = rate;
+    absl::StatusOr<Measurement> run = MeasureWithProgress(options);
+    if (run.ok()) fmt::print(stderr, "{}\n", RateSummary(*run, max_p99));
+    return run;
+  });
+}
+
 }  // namespace
 
 int RunLoad(const OperationKind& kind, int argc, char** argv) {
   const LoadCommand command = ParseLoad(kind, argc, argv);
   if (command.exit_code) return *command.exit_code;
-  const absl::StatusOr<Measurement> measurement = MeasureWithProgress(command.options);
+  const absl::StatusOr<Measurement> measurement = MeasureOrSearch(command);
   if (!measurement.ok()) {
     fmt::print(stderr, "Error: {}\n", MessageOf(measurement.status()));
     return kFailed;

@@ -7,6 +7,9 @@ Ratios are medians over the rounds, to the first server. `switches` are the time
 A server whose name ends in +tls has mutual TLS on both ports; with +secure it also has authentication, and its loads
 run as a non-root user with a token.
 The load kubernetes wants --seconds 20: its leases last 10 s, and its CPU here includes one read of all objects at the start.
+The loads beside-small and beside-large give the latency of 50 puts a second beside a flood, and the rate and CPU of the flood.
+The load connections has one watch on each of --connections; run it alone, since peak memory counts from a member's start.
+Flags may follow a program: "large=cairnd --memory-limit 8GiB".
 With --together all servers have their loads at the same time: rates mean little then, but the CPU of a request compares more closely.
 """
 
@@ -16,6 +19,8 @@ import contextlib
 import json
 import pathlib
 import random
+import resource
+import shlex
 import statistics
 import subprocess
 import sys
@@ -36,7 +41,15 @@ LOADS = {
     "paced": ["put", "--rate", "{options.paced_rate}"],
     "alone": ["put", "--target", "leader"],
     "kubernetes": ["kubernetes", "--compact-every", "{options.compact_every}"],
+    "nodes": ["kubernetes", "--nodes", "130000", "--rate", "{options.paced_rate}", "--clients", "2048",
+              "--compact-every", "{options.compact_every}"],
+    "beside-small": ["put", "--clients", "8000", "--channels", "2", "--timeout", "60"],
+    "beside-large": ["put", "--clients", "512", "--channels", "2", "--timeout", "60", "--value-size", "200000", "--key-space", "200"],
+    "connections": ["put", "--rate", "2", "--watchers", "{options.connections}", "--channels", "{options.connections}",
+                    "--clients", "{options.connections}"],
 }
+QUIET = ["put", "--rate", "50", "--channels", "3", "--timeout", "60"]
+FLOOD_HEAD_START = 2  # Seconds.
 FEWER_CLIENTS = {"range": 16, "pipeline": 8, "alone": 1}
 
 
@@ -66,12 +79,19 @@ def threads_of(cluster):
     return threads
 
 
+def peak_mebibytes(node):
+    return int(pathlib.Path(f"/proc/{node.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+
+
 def bench(cluster, options, clients, *arguments):
     """What cairn-bench has measured."""
-    command = [options.bench, *arguments, "--endpoints", cluster.endpoints, "--clients", str(clients), "--channels",
-               str(min(8, clients)), "--warm-up", "0", "--json"]
-    kubernetes = arguments[0] == "kubernetes"
-    command += ["--key-space", str(options.objects)] if kubernetes else ["--key-size", "32", "--key-space", str(options.keys)]
+    command = [options.bench, *arguments, "--endpoints", cluster.endpoints, "--json"]
+    defaults = {"--clients": clients, "--channels": min(8, clients), "--warm-up": 0}
+    if arguments[0] != "kubernetes":
+        defaults |= {"--key-size": 32, "--key-space": options.keys}
+    elif "--nodes" not in arguments:
+        defaults["--key-space"] = options.objects
+    command += [f"{flag}={value}" for flag, value in defaults.items() if flag not in arguments]
     command += [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
     if isinstance(cluster, SecureCluster):
         command += ["--user", cluster.USER]
@@ -88,19 +108,30 @@ def fill(cluster, options, order, puts):
         bench(cluster, options, 8, *LOADS["pipeline"], "--keys", order, "--total", str(puts // 100))
 
 
+def bench_beside(cluster, options, *flood):
+    """The results of the flood, and of a quiet client in another process."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        quiet = pool.submit(bench, cluster, options, 256, *QUIET, "--warm-up", str(FLOOD_HEAD_START), "--duration", str(options.seconds))
+        return bench(cluster, options, 256, *flood, "--duration", str(FLOOD_HEAD_START + options.seconds)), quiet.result()
+
+
 def measure(cluster, load, seed, options):
     """One short load: requests per second, and of each kind of thread its microseconds and switches for a request."""
     before = threads_of(cluster)
     clients = min(options.clients, FEWER_CLIENTS.get(load, options.clients))
     arguments = [argument.format(options=options) for argument in LOADS[load]]
-    result = bench(cluster, options, clients, *arguments, "--duration", str(options.seconds), "--seed", str(seed))
+    if load.startswith("beside-"):
+        result, timed = bench_beside(cluster, options, *arguments, "--seed", str(seed))
+    else:
+        result = timed = bench(cluster, options, clients, *arguments, "--duration", str(options.seconds), "--seed", str(seed))
     costs = {}
     for task, (name, time, switches) in threads_of(cluster).items():
         _, time_before, switches_before = before.get(task, (name, 0, 0))
         cost = costs.setdefault(name, [0, 0])
         cost[0] += 1e4 * (time - time_before) / result["operations"]
         cost[1] += (switches - switches_before) / result["operations"]
-    return {"rate": result["per_second"], "p50": result["p50_us"], "p99": result["p99_us"], "threads": costs,
+    return {"rate": result["per_second"], "p50": timed["p50_us"], "p99": timed["p99_us"], "threads": costs,
+            "memory": max(map(peak_mebibytes, cluster.nodes)),
             "cpu": sum(cost[0] for cost in costs.values()), "switches": sum(cost[1] for cost in costs.values())}
 
 
@@ -114,7 +145,8 @@ def tell(load, results, with_threads):
             return statistics.median(one[key] / other[key] for one, other in zip(rounds, first))
 
         print(f"{load:12} {name:10} {median('rate'):7.0f}/s, {ratio('rate'):4.2f} x   {median('cpu'):6.1f} us CPU, {ratio('cpu'):4.2f} x   "
-              f"{median('switches'):6.3f} switches   p50 {median('p50'):6.0f} us   p99 {median('p99'):6.0f} us", flush=True)
+              f"{median('switches'):6.3f} switches   p50 {median('p50'):6.0f} us   p99 {median('p99'):6.0f} us   "
+              f"peak {rounds[-1]['memory']:4.0f} MiB", flush=True)
         for thread in sorted({thread for one in rounds for thread in one["threads"]}) if with_threads else ():
             costs = [one["threads"].get(thread, [0, 0]) for one in rounds]
             cpu, switches = (statistics.mean(cost[i] for cost in costs) for i in (0, 1))
@@ -135,18 +167,22 @@ def main():
     parser.add_argument("--history", type=int, default=0, help="so many puts of these keys before the loads; whole hundreds")
     parser.add_argument("--together", action="store_true", help="load all servers at the same time")
     parser.add_argument("--bench", default=str(ROOT / "build/release/bin/cairn-bench"), help="the path of cairn-bench")
-    parser.add_argument("--paced-rate", type=float, default=8000, help="puts a second of the load paced")
+    parser.add_argument("--paced-rate", type=float, default=8000, help="requests a second of the loads paced and nodes")
     parser.add_argument("--objects", type=int, default=10_000, help="of the load kubernetes")
+    parser.add_argument("--connections", type=int, default=5000, help="of the load connections, to all members together")
     options = parser.parse_args()
+    descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors, descriptors))
     options.compact_every = options.seconds / 4
-    if "kubernetes" in options.loads and any("+secure=" in server for server in options.servers):
-        parser.error("the load kubernetes compacts, which only root may do: use +tls instead of +secure")
+    if {"kubernetes", "nodes"} & set(options.loads.split(",")) and any("+secure=" in server for server in options.servers):
+        parser.error("the loads kubernetes and nodes compact, which only root may do: use +tls instead of +secure")
     with contextlib.ExitStack() as stack:
         clusters = {}
         for server in options.servers:
-            name, program = server.split("=", 1)
+            name, command = server.split("=", 1)
+            program, *flags = shlex.split(command)
             kind = SecureCluster if name.endswith("+secure") else TlsCluster if name.endswith("+tls") else Cluster
-            clusters[name] = stack.enter_context(kind(binary=program, nodes=options.nodes))
+            clusters[name] = stack.enter_context(kind(binary=program, nodes=options.nodes, extra=flags))
             if kind is SecureCluster:
                 clusters[name].enable_auth()
             fill(clusters[name], options, "sequential", options.keys)
@@ -155,11 +191,12 @@ def main():
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(clusters) if options.together else 1))
         for load in options.loads.split(","):
             results = {name: [] for name in clusters}
-            for number in range(options.rounds + 1):
+            needs_warm_up = not load.startswith(("beside-", "connections"))
+            for number in range(0 if needs_warm_up else 1, options.rounds + 1):
                 names = list(clusters)[::1 if number % 2 else -1]
                 seed = random.randrange(1 << 32)  # With the same one a round would find its keys in memory.
                 for name, result in zip(names, pool.map(lambda name: measure(clusters[name], load, seed, options), names)):
-                    if number > 0:  # The first one warms up.
+                    if number > 0:  # Round 0 warms up.
                         results[name].append(result)
             tell(load, results, options.threads)
 

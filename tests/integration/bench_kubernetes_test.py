@@ -12,6 +12,7 @@ from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
 
 PODS, EVENTS = b"/cairn-bench/pods/", b"/cairn-bench/events/"
+LEASES = b"/cairn-bench/leases/"
 
 
 def below(rpc, prefix, **fields):
@@ -28,6 +29,7 @@ class KubernetesMixTest(unittest.TestCase):
             capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         self.assertEqual(json.loads(result.stdout)["operations"], 1000)
+        return json.loads(result.stdout)
 
     def test_proportions_hold_despite_conflicts_and_history_stays(self):
         with Cluster(cairnd_from_environment(), nodes=1) as cluster:
@@ -53,13 +55,24 @@ class KubernetesMixTest(unittest.TestCase):
         wait_for(compacted, "a compaction")
         self.assertIn(below(rpc, PODS, count_only=True).count, range(600, 609))
 
+    def check_node_leases(self, cluster):
+        result = self.run_mix(cluster, "--nodes=250", "--rate=2000", "--compact-every=0.1")
+        self.assertEqual((result["nodes"], result["rate"], result["clients"]), (250, 2000, 8))
+        leases = below(Rpc(cluster.nodes[0].client, files=client_files(cluster)), LEASES).kvs
+        self.assertEqual([len(lease.value) for lease in leases], [512] * 250)
+        renewals = [lease.version - 1 for lease in leases]
+        self.assertGreaterEqual(min(renewals), 4)
+        self.assertLessEqual(max(renewals) - min(renewals), 1)
+
     def test_three_members_over_tls(self):
         with TlsCluster() as cluster:
             self.check_pages_and_compaction(cluster)
+            self.check_node_leases(cluster)
 
     def test_etcd(self):
         with Cluster("etcd", nodes=1) as cluster:
             self.check_pages_and_compaction(cluster)
+            self.check_node_leases(cluster)
 
 
 if __name__ == "__main__":

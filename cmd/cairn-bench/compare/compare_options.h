@@ -18,12 +18,14 @@ struct CompareOptions {
   int pipeline_duration_factor = 12;  // The same for pipelined puts: a minute.
   std::chrono::milliseconds warm_up{1000};
   std::int64_t key_space = 100'000;
+  int kubernetes_nodes = 130'000;           // The largest published cluster.
   std::chrono::milliseconds sync_delay{0};  // Added to every sync of every server: a slow disk.
   bool secure = false;                      // cairn and etcd use mutual TLS and authentication.
   bool tls = false;                         // Mutual TLS even without `secure`.
 
   // Trial sizes; 0 skips the trial.
   int kubernetes_rounds = 3;
+  int node_lease_seconds = 60;
   int secure_rounds = 5;
   int neighbor_rounds = 1;
   int expiring_leases = 100'000;

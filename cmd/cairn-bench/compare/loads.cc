@@ -22,6 +22,7 @@ struct LoadSpec {
   std::string_view name;
   std::string_view operation = "put";
   int clients = 256;
+  int channels = 8;  // Three to the leader; three and two to the followers.
   EndpointFilter target = EndpointFilter::kAll;
   std::optional<double> rate = {};
   int watchers = 0;
@@ -54,6 +55,9 @@ constexpr std::array kLoadSpecs = {
              .rate = 500,
              .watchers = 100},
     LoadSpec{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
+    LoadSpec{.load = kNodeLeases,
+             .name = "Node Leases over TLS, highest rate with p99 under 100 ms",
+             .operation = "kubernetes"},
     LoadSpec{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
     LoadSpec{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
     LoadSpec{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
@@ -79,8 +83,9 @@ constexpr std::array kLoadSpecs = {
     LoadSpec{.load = kFloodOfLargePuts,
              .name = "Puts of 200 KB, 512 in flight",
              .clients = 512,
+             .channels = 2,
              .value_size = 200'000},
-    LoadSpec{.load = kFloodOfSmallPuts, .name = "Puts, 8,000 in flight", .clients = 8000},
+    LoadSpec{.load = kFloodOfSmallPuts, .name = "Puts, 8,000 in flight", .clients = 8000, .channels = 2},
     LoadSpec{.load = kFloodOfRanges,
              .name = "Ranges of 10,000 keys, 256 in flight",
              .operation = "range",
@@ -137,22 +142,24 @@ LoadOptions Pipelined(LoadOptions puts) {
 
 LoadOptions OptionsOf(Load load, const CompareOptions& options) {
   const LoadSpec& spec = LoadSpecOf(load);
-  const LoadOptions wanted{.operation = std::string(spec.operation),
-                           .target = spec.target,
-                           .clients = spec.clients,
-                           .channels = 8,  // Three to the leader; three and two to the followers.
-                           .rate = spec.rate,
-                           .duration = options.duration,
-                           .warm_up = options.warm_up,
-                           .key_size = 32,
-                           .value_size = spec.value_size,
-                           .key_space = options.*spec.key_space,
-                           .keys = spec.keys,
-                           .serializable = load == kGetSerializable,
-                           .range_size = spec.range_size,
-                           .session = load == kPutInSession,
-                           .watchers = spec.watchers};
+  LoadOptions wanted{.operation = std::string(spec.operation),
+                     .target = spec.target,
+                     .clients = spec.clients,
+                     .channels = spec.channels,
+                     .rate = spec.rate,
+                     .duration = options.duration,
+                     .warm_up = options.warm_up,
+                     .key_size = 32,
+                     .value_size = spec.value_size,
+                     .key_space = options.*spec.key_space,
+                     .keys = spec.keys,
+                     .serializable = load == kGetSerializable,
+                     .range_size = spec.range_size,
+                     .session = load == kPutInSession,
+                     .watchers = spec.watchers};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);
+  if (load == kNodeLeases) return WithNodeLeases(wanted, options.kubernetes_nodes);
+  if (load == kFloodOfLargePuts) wanted.key_space = 200;
   return load == kPipeline ? Pipelined(wanted) : wanted;
 }
 

@@ -25,6 +25,7 @@ enum class Load {
 
   // Loads of the trials.
   kKubernetes,
+  kNodeLeases,
   kPutInSession,
   kPutWithoutSession,
   kFillMany,   // CompareOptions::many_keys, one node.

@@ -52,6 +52,7 @@ void MakeQuick(CompareOptions& options) {
   options.put_duration_factor = 1;
   options.pipeline_duration_factor = 1;
   options.kubernetes_rounds = 0;
+  options.node_lease_seconds = 0;
   options.secure_rounds = 0;
   options.neighbor_rounds = 0;
   options.expiring_leases = 0;
@@ -66,7 +67,7 @@ void MakeQuick(CompareOptions& options) {
 void AddSizeFlags(CLI::App& app, CompareOptions& options) {
   app.add_flag_callback(
       "--quick", [&options] { MakeQuick(options); },
-      "about a minute instead of 30: figures are rough, and some are left out");
+      "about a minute instead of 40: figures are rough, and some are left out");
   app.add_option("--rounds", options.rounds, "how often the short loads are measured (default: 3, quick: 2)")
       ->check(CLI::Range(0, 100));
   app.add_option_function<double>(
@@ -92,6 +93,12 @@ void AddTrialFlags(CLI::App& app, CompareOptions& options) {
   app.add_option("--kubernetes-rounds", options.kubernetes_rounds,
                  "how often the Kubernetes mix is measured (default: 3, quick: 0, left out)")
       ->check(CLI::Range(0, 100));
+  app.add_option(
+         "--node-lease-seconds", options.node_lease_seconds,
+         "how long the highest rate of node Lease renewals must hold (default: 60, quick: 0, left out)")
+      ->check(CLI::Range(0, 3600));
+  app.add_option("--kubernetes-nodes", options.kubernetes_nodes, "number of those nodes (default: 130,000)")
+      ->check(CLI::Range(100, 10'000'000));
   app.add_option("--secure-rounds", options.secure_rounds,
                  "how often puts with TLS and auth and puts without take turns (default: 5, quick: 0)")
       ->check(CLI::Range(0, 100));

@@ -94,6 +94,7 @@ struct Trial {
 };
 
 constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", RunKubernetesTrial},
+                                Trial{"node Leases", RunNodeLeaseTrial},
                                 Trial{"puts with TLS and auth", RunSecureTrial},
                                 Trial{"puts beside a flood", RunNeighborTrial},
                                 Trial{"expiring leases", RunLeaseExpiryTrial},

@@ -27,9 +27,11 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOpti
   std::unique_ptr<ControlPlane> plane(new ControlPlane(options));
   ControlPlane& self = *plane;
   CAIRN_RETURN_IF_ERROR(self.objects_.Populate(self.client_.kv(), self.call_));
-  CAIRN_RETURN_IF_ERROR(self.GrantLease());
+  const bool has_events = !options.node_leases;
+  if (has_events) CAIRN_RETURN_IF_ERROR(self.GrantLease());
+  const char* const prefix = self.objects_.prefix();
   pb::RangeRequest request;
-  request.set_key(kObjectPrefix);
+  request.set_key(prefix);
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse current, self.client_.kv().Get(request, self.call_));
   const std::int64_t revision = current.header().revision();
 
@@ -37,8 +39,8 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOpti
   self.next_compaction_ = revision;
   for (std::size_t i = 0; i < options.endpoints.size(); ++i) {
     self.progress_.push_back({.revision = revision});
-    self.watchers_.push_back(self.client_.Watch({.key = kObjectPrefix,
-                                                 .range_end = kv::client::PrefixEnd(kObjectPrefix),
+    self.watchers_.push_back(self.client_.Watch({.key = prefix,
+                                                 .range_end = kv::client::PrefixEnd(prefix),
                                                  .start_revision = revision + 1,
                                                  .prev_kv = true,
                                                  .first = i,
@@ -47,7 +49,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOpti
   }
   for (std::size_t i = 0; i < self.watchers_.size(); ++i)
     self.threads_.emplace_back([&self, i] { self.ReadWatch(i); });
-  self.Repeat(kLeaseReuse, &ControlPlane::GrantLease);
+  if (has_events) self.Repeat(kLeaseReuse, &ControlPlane::GrantLease);
   if (options.compact_every) self.Repeat(*options.compact_every, &ControlPlane::Compact);
   return plane;
 }

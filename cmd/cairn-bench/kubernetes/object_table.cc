@@ -47,7 +47,9 @@ std::string BytesLikePods(std::size_t size, Rng rng) {
 }  // namespace
 
 ObjectTable::ObjectTable(const LoadOptions& options)
-    : permanent_(static_cast<std::size_t>(options.key_space)),
+    : node_leases_(options.node_leases),
+      node_lease_bytes_(options.value_size),
+      permanent_(static_cast<std::size_t>(options.key_space)),
       namespaces_((permanent_ + kObjectsPerNamespace - 1) / kObjectsPerNamespace),
       revisions_(permanent_ + static_cast<std::size_t>(options.clients)),
       value_bytes_(BytesLikePods(kValueOffsets + kObjectBytesMax, Rng(options.seed))) {}
@@ -92,11 +94,12 @@ std::string ObjectTable::NamespaceOf(std::size_t object) const {
 }
 
 std::string ObjectTable::KeyOf(std::size_t object) const {
+  if (node_leases_) return fmt::format("{}node-{:010}", kNodeLeasePrefix, object);
   return fmt::format("{}pod-{:010}", NamespaceOf(object), object);
 }
 
 std::string_view ObjectTable::ObjectValue(Rng& rng) const {
-  const std::size_t size = rng.Between(kObjectBytesMin, kObjectBytesMax);
+  const std::size_t size = node_leases_ ? node_lease_bytes_ : rng.Between(kObjectBytesMin, kObjectBytesMax);
   return std::string_view(value_bytes_).substr(rng.Below(kValueOffsets), size);
 }
 

@@ -17,6 +17,7 @@ namespace cairn::bench {
 
 // Not below /registry: the cluster may hold the objects of a real Kubernetes.
 inline constexpr char kObjectPrefix[] = "/cairn-bench/pods/";
+inline constexpr char kNodeLeasePrefix[] = "/cairn-bench/leases/kube-node-lease/";
 inline constexpr char kEventPrefix[] = "/cairn-bench/events/";
 
 // The objects of the Kubernetes mix with their last known revisions, like an API server's cache. The first
@@ -28,6 +29,7 @@ class ObjectTable {
   // Reads the revisions, and creates the permanent objects that are missing.
   absl::Status Populate(kv::client::Kv& store, const kv::client::CallOptions& call);
 
+  const char* prefix() const { return node_leases_ ? kNodeLeasePrefix : kObjectPrefix; }  // Of all keys.
   std::size_t permanent() const { return permanent_; }
   std::string NamespaceOf(std::size_t object) const;  // A prefix of its key.
   std::string KeyOf(std::size_t object) const;
@@ -38,6 +40,8 @@ class ObjectTable {
   std::string_view EventValue(Rng& rng) const;
 
  private:
+  const bool node_leases_;
+  const std::size_t node_lease_bytes_;
   const std::size_t permanent_;
   const std::size_t namespaces_;
   std::vector<std::atomic<std::int64_t>> revisions_;

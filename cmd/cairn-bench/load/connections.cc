@@ -4,12 +4,15 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/support/channel_arguments.h>
 
+#include <algorithm>
 #include <chrono>
 
 namespace cairn::bench {
 namespace {
 
 constexpr std::chrono::seconds kConnectTimeout{5};
+// Thousands of handshakes at once would time out, or overflow the listen queue.
+constexpr std::size_t kHandshakesMax = 64;
 
 // Minimizes client overhead. gRPC's retry support copies every request and costs a seventh of a call's
 // instructions; failed requests must be counted here, not retried.
@@ -37,11 +40,12 @@ absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
   for (int i = 0; i < count; ++i) {
     const kv::client::Endpoint& endpoint = endpoints[static_cast<std::size_t>(i) % endpoints.size()];
     channels.push_back(MakeLeanChannel(endpoint));
-    channels.back()->GetState(/*try_to_connect=*/true);
   }
-  const auto deadline = std::chrono::system_clock::now() + kConnectTimeout;
+  std::size_t started = 0;
   for (std::size_t i = 0; i < channels.size(); ++i) {
-    if (channels[i]->WaitForConnected(deadline)) continue;
+    for (; started < std::min(i + kHandshakesMax, channels.size()); ++started)
+      channels[started]->GetState(/*try_to_connect=*/true);
+    if (channels[i]->WaitForConnected(std::chrono::system_clock::now() + kConnectTimeout)) continue;
     const kv::client::Endpoint& endpoint = endpoints[i % endpoints.size()];
     return absl::UnavailableError(
         fmt::format("cannot connect to {}: check that a node is running there{}, or name "

@@ -16,6 +16,18 @@ LoadOptions WithKubernetesDefaults(LoadOptions options) {
   return options;
 }
 
+LoadOptions WithNodeLeases(LoadOptions options, std::int64_t nodes) {
+  constexpr double kRenewalSeconds = 10;
+  options.node_leases = true;
+  options.key_space = nodes;
+  options.key_size = 51;  // For reports only.
+  options.value_size = 512;
+  options.rate = static_cast<double>(nodes) / kRenewalSeconds;
+  // Enough for a latency of 200 ms at that rate.
+  options.clients = static_cast<int>(std::clamp<std::int64_t>(nodes / 50, 64, 4096));
+  return options;
+}
+
 absl::StatusOr<LoadOptions> ResolveOptions(LoadOptions options) {
   const std::size_t digits = fmt::formatted_size("{}", options.key_space);
   if (digits > options.key_size) {

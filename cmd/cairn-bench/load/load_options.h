@@ -63,10 +63,14 @@ struct LoadOptions {
   std::string user = {};  // Empty: no login.
   std::string password = {};
   std::optional<std::chrono::milliseconds> compact_every = {};  // kubernetes; unset: never.
+  bool node_leases = false;                                     // kubernetes: only Lease renewals.
 };
 
 // Sets the defaults in which the Kubernetes mix differs from other loads.
 LoadOptions WithKubernetesDefaults(LoadOptions options);
+
+// Turns the Kubernetes mix into the Lease renewals of `nodes` kubelets, at their default interval.
+LoadOptions WithNodeLeases(LoadOptions options, std::int64_t nodes);
 
 // Fills in automatic values. InvalidArgument names an inconsistent option.
 absl::StatusOr<LoadOptions> ResolveOptions(LoadOptions options);

@@ -19,6 +19,7 @@ class Kubernetes final : public Operation {
         objects_(plane_.objects()),
         login_(env.login),
         timeout_(env.options.timeout),
+        node_leases_(env.options.node_leases),
         queue_(env.queue),
         stub_(pb::KV::NewStub(env.channel)),
         own_object_(objects_.permanent() + env.client * static_cast<std::size_t>(env.options.threads) +
@@ -30,8 +31,8 @@ class Kubernetes final : public Operation {
     const absl::MutexLock lock(&mu_);
     const std::uint64_t number = plane_.NextOperation();
     deadline_ = std::chrono::system_clock::now() + timeout_;
-    action_ = ActionOf(number);
-    object_ = action_ == Action::kCreateOrDelete ? own_object_ : rng_.Below(objects_.permanent());
+    action_ = node_leases_ ? Action::kUpdate : ActionOf(number);
+    object_ = ChooseObject(number);
     switch (action_) {
       case Action::kUpdate:
       case Action::kCreateOrDelete:
@@ -74,6 +75,14 @@ class Kubernetes final : public Operation {
     if (slot < 800) return Action::kGet;
     if (slot < 900) return Action::kCreateOrDelete;
     return slot < 999 ? Action::kEvent : Action::kList;
+  }
+
+  std::size_t ChooseObject(std::uint64_t number) {
+    // Each node renews once per interval, and not in key order: a prime above any count permutes them.
+    constexpr std::uint64_t kStride = 2'654'435'761;
+    const std::size_t count = objects_.permanent();
+    if (node_leases_) return number % count * kStride % count;
+    return action_ == Action::kCreateOrDelete ? own_object_ : rng_.Below(count);
   }
 
   // Returns the operation to run if `key` still has that revision.
@@ -180,6 +189,7 @@ class Kubernetes final : public Operation {
   ObjectTable& objects_;
   LoadLogin* const login_;
   const std::chrono::milliseconds timeout_;
+  const bool node_leases_;
   grpc::CompletionQueue& queue_;
   const std::unique_ptr<pb::KV::Stub> stub_;
   const std::size_t own_object_;  // The object that this client creates and deletes.

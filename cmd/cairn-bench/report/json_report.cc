@@ -36,6 +36,7 @@ Json LoadAsJson(const LoadOptions& options) {
   if (options.keys == KeyOrder::kZipf) json["zipf_exponent"] = options.zipf_exponent;
   if (options.operation == "range") json["range_size"] = options.range_size;
   if (options.operation == "mixed") json["read_ratio"] = options.read_ratio;
+  if (options.node_leases) json["nodes"] = options.key_space;
   json["serializable"] = options.serializable;
   return json;
 }

@@ -29,10 +29,10 @@ std::string DescribeOperation(const LoadOptions& options) {
   const std::string& name = options.operation;
   if (name == "watch") return fmt::format("; values of {} bytes", options.value_size);
   if (name == "kubernetes") {
-    return fmt::format("; {} objects of 2 to 8 KiB; {}", options.key_space,
-                       options.compact_every
-                           ? fmt::format("compaction every {} ms", options.compact_every->count())
-                           : "no compaction");
+    return fmt::format(
+        "; {} {}; {}", options.key_space, options.node_leases ? "node Leases" : "objects of 2 to 8 KiB",
+        options.compact_every ? fmt::format("compaction every {} ms", options.compact_every->count())
+                              : "no compaction");
   }
   if (name == "grant" || name == "keep-alive") return "";
   std::string text = fmt::format("; {}", DescribeKeys(options));

@@ -20,6 +20,8 @@ struct TrialContext {
 absl::Status RunSessionTrial(const TrialContext& context);
 // Runs the Kubernetes mix on three members of cairn and of etcd, with mutual TLS.
 absl::Status RunKubernetesTrial(const TrialContext& context);
+// Finds the highest rate of node Lease renewals that such clusters hold.
+absl::Status RunNodeLeaseTrial(const TrialContext& context);
 // Alternates puts with mutual TLS and authentication, and without.
 absl::Status RunSecureTrial(const TrialContext& context);
 // Measures a quiet client's puts while another client floods the cluster, for cairn and etcd.

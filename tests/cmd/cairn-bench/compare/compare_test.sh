@@ -4,7 +4,7 @@ set -u
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --session-turns 2 --many-keys 2000 --most-keys 20000 --failovers 1 \
-  --secure-rounds 1 --neighbor-rounds 1 --expiring-leases 100 \
+  --secure-rounds 1 --neighbor-rounds 1 --expiring-leases 100 --node-lease-seconds 1 --kubernetes-nodes 1000 \
   --kubernetes-rounds 1 --cairn "$2" --etcd "$2" --data "$folder" --html "$folder/page.html" >"$folder/text" ||
   { cat "$folder/text"; exit 1; }
 cat "$folder/text"
@@ -18,6 +18,7 @@ for words in "puts, one node ÷ echo" "Kubernetes mix, TLS ÷ etcd" "one-put tra
 done
 # Not its goal: that is left out where a busy machine does not keep the pace.
 grep -q "^Those puts beside a compaction" "$folder/text" || { echo "missing: puts beside chores"; failed=1; }
+grep -q "^Node Leases over TLS\|no rate down to" "$folder/text" || { echo "missing: node Leases"; failed=1; }
 grep -q "^Puts in sessions" "$folder/text" || { echo "missing: puts in sessions"; failed=1; }
 grep -qxF "etcd version: $("$2" --version | sed -n '1{s/^etcd Version: //;p}')" "$folder/text" || { echo "missing: the version"; failed=1; }
 [ -s "$folder/page.html" ] || { echo "there is no page"; failed=1; }
