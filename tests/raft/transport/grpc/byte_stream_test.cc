@@ -46,7 +46,7 @@ class Talker final : public grpc::CallbackGenericService {
     int written_ = 0;
   };
 
-  grpc::ServerGenericBidiReactor* CreateReactor(grpc::ServerCallbackServerContext* /*context*/) override {
+  grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* /*context*/) override {
     return new Reactor(*this);
   }
 };
