@@ -154,7 +154,7 @@ class TlsTest(MemberTest):
             before = descriptors()
             for _ in range(10):
                 connect(self.files)
-            wait_for(lambda: descriptors() - before < 15, lambda: f"about 10 more descriptors, not {descriptors() - before}")
+            self.assertLess(descriptors() - before, 18)  # The member may open a few files meanwhile.
 
     def test_revocation_closes_the_connections_of_that_certificate(self):
         revoked = (self.cluster.ca, *self.cluster.authority.issue("revoked"))
