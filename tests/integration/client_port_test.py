@@ -81,7 +81,7 @@ class HttpTest(MemberTest):
         for version in VERSIONS:
             status, error = self.curl(version).post("kv/put", key=b"k", value=bytes(8 << 20))
             self.assertEqual((status, error["code"]), (429, 8))
-            self.assertEqual(self.curl(version).request("/missing", body="x" * (2 << 20)).status, 404)
+        self.assertEqual(self.curl().request("/missing", body="x" * (2 << 20)).status, 404)
 
     def test_metrics_are_compressed_on_request(self):
         self.start()
@@ -115,16 +115,16 @@ class HttpTest(MemberTest):
     def test_stalled_watchers_stay_within_the_memory_limit_and_lose_no_event(self):
         self.start("--memory-limit=256MiB")
         readers = []
-        for _ in range(40):
+        for _ in range(80):
             connection = http.client.HTTPConnection(self.node.client, timeout=60)
             self.addCleanup(connection.close)
             connection.request("POST", "/v3/watch", as_json(create_request={"key": b"k"}))
             readers.append(connection.getresponse().readline)
             readers[-1]()
-        readers += [self.websocket_watch(None).recv for _ in range(40)]
+        readers += [self.websocket_watch(None).recv for _ in range(80)]
         readers += [self.enterContext(self.curl().watch(b"k")).readline for _ in range(5)]
         revisions = [self.rpc.Put(key=b"k", value=os.urandom(80_000)).header.revision for _ in range(200)]
-        for read in readers[::40]:
+        for read in readers[::80]:
             seen = []
             while len(seen) < len(revisions):
                 seen += [int(event["kv"]["mod_revision"]) for event in json.loads(read())["result"]["events"]]

@@ -1,7 +1,6 @@
 """The JSON gateway over WebSocket, with python3-websocket. LikeEtcdTest also passes with etcd 3.5 as CAIRND."""
 
 import base64
-import contextlib
 import json
 import unittest
 
@@ -130,8 +129,7 @@ class CairnTest(MemberTest):
     def test_a_request_that_is_too_large(self):
         self.start()
         connection = self.open("kv/put")
-        with contextlib.suppress(ConnectionError):  # The member does not read the rest.
-            connection.send(json.dumps({"key": "aw==", "value": "A" * (8 << 20)}))
+        connection.send(json.dumps({"key": "aw==", "value": "A" * (8 << 20)}))
         self.assert_closes(connection, websocket.STATUS_MESSAGE_TOO_BIG)
 
     def test_a_shutdown_ends_a_watch_with_an_error(self):
