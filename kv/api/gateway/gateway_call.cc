@@ -9,7 +9,7 @@ namespace {
 
 // At least kLargeResponse, so that the write of each piece has a timeout.
 constexpr std::size_t kJsonPieceBytes = 128 << 10;
-// A smaller message is one chunk, because some clients parse each chunk by itself.
+// A smaller message is one chunk while memory lasts, because some clients parse each chunk by itself.
 constexpr std::size_t kMaxWholeMessageBytes = 4 << 20;
 
 HttpResponse JsonHead(int status) {
@@ -123,8 +123,7 @@ void GatewayCall::SendNext() {
 bool GatewayCall::IsLarge(const EncodedMessage& message) const {
   const std::size_t bytes = SizeOf(message);
   if (bytes >= kMaxWholeMessageBytes) return true;
-  return is_unary() && bytes >= kLargeResponse &&
-         (MemoryBytesOf(message) < bytes || backend_.response_memory.full());
+  return bytes >= kLargeResponse && (MemoryBytesOf(message) < bytes || backend_.response_memory.full());
 }
 
 void GatewayCall::SendWhole(const EncodedMessage& message) {

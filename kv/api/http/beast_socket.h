@@ -50,7 +50,7 @@ class BeastSocket {
  private:
   using Done = absl::AnyInvocable<void(ErrorCode, std::size_t)>;
 
-  static constexpr std::chrono::seconds kLingerTime{2};
+  static constexpr std::chrono::seconds kLingerTime{1};
 
   // Closing with unread input would reset the connection, and the client would lose the reason.
   void Linger(EventLoop::Clock::time_point until, absl::AnyInvocable<void(ErrorCode)> done) {

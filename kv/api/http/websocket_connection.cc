@@ -59,6 +59,8 @@ class WebSocketConnection final : public HttpExchange::Sink,
     if (std::exchange(closed_, true)) return;
     const auto self = shared_from_this();  // The table may hold the last reference.
     shared_.table.Remove(position_);
+    message_.Free();
+    has_message_ = false;
     stream_.next_layer().socket().Close();
     read_timeout_.cancel();
     write_timeout_.cancel();
@@ -160,7 +162,7 @@ class WebSocketConnection final : public HttpExchange::Sink,
     keep_.reset();
     if (last_piece_) return ContinueEnding();
     Disarm(write_timeout_);
-    std::exchange(on_written_, nullptr)();
+    if (on_written_) std::exchange(on_written_, nullptr)();
   }
 
   void ContinueEnding() {

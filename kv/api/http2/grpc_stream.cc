@@ -63,9 +63,10 @@ class GrpcStream final : public Http2Stream, private CallStream {
   void OnData(std::string_view bytes) override {
     bytes_to_skip_ -= std::min(bytes_to_skip_, bytes.size());
     if (!input_error_.ok() || !writable()) return;
+    const std::size_t before = reader_.capacity();
     reader_.Append(bytes);
-    // A granted message has its memory already.
-    if (reader_.buffered() > Http2Session::kSmallWindow && !grant().granted() && session().IsOverBudget())
+    if (reader_.capacity() > before && reader_.buffered() > Http2Session::kSmallWindow &&
+        session().IsOverBudget())
       return FailInput(errors::TooManyRequests());
     SetBufferBytes(reader_.capacity());
   }
@@ -135,7 +136,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
     if (bytes > Http2Session::kSmallWindow) {
       if (!RequestGrant(compressed ? limit : bytes)) return absl::OkStatus();
       if (reader_.capacity() < bytes && session().IsOverBudget()) return errors::TooManyRequests();
-      reader_.ReserveMessage();
+      if (!session().grants_everything()) reader_.ReserveMessage();
     }
     OpenWindow(reader_.missing(), reader_.buffered());
     return absl::OkStatus();

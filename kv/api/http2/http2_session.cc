@@ -1,7 +1,11 @@
 #include "kv/api/http2/http2_session.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <utility>
 
 #include "kv/api/http2/request_head.h"
@@ -13,9 +17,19 @@ namespace {
 // The connection's window, in stream windows. It bounds what arrives before a smaller one takes effect.
 constexpr std::size_t kWindowsPerConnection = 16;
 
-constexpr int kTicksUntilStalled = 3;
-// After this many, messages that find no memory are rejected, which unblocks the others.
-constexpr int kTicksUntilRejected = 50;
+constexpr int kTicksUntilStalled = 10;
+constexpr int kUnlimitedTicks = 600;
+
+// Each session allocates a buffer for the largest frame, but data frames bypass it. Returning its pages to
+// the kernel saves a quarter of an idle connection's memory.
+void* Reallocate(void* old, std::size_t size, void* /*user_data*/) {
+  if (old != nullptr || size < (16 << 10)) return std::realloc(old, size);
+  static const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  void* const block = std::malloc(size);
+  if (void* pages = block; block != nullptr && std::align(page, page, pages, size) != nullptr)
+    ::madvise(pages, size / page * page, MADV_DONTNEED);
+  return block;
+}
 
 const nghttp2_option* SessionOptions() {
   static const nghttp2_option* const options = [] {
@@ -41,7 +55,13 @@ Http2Session::Http2Session(Http2Port& port, GrantQueue& grants, const nghttp2_se
                            void* user_data, absl::AnyInvocable<void()> wake)
     : port_(port), share_(grants), wake_(std::move(wake)) {
   nghttp2_session* made = nullptr;
-  const int result = nghttp2_session_server_new2(&made, &callbacks, user_data, SessionOptions());
+  nghttp2_mem allocator{
+      .mem_user_data = nullptr,
+      .malloc = [](std::size_t size, void*) { return std::malloc(size); },
+      .free = [](void* block, void*) { std::free(block); },
+      .calloc = [](std::size_t count, std::size_t size, void*) { return std::calloc(count, size); },
+      .realloc = &Reallocate};
+  const int result = nghttp2_session_server_new3(&made, &callbacks, user_data, SessionOptions(), &allocator);
   CAIRN_ASSERT(result == 0, "{}", nghttp2_strerror(result));
   session_.reset(made);
   const auto settings = std::to_array<nghttp2_settings_entry>({
@@ -65,7 +85,7 @@ std::size_t Http2Session::FullWindow() const {
 }
 
 void Http2Session::ShrinkWindowIfCongested() {
-  if (share_.congested()) SetStreamWindow(kSmallWindow);
+  if (share_.congested() && !grants_everything()) SetStreamWindow(kSmallWindow);
 }
 
 void Http2Session::RestoreWindowIfRelaxed() {
@@ -85,22 +105,16 @@ void Http2Session::SetStreamWindow(std::size_t bytes) {
 
 bool Http2Session::DetectStall() {
   stalled_ticks_ = share_.has_waiting() && share_.has_granted() ? stalled_ticks_ + 1 : 0;
-  if (stalled_ticks_ >= kTicksUntilStalled) has_stalled_ = true;
-  return has_stalled_ && share_.has_waiting();
-}
-
-bool Http2Session::MayExceedShare(std::size_t bytes) const {
-  return stalled_ticks_ >= kTicksUntilRejected ||
-         (has_stalled_ && PortMemory() + bytes <= port_.memory_bytes / 8 * 7);
-}
-
-std::size_t Http2Session::PortMemory() const {
-  return port_.memory_used.load(std::memory_order_relaxed) + memory_ - published_memory_;
+  if (stalled_ticks_ >= kTicksUntilStalled) unlimited_ticks_ = kUnlimitedTicks;
+  if (grants_everything() && !share_.has_granted()) --unlimited_ticks_;
+  return grants_everything() && share_.has_waiting();
 }
 
 bool Http2Session::IsOverBudget() const {
-  return memory_ * port_.connections.load(std::memory_order_relaxed) > port_.memory_bytes &&
-         PortMemory() > port_.memory_bytes;
+  // Buffers that grow as bytes arrive are up to half unused.
+  const std::size_t budget = port_.memory_bytes * (grants_everything() ? 2 : 1);
+  return memory_ * port_.connections.load(std::memory_order_relaxed) > budget &&
+         port_.memory_used.load(std::memory_order_relaxed) + memory_ - published_memory_ > budget;
 }
 
 void Http2Session::PublishMemory() {

@@ -36,10 +36,11 @@ class Http2Session {
   void RestoreWindowIfRelaxed();
 
   // A proxy may stop forwarding all streams while one has no window, so that a message that waits for a grant
-  // blocks those that have one. After such a stall, only memory limits the connection's grants.
+  // blocks those that have one. After such a stall, every message is granted, and only the memory of the
+  // bytes that arrive is limited.
   void OnGrantedData() { stalled_ticks_ = 0; }
   [[nodiscard]] bool DetectStall();  // Each tick. True if the waiting streams should ask again.
-  [[nodiscard]] bool MayExceedShare(std::size_t bytes) const;
+  [[nodiscard]] bool grants_everything() const { return unlimited_ticks_ > 0; }
 
   void ChangeMemory(std::size_t before, std::size_t after) { memory_ += after - before; }
   [[nodiscard]] bool IsOverBudget() const;
@@ -55,7 +56,6 @@ class Http2Session {
 
  private:
   [[nodiscard]] std::size_t FullWindow() const;
-  [[nodiscard]] std::size_t PortMemory() const;
   void SetStreamWindow(std::size_t bytes);
 
   Http2Port& port_;
@@ -64,7 +64,7 @@ class Http2Session {
   std::unique_ptr<nghttp2_session, decltype(&nghttp2_session_del)> session_{nullptr, &nghttp2_session_del};
   std::size_t stream_window_ = FullWindow();
   int stalled_ticks_ = 0;
-  bool has_stalled_ = false;
+  int unlimited_ticks_ = 0;
   std::size_t memory_ = 0;
   std::size_t published_memory_ = 0;
 };

@@ -48,7 +48,7 @@ void Http2Stream::Receive(std::string_view bytes) {
 }
 
 bool Http2Stream::RequestGrant(std::size_t bytes) {
-  if (!grant_.Request(bytes) && session_.MayExceedShare(bytes)) grant_.GrantNow();
+  if (!grant_.Request(bytes) && session_.grants_everything()) grant_.GrantNow();
   return grant_.granted();
 }
 

@@ -1,4 +1,5 @@
-cairn_library(cairn_raw_client SOURCES raw_client.cc DEPS cairn_base)
+cairn_library(cairn_raw_client SOURCES raw_client.cc DEPS cairn_base ${CAIRN_NGHTTP2})
+target_include_directories(cairn_raw_client SYSTEM PRIVATE ${CAIRN_NGHTTP2_INCLUDE})
 add_subdirectory(net)
 add_subdirectory(http)
 add_subdirectory(http2)

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <nghttp2/nghttp2.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -9,6 +10,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <span>
 
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
@@ -45,6 +47,36 @@ std::string RawClient::ReadUntil(std::string_view wanted) {
   while (seen_.find(wanted) == std::string::npos && ReadSome()) {
   }
   return seen_;
+}
+
+std::string RawClient::ReadFields() {
+  const auto take = [this](std::size_t bytes) {
+    while (seen_.size() < bytes && ReadSome()) {
+    }
+    const std::string taken = seen_.substr(0, bytes);
+    seen_.erase(0, bytes);
+    return std::vector<std::uint8_t>(taken.begin(), taken.end());
+  };
+  nghttp2_hd_inflater* inflater = nullptr;
+  nghttp2_hd_inflate_new(&inflater);
+  std::string fields;
+  for (auto head = take(9); head.size() == 9; head = take(9)) {
+    const auto payload = take(std::size_t{head[1]} << 8 | head[2]);
+    if (head[3] != NGHTTP2_HEADERS) continue;
+    for (std::span rest(payload); !rest.empty();) {
+      nghttp2_nv field{};
+      int flags = 0;
+      const ssize_t used = nghttp2_hd_inflate_hd2(inflater, &field, &flags, rest.data(), rest.size(), 1);
+      if (used < 0) break;
+      rest = rest.subspan(static_cast<std::size_t>(used));
+      fields += std::string(field.name, field.name + field.namelen) + ": " +
+                std::string(field.value, field.value + field.valuelen) + "\n";
+    }
+    nghttp2_hd_inflate_end_headers(inflater);
+    if ((head[4] & NGHTTP2_FLAG_END_STREAM) != 0) break;
+  }
+  nghttp2_hd_inflate_del(inflater);
+  return fields;
 }
 
 bool RawClient::Discard(std::size_t bytes) {

@@ -20,6 +20,8 @@ class RawClient {
   void Send(std::string_view bytes);
   // Reads until `wanted` appears, the peer closes, or the time is over; returns everything read so far.
   std::string ReadUntil(std::string_view wanted);
+  // Reads HTTP/2 frames up to the end of the first stream, and returns its fields as "name: value" lines.
+  std::string ReadFields();
   void ClearReceived() { seen_.clear(); }
   // Reads so many bytes, and forgets them. False if the peer closed before, or the time is over.
   bool Discard(std::size_t bytes);

@@ -63,8 +63,8 @@ TEST(WebSocket, BadOrIncompleteMessageIsNeverDelivered) {
     harness.Upgrade();
     harness.Echo();
     EXPECT_TRUE(harness.Run(bytes).starts_with('\x88'));
+    while (harness.disconnects == 0) harness.shared.loop.RunOne();  // The connection lingers.
     EXPECT_EQ(harness.messages, 0);
-    EXPECT_EQ(harness.disconnects, 1);
   }
 }
 

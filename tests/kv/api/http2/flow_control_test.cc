@@ -53,6 +53,18 @@ TEST(Http2FlowControl, LargeMessagesWaitInTheClientWhileTheShareIsUsed) {
   EXPECT_EQ(client.settings[NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE], full_window);
 }
 
+// A proxy may hold back the granted message until it has forwarded another.
+TEST(Http2FlowControl, AStalledGrantDoesNotBlockItsConnection) {
+  PortHarness harness({.memory_bytes = 4 << 20});
+  Http2Client& client = harness.Connect();
+  client.Send(client.Open(GrpcHead(kEchoPath)), '\0' + BigEndian32(600'000));
+  const int second = client.Request(GrpcHead(kEchoPath), GrpcMessage(RandomPayload(600'000)));
+  harness.Run();
+  ASSERT_FALSE(client.streams[second].unsent.empty());
+  for (int i = 0; i < 10; ++i) harness.Tick(std::chrono::milliseconds(100));
+  EXPECT_EQ(harness.Await(client, second), "0");
+}
+
 TEST(Http2FlowControl, IdleStreamContinuesAfterItsWindowTurnsNegative) {
   PortHarness harness({.memory_bytes = 4 << 20});
   Http2Client& client = harness.Connect();

@@ -157,7 +157,12 @@ TEST_F(GrpcStreamTest, MalformedRequestsDeliverNoMessage) {
 TEST_F(GrpcStreamTest, LargeMessageIsRejectedByItsPrefix) {
   EXPECT_EQ(Call(GrpcMessage(RandomPayload(300'000))), "0");
   Open(kEchoPath);
+  client_.Send(id_, '\0' + BigEndian32(600'001));
+  EXPECT_EQ(Outcome(), "8: grpc: received message larger than max (600001 vs. 300000)");
+  Open(kEchoPath);
   client_.Send(id_, '\0' + BigEndian32(300'001));
+  EXPECT_EQ(Outcome(), "open") << "a slightly larger message is skipped first";
+  client_.Send(id_, std::string(300'001, 'x'));
   EXPECT_EQ(Outcome(), "8: grpc: received message larger than max (300001 vs. 300000)");
 }
 

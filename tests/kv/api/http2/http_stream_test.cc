@@ -46,7 +46,7 @@ TEST_F(HttpStreamTest, ReadsBodiesWithAndWithoutALength) {
 TEST_F(HttpStreamTest, HandlerGetsNoPartOfABodyThatIsTooLarge) {
   EXPECT_EQ(Fetch(Post("/"), RandomPayload(2 * FakeHttp::kMaxBodyBytes)), "HTTP 413");
   EXPECT_TRUE(response().body == "/");
-  EXPECT_EQ(harness_.Await(client_, client_.Open(Post("/", {{"content-length", "200001"}}))), "HTTP 413");
+  EXPECT_EQ(harness_.Await(client_, client_.Open(Post("/", {{"content-length", "800001"}}))), "HTTP 413");
 }
 
 TEST_F(HttpStreamTest, WrongContentLengthIsNeverServed) {

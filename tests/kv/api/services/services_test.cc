@@ -173,8 +173,7 @@ TEST_F(Services, AStreamWithoutARequestFails) {
   for (const std::string path : {"/grpc.health.v1.Health/Watch", "/etcdserverpb.KV/RangeStream"}) {
     RawClient client(port_);
     client.Send(Http2Preface() + Http2Headers(1, path) + Http2End(1));
-    EXPECT_NE(client.ReadUntil("the request is missing").find("the request is missing"), std::string::npos)
-        << path;
+    EXPECT_NE(client.ReadFields().find("the request is missing"), std::string::npos) << path;
   }
 }
 
@@ -185,7 +184,7 @@ TEST_F(Services, AClientApiVersionIsText) {
     client.Send(Http2Preface() +
                 Http2Headers(1, "/etcdserverpb.Maintenance/Status", {{"client-api-version", version}}) +
                 Http2Message(1, ""));
-    return client.ReadUntil("grpc-status");
+    return client.ReadFields();
   };
   const std::string rejection = "etcdserver: invalid client api version";
   for (const std::string version : {"3.6", "3.\xc3\xa9", ""}) {
