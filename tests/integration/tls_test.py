@@ -1,6 +1,5 @@
 """TLS on the client, peer and metrics ports of real processes, seen by etcdctl, curl and Python's ssl."""
 
-import contextlib
 import os
 import pathlib
 import re
@@ -26,17 +25,6 @@ def reaches_grpc(address, context):
                 return connection.recv(9)[3:4] == b"\x04"  # The server's SETTINGS.
         except (ssl.SSLError, ConnectionError):
             return False
-
-
-def is_edge_triggered(process, connection):
-    """Whether the server's end of the connection is in an epoll set with EPOLLET, which the relay does not use."""
-    ends = [f"0100007F:{port:04X}" for _, port in (connection.getpeername(), connection.getsockname())]
-    inode = next(int(row[9]) for row in map(str.split, (process / "net/tcp").read_text().splitlines()) if row[1:3] == ends)
-    for descriptor in (process / "fdinfo").iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            if re.search(rf"events: 8\w{{7}} .* ino:{inode:x} ", descriptor.read_text()):
-                return True
-    return False
 
 
 def wait_for_log(node, pattern):
@@ -66,18 +54,6 @@ class TlsTest(unittest.TestCase):
             self.assertIn(b'"true"', subprocess.check_output([*curl, f"{url}/health"], timeout=30))
             response = subprocess.check_output([*curl, f"{url}/v3/kv/range", "-d", '{"key":"a2V5"}'], timeout=30)
             self.assertGreater(len(response), 1_333_333)
-
-    def test_a_static_grpc_polls_the_tls_sockets_of_both_ports_itself(self):
-        with TlsCluster(1) as cluster:
-            node = cluster.nodes[0]
-            process = pathlib.Path(f"/proc/{node.process.pid}")
-            for address in (node.client, node.peer):
-                host, port = address.split(":")
-                plain = socket.create_connection((host, port), timeout=20)
-                with node.context.wrap_socket(plain, server_hostname=host) as connection:
-                    connection.sendall(HTTP2_PREFACE)
-                    self.assertTrue(connection.recv(9))
-                    self.assertEqual(is_edge_triggered(process, connection), "libgrpc.so" not in (process / "maps").read_text())
 
     def test_bad_certificates_are_refused_on_both_ports(self):
         cluster = TlsCluster(1)

@@ -98,6 +98,7 @@ void GatewayCall::Finish(const absl::Status& status) {
 }
 
 void GatewayCall::Cancel() {
+  if (large_) return;  // Each piece has a write timeout, which spares a client that still reads.
   gateway_.Post(id_, [](GatewayCall& call) { call.Abort(RequestCanceled()); });
 }
 

@@ -26,9 +26,13 @@ void HttpBodyBudget::Count(HttpBody& body) const {
   reservation.bytes = body.bytes.size();
 }
 
+bool HttpBodyBudget::HasSpaceFor(const HttpBody& body) const {
+  return body.bytes.size() < kSmallBodyBytes || *used_ < limit_;
+}
+
 // One body may exceed the budget, or incomplete bodies would wait for each other.
 bool HttpBodyBudget::MayGrow(const HttpBody& body) {
-  if (body.bytes.size() < kSmallBodyBytes || *used_ < limit_) return true;
+  if (HasSpaceFor(body)) return true;
   if (over_budget_.expired()) over_budget_ = body.reservation;
   return over_budget_.lock() == body.reservation;
 }

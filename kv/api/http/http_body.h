@@ -30,7 +30,8 @@ class HttpBodyBudget {
 
   void Count(HttpBody& body) const;  // At its present size. Any thread.
   [[nodiscard]] std::size_t used() const { return *used_; }
-  [[nodiscard]] bool MayGrow(const HttpBody& body);  // The server's thread only.
+  [[nodiscard]] bool HasSpaceFor(const HttpBody& body) const;  // Always for a small one. Any thread.
+  [[nodiscard]] bool MayGrow(const HttpBody& body);            // The server's thread only.
 
  private:
   const std::size_t limit_;

@@ -30,7 +30,16 @@ void HttpConnection::Start(AcceptedConnection accepted) {
   ProcessInput();
 }
 
+void HttpConnection::Refuse(std::unique_ptr<Socket> socket, std::string bytes) {
+  Start({.socket = std::move(socket)});
+  if (socket_->failed()) return;
+  StartFinishing();
+  output_.push_back(std::move(bytes));
+  Flush();
+}
+
 void HttpConnection::Close() {
+  if (state_ == State::kIdle && socket_ != nullptr) socket_->EndOutput();  // TLS clients expect close_notify.
   if (std::exchange(state_, State::kClosed) == State::kClosed) return;
   const auto self = shared_from_this();  // The table may hold the last reference.
   shared_.table.Remove(position_);

@@ -29,6 +29,7 @@ class HttpConnection final : public HttpExchange::Sink,
 
   // Joins the table, which keeps the connection alive until Close().
   void Start(AcceptedConnection accepted);
+  void Refuse(std::unique_ptr<Socket> socket, std::string bytes);  // In place of Start().
   void Close() override;
 
   // As in HttpExchange.

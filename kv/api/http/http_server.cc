@@ -44,11 +44,20 @@ void HttpServer::Add(AcceptedConnection connection) {
   });
 }
 
-bool HttpServer::Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
+void HttpServer::Refuse(AcceptedConnection connection, std::string bytes) {
+  shared_->loop.inbox()->Push(
+      [this, socket = std::move(connection.socket), bytes = std::move(bytes)]() mutable {
+        std::make_shared<HttpConnection>(*shared_)->Refuse(std::move(socket), std::move(bytes));
+      });
+}
+
+// As many requests may wait as HTTP/1.1 connections could send at once.
+bool HttpServer::MayServe(const HttpBody& body) const {
+  return waiting_requests_ < options().max_connections && shared_->bodies.HasSpaceFor(body);
+}
+
+void HttpServer::Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
                        std::shared_ptr<HttpExchange::Sink> sink) {
-  // As many as HTTP/1.1 connections could send at once.
-  if (waiting_requests_ >= options().max_connections) return false;
-  if (!body.bytes.empty() && shared_->bodies.used() >= 2 * options().max_all_bodies_bytes) return false;
   ++waiting_requests_;
   shared_->bodies.Count(body);
   shared_->loop.inbox()->Push([this, request = std::move(request), body = std::move(body),
@@ -56,7 +65,6 @@ bool HttpServer::Serve(HttpRequest request, HttpBody body, std::shared_ptr<Event
     --waiting_requests_;
     shared_->handler(request, std::move(body), HttpExchange(inbox, sink, sink->request_number()));
   });
-  return true;
 }
 
 HttpServer::Post HttpServer::poster() const {

@@ -33,10 +33,13 @@ class HttpServer {
   ~HttpServer();  // Calls Stop().
 
   void Add(AcceptedConnection connection);  // Thread-safe.
-  // Passes a request of an HTTP/2 connection to the handler; `inbox` leads to the thread of `sink`. False if
-  // too many wait already. Thread-safe.
-  [[nodiscard]] bool Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
-                           std::shared_ptr<HttpExchange::Sink> sink);
+  // Sends `bytes` and closes, without a reset that could lose them. Thread-safe.
+  void Refuse(AcceptedConnection connection, std::string bytes);
+  // Passes a request of an HTTP/2 connection to the handler; `inbox` leads to the thread of `sink`. Until
+  // MayServe(), the caller should keep it. Both are thread-safe.
+  [[nodiscard]] bool MayServe(const HttpBody& body) const;
+  void Serve(HttpRequest request, HttpBody body, std::shared_ptr<EventLoop::Inbox> inbox,
+             std::shared_ptr<HttpExchange::Sink> sink);
   [[nodiscard]] const HttpServerOptions& options() const;
   // Runs a job on the server's thread, or drops it if the server is stopped or destroyed. Thread-safe;
   // copies of it may outlive the server.

@@ -48,6 +48,7 @@ class WebSocketConnection final : public HttpExchange::Sink,
     stream_.auto_fragment(false);
     stream_.read_message_max(shared_.options.max_body_bytes);
     CloseAfter(write_timeout_, shared_.options.handler_deadline);
+    CloseAfter(read_timeout_, shared_.options.idle_timeout);  // Until the first message.
     stream_.async_accept(upgrade, [self = shared_from_this(), request = std::move(request)](ErrorCode error) {
       if (error || self->closed_) return self->Close();
       self->shared_.handler(request, {}, HttpExchange(self->shared_.loop.inbox(), self, 0));

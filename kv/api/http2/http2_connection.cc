@@ -23,7 +23,7 @@ constexpr std::chrono::hours kIdleBeforePing{2};
 constexpr std::chrono::seconds kPingTimeout{20};
 
 constexpr std::chrono::seconds kLastResponsesTimeout{30};
-constexpr std::chrono::seconds kErrorReadTimeout{1};
+constexpr std::chrono::seconds kGoawayReadTimeout{1};
 constexpr std::string_view kGoawayPing = "shutdown";
 constexpr std::size_t kFrameHeaderBytes = 9;
 
@@ -159,10 +159,12 @@ void Http2Connection::OpenStream(StreamId id) {
   if (last_stream_chosen_ || session_.IsOverBudget()) {
     nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
   } else if (IsGrpcContentType(head_.Find("content-type")) && head_.Find(":method") == "POST") {
+    had_grpc_ = true;
     streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
   } else {
     const HttpStreamOrigin origin{
         .loop = loop_.events, .address = client_->address, .serves_http = serves_http_};
+    had_http_ = true;
     streams_.emplace(id, MakeHttpStream(session_, id, head_, origin));
   }
 }
@@ -246,7 +248,7 @@ void Http2Connection::Parse(std::string_view bytes) {
     SubmitGoaway(NGHTTP2_ENHANCE_YOUR_CALM, violation_);
     WriteBatch();
   }
-  Linger(kErrorReadTimeout);
+  Linger(kGoawayReadTimeout);
 }
 
 void Http2Connection::Send() {
@@ -333,6 +335,12 @@ void Http2Connection::BeginGoaway() {
   awaits_goaway_ack_ = true;
   nghttp2_submit_shutdown_notice(session_.get());
   Wake();
+}
+
+void Http2Connection::CloseIdle() {
+  SubmitGoaway(NGHTTP2_NO_ERROR, "");
+  WriteBatch();
+  Linger(kGoawayReadTimeout);
 }
 
 void Http2Connection::SubmitGoaway(std::uint32_t error_code, std::string_view reason) {

@@ -46,6 +46,12 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   void Linger(Clock::duration timeout);
   void Close();
   [[nodiscard]] bool closed() const { return state_ == State::kClosed; }
+  // Whether it has no stream, and has carried only requests other than gRPC.
+  [[nodiscard]] bool is_idle_http() const {
+    return state_ == State::kOpen && streams_.empty() && had_http_ && !had_grpc_;
+  }
+  [[nodiscard]] Clock::time_point last_read() const { return last_read_; }
+  void CloseIdle();
 
  private:
   enum class State : std::uint8_t { kOpen, kLingering, kClosed };
@@ -92,6 +98,8 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   bool awaits_readable_ = false;
   bool awaits_flush_ = false;
   bool has_more_output_ = false;
+  bool had_grpc_ = false;
+  bool had_http_ = false;
   bool has_settings_ = false;
   bool awaits_goaway_ack_ = false;
   bool last_stream_chosen_ = false;  // The final GOAWAY is queued or sent.

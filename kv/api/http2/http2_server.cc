@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/http/http_server.h"
 #include "kv/api/http2/http2_connection.h"
 
 namespace cairn::kv::api {
@@ -45,7 +46,23 @@ void Http2Server::RunTurns() {
 void Http2Server::Tick(EventLoop::Clock::time_point now) {
   loop_->grants.Tick(now);
   for (const auto& connection : connections_) connection->Tick(now);
+  CloseIdleHttpConnections(now);
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+}
+
+// As for HTTP/1.1, so that a prober that leaks connections cannot use up the descriptors.
+void Http2Server::CloseIdleHttpConnections(EventLoop::Clock::time_point now) {
+  const HttpServerOptions& options = loop_->port.http.options();
+  std::vector<Http2Connection*> idle;
+  for (const auto& connection : connections_) {
+    if (!connection->is_idle_http()) continue;
+    now - connection->last_read() < options.idle_timeout ? idle.push_back(connection.get())
+                                                         : connection->CloseIdle();
+  }
+  const std::size_t limit = std::max<std::size_t>(1, options.max_connections / loop_->port.loops);
+  if (idle.size() <= limit) return;
+  std::ranges::sort(idle, {}, &Http2Connection::last_read);
+  for (std::size_t i = 0; i < idle.size() - limit; ++i) idle[i]->CloseIdle();
 }
 
 void Http2Server::HoldOutput() { loop_->output_held = true; }

@@ -33,6 +33,8 @@ class Http2Server {
   void CloseAll();
 
  private:
+  void CloseIdleHttpConnections(EventLoop::Clock::time_point now);
+
   const std::unique_ptr<Http2Loop> loop_;
   std::vector<std::shared_ptr<Http2Connection>> connections_;  // Closed ones stay until the next tick.
 };

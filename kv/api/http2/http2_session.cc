@@ -1,11 +1,7 @@
 #include "kv/api/http2/http2_session.h"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <utility>
 
 #include "kv/api/http2/request_head.h"
@@ -19,17 +15,6 @@ constexpr std::size_t kWindowsPerConnection = 16;
 
 constexpr int kTicksUntilStalled = 10;
 constexpr int kUnlimitedTicks = 600;
-
-// Each session allocates a buffer for the largest frame, but data frames bypass it. Returning its pages to
-// the kernel saves a quarter of an idle connection's memory.
-void* Reallocate(void* old, std::size_t size, void* /*user_data*/) {
-  if (old != nullptr || size < (16 << 10)) return std::realloc(old, size);
-  static const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
-  void* const block = std::malloc(size);
-  if (void* pages = block; block != nullptr && std::align(page, page, pages, size) != nullptr)
-    ::madvise(pages, size / page * page, MADV_DONTNEED);
-  return block;
-}
 
 const nghttp2_option* SessionOptions() {
   static const nghttp2_option* const options = [] {
@@ -55,13 +40,7 @@ Http2Session::Http2Session(Http2Port& port, GrantQueue& grants, const nghttp2_se
                            void* user_data, absl::AnyInvocable<void()> wake)
     : port_(port), share_(grants), wake_(std::move(wake)) {
   nghttp2_session* made = nullptr;
-  nghttp2_mem allocator{
-      .mem_user_data = nullptr,
-      .malloc = [](std::size_t size, void*) { return std::malloc(size); },
-      .free = [](void* block, void*) { std::free(block); },
-      .calloc = [](std::size_t count, std::size_t size, void*) { return std::calloc(count, size); },
-      .realloc = &Reallocate};
-  const int result = nghttp2_session_server_new3(&made, &callbacks, user_data, SessionOptions(), &allocator);
+  const int result = nghttp2_session_server_new2(&made, &callbacks, user_data, SessionOptions());
   CAIRN_ASSERT(result == 0, "{}", nghttp2_strerror(result));
   session_.reset(made);
   const auto settings = std::to_array<nghttp2_settings_entry>({

@@ -113,15 +113,19 @@ class HttpStream final : public Http2Stream {
       return 0;
     }
     if (ReadsBody() && !request_.chunked && body_.bytes.size() != request_.body_bytes) rejection_ = 400;
+    grant().Serve(body_.bytes.size());
+    awaits_server_ = rejection_ == 0 && !session().port().http.MayServe(body_);
+    if (awaits_server_) {
+      SetTimeout(HttpBodyBudget::kPollInterval);
+      return 0;
+    }
     served_ = true;
     keeps_body_ = false;
     HttpBody body = std::exchange(body_, {});
     SetBufferBytes(0);
-    grant().Serve(body.bytes.size());
     SetTimeout(options_.handler_deadline);
-    if (rejection_ == 0 &&
-        !session().port().http.Serve(std::move(request_), std::move(body), sink_->inbox, sink_))
-      rejection_ = 429;
+    if (rejection_ == 0)
+      session().port().http.Serve(std::move(request_), std::move(body), sink_->inbox, sink_);
     if (rejection_ != 0)
       Respond({.status = rejection_, .body = std::string(HttpReason(rejection_)) + "\n", .headers = {}});
     return 0;
@@ -194,6 +198,7 @@ class HttpStream final : public Http2Stream {
   }
 
   void OnDeadline() override {
+    if (awaits_server_) return ScheduleInput();
     if (grant().waiting()) return SetTimeout(options_.body_deadline);  // The delay is not the client's.
     if (unsent() + options_.large_bytes <= unsent_before_timeout_)
       return SetTimeout(options_.large_write_deadline);
@@ -215,6 +220,7 @@ class HttpStream final : public Http2Stream {
   bool head_only_ = false;
   bool keeps_body_ = false;
   bool continued_ = false;
+  bool awaits_server_ = false;
   bool served_ = false;
   std::size_t unsent_before_timeout_ = 0;
   std::shared_ptr<const void> keep_;

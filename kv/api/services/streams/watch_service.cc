@@ -34,7 +34,11 @@ class WatchDriver final : public StreamDriver, private Completion {
       call_.load().SetKey(range.begin);  // The hub asks before each response.
       return Authorize(range);
     });
-    stream_->SetCatchUpGate([this] { return MayCatchUp(); });
+    stream_->SetCatchUpGate([this] {
+      const bool allowed = MayCatchUp();
+      read_store_ = read_store_ || allowed;
+      return allowed;
+    });
     had_user_ = !NeedsLogin();
     compacted_at_start_ = call_.backend().deps.reader.compacted_revision();
     call_.Read();
@@ -56,6 +60,7 @@ class WatchDriver final : public StreamDriver, private Completion {
   void OnWritten() override {
     writing_ = false;
     call_.UntrackResponse();
+    share_.Set(0);
     Pump();
     MaybeRead();
   }
@@ -180,7 +185,14 @@ class WatchDriver final : public StreamDriver, private Completion {
     ChargeCatchUp();
     if (!response || discard_responses_) return std::nullopt;
     call_.load().Add({.sent_bytes = SizeOf(*response)});
-    return EncodePieces(*response);
+    EncodedMessage message = EncodePieces(*response);
+    // Recent events are shared between watchers, but what was read from the store is this stream's alone.
+    if (std::exchange(read_store_, false) && MemoryBytesOf(message) >= kLargeResponse) {
+      ResponseMemory& memory = call_.backend().response_memory;
+      if (memory.full()) memory.files().Spill(message).IgnoreError();
+      share_.Set(MemoryBytesOf(message));
+    }
+    return message;
   }
 
   // Responses may be pending even if Take() returns none: it may be scanning between two fragments.
@@ -194,6 +206,8 @@ class WatchDriver final : public StreamDriver, private Completion {
   std::unique_ptr<WatchStream> stream_;  // Null once the client has gone.
   CatchUpTurn turn_{*this};
   std::optional<CompletionPacer::Clock::time_point> step_began_;  // Of a catch-up step not yet charged.
+  ResponseReservation share_{call_.backend().response_memory};    // Until the response is written.
+  bool read_store_ = false;                                       // Since the last response.
   bool awaits_turn_ = false;
   bool has_turn_ = false;
   bool writing_ = false;

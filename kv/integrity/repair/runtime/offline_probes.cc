@@ -11,11 +11,7 @@ namespace {
 
 // Closing a TLS connection silently looks like a rejected certificate. No SETTINGS frame comes first, so that
 // a client never counts the connection as ready and sends no call on it.
-void SendGoaway(const kv::api::AcceptedConnection& connection) {
-  constexpr std::string_view kGoaway{"\0\0\x08\x07\0\0\0\0\0\0\0\0\0\0\0\0\0", 17};
-  connection.socket->Write(kGoaway);
-  connection.socket->EndOutput();
-}
+constexpr std::string_view kGoaway{"\0\0\x08\x07\0\0\0\0\0\0\0\0\0\0\0\0\0", 17};
 
 }  // namespace
 
@@ -33,7 +29,8 @@ OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
     return;
   }
   acceptor_ = *std::move(acceptor);
-  acceptor_->Start(&SendGoaway, std::bind_front(&kv::api::HttpServer::Add, &http_));
+  acceptor_->Start([this](auto connection) { http_.Refuse(std::move(connection), std::string(kGoaway)); },
+                   std::bind_front(&kv::api::HttpServer::Add, &http_));
 }
 
 kv::api::HttpResponse OfflineProbes::Health(std::string_view problem) {

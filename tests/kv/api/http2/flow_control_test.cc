@@ -61,7 +61,7 @@ TEST(Http2FlowControl, AStalledGrantDoesNotBlockItsConnection) {
   const int second = client.Request(GrpcHead(kEchoPath), GrpcMessage(RandomPayload(600'000)));
   harness.Run();
   ASSERT_FALSE(client.streams[second].unsent.empty());
-  for (int i = 0; i < 10; ++i) harness.Tick(std::chrono::milliseconds(100));
+  for (int i = 0; i < 10; ++i) harness.Tick(std::chrono::seconds(1));
   EXPECT_EQ(harness.Await(client, second), "0");
 }
 

@@ -34,6 +34,18 @@ TEST_F(HttpStreamTest, ServesGetAndHead) {
   EXPECT_EQ(response().fields["content-length"], "7");
 }
 
+TEST_F(HttpStreamTest, AnIdleConnectionIsClosedUnlessItHasCarriedGrpc) {
+  Http2Client& prober = harness_.Connect();
+  EXPECT_EQ(harness_.Await(prober, prober.Request(Post("/"), "")), "HTTP 200");
+  EXPECT_EQ(Fetch(Post("/")), "HTTP 200");
+  ASSERT_TRUE(harness_.Serves(client_));
+  harness_.Tick(std::chrono::minutes(5));
+  EXPECT_TRUE(prober.goaways.empty());
+  harness_.Tick(std::chrono::minutes(11));
+  EXPECT_EQ(prober.goaways.size(), 1U);
+  EXPECT_TRUE(client_.goaways.empty());
+}
+
 TEST_F(HttpStreamTest, ReadsBodiesWithAndWithoutALength) {
   for (const std::size_t size : {std::size_t{0}, std::size_t{4096}, FakeHttp::kMaxBodyBytes}) {
     for (const HeaderFields& head : {Post("/"), Post("/", {{"content-length", std::to_string(size)}})}) {
