@@ -17,7 +17,7 @@ namespace {
 using google::protobuf::io::CodedOutputStream;
 
 // From this size on, referencing a record is cheaper than copying it: a reference costs two atomic counts, a
-// list entry here and another one in gRPC.
+// list entry here and another one in the transport.
 constexpr std::size_t kReferenceFrom = 4096;
 
 // Tags of the fields that are written by hand: (number << 3) | wire type.

@@ -14,7 +14,7 @@
 namespace cairn::node {
 namespace {
 
-// A request is copied by gRPC, the log and the store, and several are in flight.
+// A request is copied by the client port, the log and the store, and several are in flight.
 constexpr std::uint64_t kMemoryPerRequestByte = 32;
 
 // Below this limit, the budgets under overload can use all of it.

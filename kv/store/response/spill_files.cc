@@ -157,7 +157,7 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
         live.assign(live_.begin(), live_.end());
         released.swap(released_);
       }
-      // The pages stay in the page cache. gRPC refers to all of a message until its last byte is sent.
+      // The pages stay in the page cache. A mapping is referenced until its last byte is sent.
       for (const auto& [address, bytes] : live) ::madvise(address, bytes, MADV_DONTNEED);
       for (const auto& [address, bytes] : released) ::munmap(address, bytes);
     }

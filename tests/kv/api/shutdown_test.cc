@@ -180,7 +180,7 @@ TEST_F(Shutdown, RejectsRequestsAfterDrain) {
 }
 
 // A request in flight at GOAWAY gets its response, and the next one goes to another member, so busy clients
-// see no error. No client may be between a response and its next request when gRPC stops accepting calls, or
+// see no error. No client may be between a response and its next request at the final GOAWAY, or
 // that request would be cancelled.
 TEST_F(Shutdown, BusyClientsSeeNoError) {
   constexpr int kRounds = 2;
@@ -240,7 +240,7 @@ TEST_F(Shutdown, ProbesReportIt) {
             std::string::npos);
 }
 
-// As an HTTP/2 client that was stopped by a debugger: it confirms nothing that gRPC tells it.
+// As an HTTP/2 client that was stopped by a debugger: it confirms nothing that the server tells it.
 TEST_F(Shutdown, AClientThatIsSilentDelaysLittle) {
   Start();
   RawClient silent(port_);
