@@ -23,7 +23,7 @@ struct Subcommand {
 
 // Subcommands other than the operations in kinds.h.
 constexpr std::array kSubcommands = {
-    Subcommand{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
+    Subcommand{"echo", "run the echo baseline: a gRPC server that stores nothing", RunEcho},
     Subcommand{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
 };
 

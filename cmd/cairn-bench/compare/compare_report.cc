@@ -151,18 +151,17 @@ Json CompareData(const Comparison& comparison) {
     const std::vector<NamedRun> runs = RunsOf(comparison, load);
     if (!runs.empty()) loads.push_back(LoadData(std::string(NameOf(load)), runs));
   }
-  return {
-      {"headline", Headline(results)},
-      {"ran",
-       "The same client, machine and disk for all, one after the other in several rounds; every write is "
-       "durable before it is acknowledged. “echo” responds at once and stores nothing: the ceiling of any "
-       "server with such an interface. etcd version: " +
-           comparison.etcd_version + "."},
-      {"etcd_version", comparison.etcd_version},
-      {"secure", comparison.secure},
-      {"warnings", ComparisonWarnings(comparison)},
-      {"goals", goals},
-      {"loads", loads}};
+  return {{"headline", Headline(results)},
+          {"ran",
+           "The same client, machine and disk for all, one after the other in several rounds; every write is "
+           "durable before it is acknowledged. “echo” responds at once and stores nothing: the cost of a "
+           "call to a server of the gRPC library. etcd version: " +
+               comparison.etcd_version + "."},
+          {"etcd_version", comparison.etcd_version},
+          {"secure", comparison.secure},
+          {"warnings", ComparisonWarnings(comparison)},
+          {"goals", goals},
+          {"loads", loads}};
 }
 
 }  // namespace cairn::bench

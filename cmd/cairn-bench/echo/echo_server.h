@@ -20,7 +20,7 @@ struct EchoOptions {
   std::size_t value_size = 256;  // Bytes of the value that a get returns.
 };
 
-// The echo baseline: an upper bound for any server with unary calls. It responds to etcd's puts and gets
+// The echo baseline: the cost of unary calls on the gRPC library. It responds to etcd's puts and gets
 // immediately with messages of realistic size, and stores nothing.
 //
 // For speed, each thread has its own completion queue, responds inline and does not parse messages.

@@ -15,9 +15,8 @@ namespace cairn::bench {
 int RunEcho(int argc, char** argv) {
   EchoOptions options{.port = 2379};
   CLI::App app(
-      "The echo baseline responds to puts and gets at once and stores nothing: the upper bound on throughput "
-      "on "
-      "this machine. Measure it with 'cairn-bench put'.",
+      "The echo baseline responds to puts and gets at once and stores nothing: the cost of a call to a "
+      "server of the gRPC library. Measure it with 'cairn-bench put'.",
       "cairn-bench echo");
   app.add_option("--port", options.port, "on loopback; 0: any free port")
       ->check(CLI::Range(0, 65535))

@@ -19,8 +19,8 @@ void RoundInterval::Update(Duration period) {
   const auto calls = static_cast<std::int64_t>(std::exchange(calls_, 0));
   const Duration before = std::exchange(last_delay_, loaded ? run_queue_delay_() : Duration(0));
   const bool cores_are_busy = before > Duration(0) && last_delay_ - before >= period / 20;
-  // A quarter of the time between a client's requests, which Little's law gives.
-  interval_ = cores_are_busy ? std::min<Duration>(kMax, period * peak / calls / 4) : Duration(0);
+  // A third of the time between a client's requests, which Little's law gives.
+  interval_ = cores_are_busy ? std::min<Duration>(kMax, period * peak / calls / 3) : Duration(0);
 }
 
 }  // namespace cairn::kv::api

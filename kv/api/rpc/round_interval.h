@@ -16,7 +16,7 @@ class RoundInterval {
  public:
   using Duration = std::chrono::nanoseconds;
   static constexpr std::size_t kMinInFlight = 32;
-  static constexpr std::chrono::microseconds kMax{1200};
+  static constexpr std::chrono::microseconds kMax{2000};
 
   explicit RoundInterval(Duration (*run_queue_delay)() = &RunQueueDelay)
       : run_queue_delay_(run_queue_delay) {}

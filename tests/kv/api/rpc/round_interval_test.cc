@@ -21,7 +21,7 @@ class RoundIntervalTest : public testing::Test {
 
 TEST_F(RoundIntervalTest, FollowsTheClientsCycleOnBusyCores) {
   EXPECT_EQ(After(5000, 100, 30), 0) << "the delay before the load says nothing";
-  EXPECT_EQ(After(5000, 100, 30), 500);
+  EXPECT_EQ(After(5000, 100, 30), 666);
   EXPECT_EQ(After(500, 100, 30), RoundInterval::kMax.count());
 }
 
