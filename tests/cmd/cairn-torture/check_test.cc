@@ -150,7 +150,7 @@ TEST(Convert, SavedFormsGiveTheSameOutput) {
 }
 
 TEST(Check, ACrlfAcrossTwoReadsIsOneLineEnd) {
-  EXPECT_THAT(CheckContent(std::string((1 << 20) - 1, ' ') + "\r\nhello").err, HasSubstr("line 2: "));
+  EXPECT_THAT(CheckContent(std::string((1 << 20) - 1, ' ').append("\r\nhello")).err, HasSubstr("line 2: "));
 }
 
 TEST(Check, NoOperationIsSkippedSilently) {

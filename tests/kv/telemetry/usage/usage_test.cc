@@ -27,7 +27,7 @@ TEST(KeyPrefix, CountsLevelsBelowThePrefix) {
   EXPECT_EQ(PrefixOf("a/b", 2, 1), "a/b");
   EXPECT_EQ(PrefixOf("a/", 2, 1), "a/");
   EXPECT_EQ(PrefixOf(""), "");
-  EXPECT_EQ(PrefixOf(std::string(1000, 'k') + "/").size(), 256);
+  EXPECT_EQ(PrefixOf(std::string(1000, 'k').append("/")).size(), 256);
 }
 
 TEST(HeavyHitters, FindsALateHeavyNameAmongManyLightOnes) {
