@@ -1,8 +1,12 @@
 #include "kv/datadir/restored_directory.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -16,6 +20,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
 
@@ -75,6 +80,38 @@ absl::StatusOr<std::unique_ptr<LockedDirectory>> BeginRestore(const std::string&
 absl::Status FinishRestore(const std::string& path) {
   files::RemoveTree(MarkerPath(path));
   return files::Sync(path);
+}
+
+// Gives root's files below `directory` to `owner`. That user can replace any name meanwhile, so `path` only
+// supplies names, and no symbolic or hard link is followed.
+absl::Status ChangeOwnerBelow(const UniqueFd& directory, const fs::path& path, const struct stat& owner) {
+  std::error_code error;
+  for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    if (name == "lost+found") continue;
+    const UniqueFd file(
+        openat(directory.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    if (!file.valid() && errno == ELOOP) continue;
+    struct stat found = {};
+    if (!file.valid() || fstat(file.get(), &found) != 0)
+      return absl::ErrnoToStatus(errno, entry->path().native());
+    if (found.st_uid != 0 || (!S_ISDIR(found.st_mode) && found.st_nlink > 1)) continue;
+    if (S_ISDIR(found.st_mode)) CAIRN_RETURN_IF_ERROR(ChangeOwnerBelow(file, entry->path(), owner));
+    // Root in a container may not be allowed to. The restore is still valid for a cairnd that runs as root.
+    if (fchown(file.get(), owner.st_uid, owner.st_gid) != 0) continue;
+    if (fsync(file.get()) != 0) return absl::ErrnoToStatus(errno, entry->path().native());
+  }
+  return error ? absl::ErrnoToStatus(error.value(), path.native()) : absl::OkStatus();
+}
+
+// Root usually restores for a cairnd that runs as the directory's owner.
+absl::Status InheritDirectoryOwner(const std::string& path) {
+  if (geteuid() != 0) return absl::OkStatus();
+  const UniqueFd directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  struct stat owner = {};
+  if (!directory.valid() || fstat(directory.get(), &owner) != 0) return absl::ErrnoToStatus(errno, path);
+  if (owner.st_uid == 0) return absl::OkStatus();
+  return Annotate(ChangeOwnerBelow(directory, path, owner), "restored, but cannot change the files' owner");
 }
 
 }  // namespace
@@ -138,6 +175,8 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
   CAIRN_RETURN_IF_ERROR(data->WriteOwner(owner));
   // The directory is now valid, even if the marker remains.
   CAIRN_RETURN_IF_ERROR(FinishRestore(data->path()));
+  CAIRN_RETURN_IF_ERROR(InheritDirectoryOwner(log->path()));
+  CAIRN_RETURN_IF_ERROR(InheritDirectoryOwner(data->path()));
   return RestoredMember{.identity = owner.identity, .store = store};
 }
 

@@ -4,6 +4,8 @@
 #include <absl/functional/function_ref.h>
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -114,8 +116,43 @@ absl::StatusOr<Revision> CopyDatabase(etcd::Snapshot& source, const bolt::Writer
   return summary.revision;
 }
 
+constexpr const char* kExportLock = "/export.lock";
+
+// The file gets its name once it is locked, so an unlocked one shows that its export has ended. On a file
+// system without locks it never does.
+absl::StatusOr<UniqueFd> LockExport(const std::string& scratch) {
+  const std::string path = scratch + kExportLock + ".new";
+  UniqueFd lock(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!lock.valid()) return WriteError(path);
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) return lock;
+  CAIRN_RETURN_IF_ERROR(files::Rename(path, scratch + kExportLock));
+  CAIRN_RETURN_IF_ERROR(files::Sync(scratch));
+  return lock;
+}
+
+bool IsAbandonedExport(const std::string& scratch) {
+  struct stat found = {};
+  if (lstat(scratch.c_str(), &found) != 0 || !S_ISDIR(found.st_mode) || found.st_uid != geteuid())
+    return false;
+  const UniqueFd lock(open((scratch + kExportLock).c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+  return lock.valid() && flock(lock.get(), LOCK_EX | LOCK_NB) == 0;
+}
+
+// Removes the temporary directories of killed exports to `output`. Best effort.
+void RemoveAbandonedExports(const std::string& output) {
+  std::error_code error;
+  const std::filesystem::path prefix = std::filesystem::absolute(output + ".part-", error);
+  for (std::filesystem::directory_iterator entry(prefix.parent_path(), error), end; !error && entry != end;
+       entry.increment(error)) {
+    if (entry->path().filename().string().starts_with(prefix.filename().string()) &&
+        IsAbandonedExport(entry->path()))
+      files::RemoveTree(entry->path());
+  }
+}
+
 absl::StatusOr<Revision> CreateOutput(const std::string& output, const Progress& progress,
                                       WriteDatabase database) {
+  RemoveAbandonedExports(output);
   std::error_code error;
   if (std::filesystem::exists(output, error)) {
     return absl::AlreadyExistsError(fmt::format("{} exists; give another --output, or move it away", output));
@@ -123,6 +160,7 @@ absl::StatusOr<Revision> CreateOutput(const std::string& output, const Progress&
   std::string scratch = output + ".part-XXXXXX";
   if (mkdtemp(scratch.data()) == nullptr) return WriteError(output);
   const absl::Cleanup remover = [&scratch] { files::RemoveTree(scratch); };
+  CAIRN_ASSIGN_OR_RETURN(const UniqueFd lock, LockExport(scratch));
 
   CAIRN_ASSIGN_OR_RETURN(const Revision revision, WriteSnapshot(database, scratch, progress));
   CAIRN_RETURN_IF_ERROR(files::Rename(scratch + "/db", output));

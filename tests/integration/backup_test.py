@@ -1,5 +1,6 @@
 """Backups of a cluster that is written to, and the clusters that they become."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -239,6 +240,40 @@ class BackupTest(unittest.TestCase):
             node.start()
         new.wait_ready()
         wait_for_equal_hashes(new.nodes)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_restores_for_the_owner_of_each_directory(self):
+        base = self.cluster.directory / "owners"
+        owners = {base / "alone": 60001, base / "data": 60002, base / "wal": 60003}
+        for directory, owner in owners.items():
+            (directory / "lost+found").mkdir(parents=True)
+            os.chown(directory, owner, owner + 10)
+        (base / "link").symlink_to("data")
+        for flags in ([base / "alone"], [base / "link", "--wal-dir", base / "wal"]):
+            result = ctl("snapshot", "restore", self.file, "--data-dir", *flags)
+            self.assertEqual(result.returncode, 0, result.stderr)
+        for directory, owner in owners.items():
+            others = [path.name for path in directory.rglob("*") if (path.stat().st_uid, path.stat().st_gid) != (owner, owner + 10)]
+            self.assertEqual(others, ["lost+found"])
+
+    def test_an_export_removes_only_what_a_killed_one_left(self):
+        output = self.cluster.directory / "exports/back.db"
+        foreign = output.with_name("back.db.part-my-own")
+        foreign.mkdir(parents=True)
+        export = ["snapshot", "export", self.file, "--output", output]
+
+        def kill_an_export():
+            limited = subprocess.run(["prlimit", "--core=0", "--fsize=4096", CAIRNCTL, *export], capture_output=True, timeout=60, check=False)
+            self.assertEqual(limited.returncode, -signal.SIGXFSZ, limited.stderr)
+            [left] = set(output.parent.iterdir()) - {foreign}
+            return left
+
+        kill_an_export()
+        running = kill_an_export()
+        with open(running / "export.lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertEqual(ctl(*export).returncode, 0)
+        self.assertEqual(set(output.parent.iterdir()), {foreign, running, output})
 
     def test_a_restore_that_is_killed_leaves_no_member(self):
         node = Cluster(cairnd_from_environment(), nodes=1).nodes[0]
