@@ -1,5 +1,7 @@
 """The archive's destinations: a directory, and a mock of S3 for faults and credentials."""
 
+import json
+import os
 import ssl
 
 import suite
@@ -156,7 +158,7 @@ class CredentialsTest(MockTest):
         self.fails("ExpiredToken", self.open(AWS_SESSION_TOKEN="hunter2", AWS_MAX_ATTEMPTS="1").list)
         self.s3.identities[KEY_ID] = "other", "hunter2"
         self.fails("SignatureDoesNotMatch", self.open(AWS_SESSION_TOKEN="hunter2").list)
-        for source in ("sso_session", "credential_process", "source_profile", "role_arn"):
+        for source in ("sso_session", "source_profile", "role_arn"):
             self.write(".aws/config", f"[default]\n{source} = hunter2\n")
             self.fails(f"{source}, which is not supported", self.open({}).list)
 
@@ -191,6 +193,30 @@ class CredentialsTest(MockTest):
             self.s3.fail("metadata", *faults)
             self.fails(f"EC2 instance profile: .*{message}", self.open({}).list)
             self.assertEqual(self.s3.calls, ["metadata"] * len(faults))
+
+    def open_with_process(self, script):
+        self.write(".aws/config", f'[default]\ncredential_process = "/bin/sh" "{self.write("get keys", script)}"\n')
+        return self.open({}, AWS_MAX_ATTEMPTS="1")
+
+    def test_a_credential_process_is_cached_and_renewed(self):
+        store = self.open_with_process("echo run >> ~/runs; cat ~/keys")
+        for token, lifetime in (("first", 0), ("second", 3600), ("second", 3600)):
+            self.s3.identities[KEY_ID] = SECRET, token
+            self.write("keys", json.dumps({"Version": 1, "AccessKeyId": KEY_ID, "SecretAccessKey": SECRET,
+                                           "SessionToken": token, "Expiration": timestamp(lifetime)}))
+            store.list()
+        self.assertEqual((self.home / "runs").read_text(), "run\n" * 2)
+
+    def test_a_credential_process_that_fails_or_hangs(self):
+        for script, message in (("echo hunter2; exit 3", "exited with 3"), ("echo hunter2", "no credentials"), ("yes", "64 KiB")):
+            self.fails(f"credential_process: .*{message}", self.open_with_process(script).list)
+        os.mkfifo(self.home / "running")
+        store = self.open_with_process("sleep 600 > ~/running")
+        store.send('["get", "o"]')
+        with open(self.home / "running") as running:
+            store.send("cancel")
+            self.fails("CANCELLED", store.result)
+            running.read()  # Ends when the script's child does.
 
     def test_web_identity(self):
         self.check_temporary_credentials(self.open({"AWS_ROLE_ARN": "arn:aws:iam::1:role/r",

@@ -60,7 +60,9 @@ class AwsFileParser {
       parent_ = name;
       parent_indent_ = indent;
     }
-    (*section_)[name] = TrimQuotes(line.substr(separator + 1));
+    const std::string_view value = line.substr(separator + 1);
+    // A command's quotes are for the shell.
+    (*section_)[name] = name == "credential_process" ? TrimSpace(value) : TrimQuotes(value);
     return true;
   }
 

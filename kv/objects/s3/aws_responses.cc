@@ -155,7 +155,8 @@ absl::StatusOr<Credentials> ParseContainerCredentials(std::string_view json) {
   const auto field = [&](const char* name) {
     return document.contains(name) && document[name].is_string() ? document[name].get<std::string>() : "";
   };
-  return CredentialsFrom(field, "Token");
+  // A credential_process prints the same fields, with another name for the token.
+  return CredentialsFrom(field, field("Token").empty() ? "SessionToken" : "Token");
 }
 
 std::string CompleteUploadDocument(const std::vector<std::string>& etags) {
