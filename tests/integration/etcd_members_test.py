@@ -40,6 +40,18 @@ class EtcdMembers(unittest.TestCase):
         self.assertEqual(Rpc(cairn.nodes[0].client).Range(key=b"order/\xff").count, 1)
         self.assertIn("the server is cairn", ctl(cairn, "migrate", "check", program=CAIRNCTL, code=1).stderr)
 
+    def test_the_estimate_counts_history_since_the_compaction(self):
+        etcd = self.enterContext(Cluster(ETCD, 1))
+        rpc = Rpc(etcd.nodes[0].client)
+        for _ in range(150):
+            revision = rpc.Txn(success=[{"request_put": {"key": key, "value": b"v" * 100}} for key in (b"a", b"b")]).header.revision
+        rpc.Defragment()  # Commits, so that the reported size is current.
+        for kept in (150, 120, 7, 0):
+            if kept < 150:
+                rpc.Compact(revision=revision - kept)
+            report = check(etcd)
+            self.assertEqual(report["swap"]["free_bytes"] - report["members"][0]["db_bytes"] - (256 << 20), 2 * 141 * (kept + 1))
+
     def test_a_cutover_finds_leases_and_users_that_came_to_differ(self):
         etcd = self.enterContext(Cluster(ETCD))
         bad = follower(etcd)

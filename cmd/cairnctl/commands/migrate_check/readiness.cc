@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/compare/rows.h"
+#include "kv/model/errors.h"
 #include "kv/model/text.h"
 
 namespace cairn::ctl {
@@ -27,6 +29,67 @@ std::uint64_t DatabaseBytes(const kv::compare::Member& member) {
   return static_cast<std::uint64_t>(member.status.dbsize());
 }
 
+constexpr std::uint64_t kRecordOverhead = 140;  // Besides a copy of the key.
+
+absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::compare::Connection& member, std::int64_t current) {
+  etcdserverpb::RangeRequest request;
+  request.set_key("health");
+  request.set_count_only(true);
+  std::int64_t compacted = 0;
+  std::int64_t readable = current;
+  while (readable - compacted > 1) {
+    request.set_revision(compacted + (readable - compacted) / 2);
+    const absl::Status status = member.Read(&etcdserverpb::KV::Stub::Range, request, {}).status();
+    if (!status.ok() && MessageOf(status) != MessageOf(kv::errors::Compacted())) return status;
+    (status.ok() ? readable : compacted) = request.revision();
+  }
+  return readable;
+}
+
+// The overhead of the records that the revisions from `first` to `last` wrote.
+absl::StatusOr<std::uint64_t> OverheadOfRevisions(const kv::compare::Connection& member, std::int64_t first,
+                                                  std::int64_t last) {
+  etcdserverpb::WatchRequest request;
+  etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
+  create.set_key(std::string(1, '\0'));
+  create.set_range_end(create.key());
+  create.set_start_revision(first);
+  create.set_fragment(true);
+  std::uint64_t bytes = 0;
+  const auto watch = [&](const std::shared_ptr<grpc::Channel>& channel,
+                         grpc::ClientContext& context) -> grpc::Status {
+    const auto stub = etcdserverpb::Watch::NewStub(channel);
+    const auto stream = stub->Watch(&context);
+    stream->Write(request);
+    bytes = 0;
+    bool complete = false;
+    for (etcdserverpb::WatchResponse response;
+         !complete && stream->Read(&response) && !response.canceled();) {
+      for (const auto& event : response.events()) {
+        if (event.kv().mod_revision() <= last) bytes += kRecordOverhead + event.kv().key().size();
+        complete = event.kv().mod_revision() >= last && !response.fragment();
+      }
+    }
+    context.TryCancel();
+    stream->Finish();
+    return complete ? grpc::Status() : grpc::Status(grpc::StatusCode::FAILED_PRECONDITION, "the watch ended");
+  };
+  CAIRN_RETURN_IF_ERROR(member.etcd->caller().CallOnChannel(kv::client::CallKind::kRead, member.call, watch));
+  return bytes;
+}
+
+// Extrapolates from the latest revisions, because etcd loads all that a watch has missed into memory.
+absl::StatusOr<double> OverheadOfHistory(const kv::compare::Connection& member) {
+  constexpr std::int64_t kSampledRevisions = 100;
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t current, kv::compare::ReadRevision(member, {}));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t oldest, OldestEtcdRevision(member, current));
+  const std::int64_t sampled = std::min(current - oldest, kSampledRevisions);
+  if (sampled == 0) return 0.0;
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes,
+                         OverheadOfRevisions(member, current - sampled + 1, current));
+  return static_cast<double>(bytes) * static_cast<double>(current - oldest) / static_cast<double>(sampled);
+}
+
 }  // namespace
 
 // The rates are those of "Time and memory" in docs/from-etcd/migration.md.
@@ -35,7 +98,12 @@ MigrationEstimate EstimateMigration(const kv::compare::Membership& cluster,
   constexpr std::uint64_t kSpareBytes = 256 << 20;
   std::uint64_t file = 0;
   for (const kv::compare::Member& member : cluster.members) file = std::max(file, DatabaseBytes(member));
-  const std::uint64_t store = file + 140 * comparison.keys + comparison.key_bytes + kSpareBytes;
+  // A record takes at least 35 bytes and its key in etcd's file. That bounds a skewed or failed sample.
+  const double bound = 4 * static_cast<double>(file);
+  const auto history = static_cast<std::uint64_t>(
+      std::min(OverheadOfHistory(comparison.groups.front().front()->connection).value_or(bound), bound));
+  const std::uint64_t store =
+      file + kRecordOverhead * comparison.keys + comparison.key_bytes + history + kSpareBytes;
   const std::uint64_t megabytes = file / 1'000'000;
   const std::uint64_t passes = cluster.members.size() > 1 ? 2 : 1;  // The others copy the store.
   return {.swap_bytes = store,
