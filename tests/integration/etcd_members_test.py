@@ -44,7 +44,8 @@ class EtcdMembers(unittest.TestCase):
         etcd = self.enterContext(Cluster(ETCD, 1))
         rpc = Rpc(etcd.nodes[0].client)
         for _ in range(150):
-            revision = rpc.Txn(success=[{"request_put": {"key": key, "value": b"v" * 100}} for key in (b"a", b"b")]).header.revision
+            puts = [{"request_put": {"key": key, "value": b"v" * 100}} for key in (b"a", b"b")]
+            revision = rpc.Txn(success=puts).header.revision
         rpc.Defragment()  # Commits, so that the reported size is current.
         for kept in (150, 120, 7, 0):
             if kept < 150:
