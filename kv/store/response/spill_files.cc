@@ -104,10 +104,10 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
         pthread_setname_np(thread_.native_handle(), "cairn-spill");
       }
     }
-    return Bytes{
-        .owner = std::shared_ptr<void>(address, [self = shared_from_this()](void* at) { self->Release(at); }),
-        .view = {static_cast<const char*>(address), bytes},
-        .in_file = true};
+    return Bytes{.owner = std::shared_ptr<void>(
+                     address, [self = shared_from_this(), bytes](void* at) { self->Release(at, bytes); }),
+                 .view = {static_cast<const char*>(address), bytes},
+                 .in_file = true};
   }
 
   [[nodiscard]] std::uint64_t bytes() const {
@@ -132,9 +132,11 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
  private:
   using Regions = std::vector<std::pair<void*, std::size_t>>;
 
-  void Release(void* address) {
+  void Release(void* address, std::size_t bytes) {
+    // Not left to the thread, which may be waiting for the disk to free an earlier file.
+    ::madvise(address, bytes, MADV_DONTNEED);
     const absl::MutexLock lock(&mu_);
-    const std::size_t bytes = live_.extract(address).mapped();
+    live_.erase(address);
     bytes_ -= bytes;
     released_.emplace_back(address, bytes);
   }
