@@ -41,6 +41,7 @@ struct Readiness {
   MigrationFindings findings;
 };
 
+// Reads a sample of one member's history.
 MigrationEstimate EstimateMigration(const kv::compare::Membership& cluster,
                                     const kv::compare::Comparison& comparison);
 
