@@ -39,7 +39,7 @@ absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::compare::Connection& m
   std::int64_t readable = current;
   while (readable - compacted > 1) {
     request.set_revision(compacted + (readable - compacted) / 2);
-    const absl::Status status = member.Read(&etcdserverpb::KV::Stub::Range, request, {}).status();
+    absl::Status status = member.Read(&etcdserverpb::KV::Stub::Range, request, {}).status();
     if (!status.ok() && MessageOf(status) != MessageOf(kv::errors::Compacted())) return status;
     (status.ok() ? readable : compacted) = request.revision();
   }
