@@ -20,7 +20,7 @@ cairn_test(cairn_sim_test SOURCES cluster_test.cc repair_test.cc DEPS cairn_sim 
 add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test.sh $<TARGET_FILE:cairn-sim>)
 # Other seeds each time: a failure prints its own.
 add_test(NAME cairn_sim_fresh_seeds COMMAND cairn-sim --hours 0.04 --minutes 3)
-set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS "cairn_sim_test;sim")
+set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS sim)
 set_property(TEST cairn_sim_fresh_seeds APPEND PROPERTY LABELS long)
 add_test(NAME cairn_sim_damages COMMAND cairn_sim_test --gtest_filter=RepairTest.SeededDamagesHeal)
 set_tests_properties(cairn_sim_damages PROPERTIES TIMEOUT 1200 LABELS "sim;long" ENVIRONMENT CAIRN_DAMAGES=10000)
