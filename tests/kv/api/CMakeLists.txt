@@ -16,3 +16,9 @@ cairn_test(kv_api_test
           services/streams/snapshot_stream_test.cc services/space_check_test.cc services/streams/watch_test.cc shutdown_test.cc ../../raft/transport/recorder.cc
   DEPS cairn_raw_client cairn_memory_store cairn_api cairn_transport cairn_client cairn_membership cairn_apply cairn_watch cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_health nlohmann_json::nlohmann_json
   PCH client)
+
+add_library(cairn_grpc_client_tsan OBJECT EXCLUDE_FROM_ALL ../../sanitize/grpc_client_tsan.cc)
+target_link_libraries(cairn_grpc_client_tsan PRIVATE cairn_flags gRPC::grpc++)
+if(CAIRN_SANITIZE MATCHES "thread")
+  target_link_libraries(kv_api_test PRIVATE cairn_grpc_client_tsan)
+endif()
