@@ -25,7 +25,11 @@ RawClient::RawClient(std::uint16_t port) : socket_(::socket(AF_INET, SOCK_STREAM
   const int connected =
       ::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
   CAIRN_ASSERT(connected == 0, "connect to port {}: {}", port, ErrnoText(errno));
+#ifdef __SANITIZE_THREAD__
+  const timeval timeout{.tv_sec = 120, .tv_usec = 0};
+#else
   const timeval timeout{.tv_sec = 10, .tv_usec = 0};
+#endif
   ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 }
 
