@@ -24,6 +24,7 @@ std::vector<std::string> WebSocketSeeds() {
           WebSocketFrame(0x01, "on") + WebSocketFrame(0x89, "ping") + WebSocketFrame(0x80, "e"),
           WebSocketFrame(0x81, "end") + WebSocketFrame(0x81, "late") + WebSocketFrame(0x88, ""),
           WebSocketFrame(0x81, "end") + WebSocketFrame(0x89, "ping") + WebSocketFrame(0x88, ""),
+          WebSocketFrame(0x81, "end") + WebSocketFrame(0x89, "ping") + WebSocketFrame(0x89, "ping") + "junk",
           WebSocketFrame(0x81, "one") + WebSocketFrame(0x88, "\x03\xe8")};
 }
 

@@ -87,7 +87,7 @@ class WebSocketConnection final : public HttpExchange::Sink,
 
   // Reads one message ahead, so that pings and a disconnect are noticed.
   void ReadSome() {
-    if (closed_ || last_piece_) return;
+    if (closed_) return;
     if (!shared_.bodies.MayGrow(message_)) {
       CloseAfter(read_timeout_, shared_.options.body_deadline);  // The delay is not the client's.
       return shared_.loop.After(HttpBodyBudget::kPollInterval,
@@ -95,7 +95,6 @@ class WebSocketConnection final : public HttpExchange::Sink,
     }
     stream_.async_read_some(boost::asio::buffer(buffer_),
                             [self = shared_from_this()](ErrorCode error, std::size_t bytes) {
-                              if (self->closing_) return;
                               error || self->closed_ ? self->Close() : self->OnRead(bytes);
                             });
   }
@@ -112,10 +111,11 @@ class WebSocketConnection final : public HttpExchange::Sink,
   }
 
   void MaybeDeliver() {
-    if (!has_message_ || !on_message_) return;
+    if (!has_message_ || (!on_message_ && !last_piece_)) return;
     has_message_ = false;
     Disarm(read_timeout_);
-    std::exchange(on_message_, nullptr)(std::exchange(message_, {}));
+    HttpBody message = std::exchange(message_, {});
+    if (!last_piece_) std::exchange(on_message_, nullptr)(std::move(message));
     ReadSome();
   }
 
@@ -143,6 +143,7 @@ class WebSocketConnection final : public HttpExchange::Sink,
     on_disconnect_ = nullptr;
     shared_.table.Update(position_, HttpConnectionTable::Group::kBusy, 0);
     CloseAfter(write_timeout_, shared_.options.large_write_deadline);
+    MaybeDeliver();  // Input is dropped from now on, until the client closes.
     if (!writing_) ContinueEnding();
   }
 
@@ -168,9 +169,11 @@ class WebSocketConnection final : public HttpExchange::Sink,
 
   void ContinueEnding() {
     if (!last_piece_->empty()) return Send(std::exchange(*last_piece_, {}));
-    closing_ = true;
-    stream_.async_close(websocket::close_code::normal,
-                        [self = shared_from_this()](ErrorCode) { self->Close(); });
+    // Beast's async_close() can deadlock with a read that is responding to a ping.
+    Socket& socket = stream_.next_layer().socket();
+    socket.Write("\x88\x02\x03\xe8");  // Close, 1000.
+    socket.EndOutput();
+    socket.AwaitFlushed([self = shared_from_this()] {});
   }
 
   void CloseAfter(boost::asio::steady_timer& timer, std::chrono::milliseconds timeout) {
@@ -190,7 +193,6 @@ class WebSocketConnection final : public HttpExchange::Sink,
   boost::asio::steady_timer read_timeout_;
   boost::asio::steady_timer write_timeout_;
   absl::AnyInvocable<void()> on_disconnect_;
-  bool closing_ = false;  // The closing handshake has begun.
   bool closed_ = false;
 
   std::array<char, 4 << 10> buffer_{};
