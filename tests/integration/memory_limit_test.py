@@ -62,7 +62,7 @@ class MemoryLimitTest(unittest.TestCase):
             rpc.RoleAdd(name="r")
             for number in range(31):
                 rpc.RoleGrantPermission(name="r", perm={"permType": "READWRITE", "key": b"%02d" % number + b"k" * MIB})
-            self.assertLess(peak_bytes(cluster.nodes[0]), 440 * MIB)  # RocksDB holds several versions of the role's row.
+            self.assertLess(peak_bytes(cluster.nodes[0]), 400 * MIB)  # RocksDB holds several versions of the role's row.
 
     def test_a_small_member_replicates_entries_larger_than_its_budgets(self):
         cluster = Cluster(CAIRND, extra=SLOW_ELECTIONS)
