@@ -16,7 +16,7 @@
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
-#include "kv/objects/object_url.h"
+#include "kv/recovery/objects/object_url.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -26,7 +26,7 @@ class MemberFolder {
 
   // Fails if the folder is a volume of its own, so that the rest of the data directory may not be persistent.
   [[nodiscard]] absl::Status CheckSameVolume() const;
-  // Fails if the folder was deleted, replaced or moved without cairn's data. kv/convert checks etcd's files
+  // Fails if the folder was deleted, replaced or moved without cairn's data. kv/etcd/swap checks etcd's files
   // in a converted directory. Writes nothing.
   [[nodiscard]] absl::Status CheckUnchanged() const;
 

@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <string>
 
-#include "kv/backup/backup_reader.h"
-#include "kv/backup/restore_store.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
+#include "kv/recovery/backup/backup_reader.h"
+#include "kv/recovery/backup/restore_store.h"
 
 namespace cairn::node {
 

@@ -10,9 +10,9 @@
 
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/integrity/repair/runtime/damage.h"
-#include "kv/integrity/repair/runtime/offline_repair.h"
 #include "kv/node/resources/resources.h"
+#include "kv/recovery/repair/damage.h"
+#include "kv/recovery/repair/offline_repair.h"
 #include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::node {

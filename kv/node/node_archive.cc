@@ -4,8 +4,8 @@
 #include <filesystem>
 
 #include "kv/model/text.h"
-#include "kv/objects/object_url.h"
-#include "kv/objects/open_store.h"
+#include "kv/recovery/objects/object_url.h"
+#include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 
 namespace cairn::node {

@@ -3,9 +3,9 @@
 #include <atomic>
 #include <memory>
 
-#include "kv/archive/archiver.h"
 #include "kv/node/node_backups.h"
 #include "kv/node/node_metrics.h"
+#include "kv/recovery/archive/archiver.h"
 
 namespace cairn::node {
 

@@ -8,8 +8,8 @@
 #include <filesystem>
 
 #include "cairn_version.h"
-#include "kv/backup/directory_target.h"
 #include "kv/model/text.h"
+#include "kv/recovery/backup/directory_target.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 

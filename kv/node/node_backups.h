@@ -3,9 +3,9 @@
 #include <memory>
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/backup/backup_schedule.h"
 #include "kv/config/settings.h"
 #include "kv/node/node_storage.h"
+#include "kv/recovery/backup/backup_schedule.h"
 #include "raft/replica/runtime/runtime.h"
 
 namespace cairn::node {

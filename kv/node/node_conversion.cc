@@ -1,6 +1,6 @@
 #include "kv/node/node_conversion.h"
 
-#include "kv/convert/conversion.h"
+#include "kv/etcd/swap/conversion.h"
 #include "kv/node/node_options.h"
 #include "kv/node/peer_listener.h"
 #include "raft/base/status.h"

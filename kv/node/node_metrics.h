@@ -1,8 +1,8 @@
 #pragma once
 
 #include "kv/api/admin/metric_families.h"
-#include "kv/backup/backup_schedule.h"
 #include "kv/node/resources/resources.h"
+#include "kv/recovery/backup/backup_schedule.h"
 
 namespace cairn::node {
 

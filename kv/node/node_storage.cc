@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "kv/datadir/finding_file.h"
-#include "kv/integrity/repair/runtime/damage.h"
 #include "kv/integrity/scrubbed_log.h"
 #include "kv/membership/join.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/stored_member.h"
+#include "kv/recovery/repair/damage.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/api/net/acceptor.h"
+#include "kv/api/port/net/acceptor.h"
 #include "kv/config/urls.h"
 #include "raft/transport/transport.h"
 

@@ -1,12 +1,12 @@
-#include "tests/kv/migrate/etcd_files.h"
+#include "tests/kv/etcd/format/etcd_files.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "kv/migrate/etcd_auth.h"
-#include "kv/migrate/etcd_wal.h"
+#include "kv/etcd/format/etcd_auth.h"
+#include "kv/etcd/format/etcd_wal.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 

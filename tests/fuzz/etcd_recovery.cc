@@ -1,9 +1,9 @@
-#include "kv/convert/etcd_members.h"
-#include "kv/convert/etcd_release.h"
-#include "kv/convert/log_transfer.h"
+#include "kv/etcd/swap/etcd_members.h"
+#include "kv/etcd/swap/etcd_release.h"
+#include "kv/etcd/swap/log_transfer.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
-#include "tests/kv/convert/etcd_messages.h"
+#include "tests/kv/etcd/swap/etcd_messages.h"
 
 namespace cairn::fuzz {
 namespace {

@@ -1,10 +1,10 @@
 // Fuzzes protocol detection and the HTTP/1.1 parser. Results must not depend on how the input is split.
-#include "kv/api/net/first_bytes.h"
+#include "kv/api/port/net/first_bytes.h"
 
 #include <algorithm>
 #include <optional>
 
-#include "kv/api/http/http_parser.h"
+#include "kv/api/port/http/http_parser.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 

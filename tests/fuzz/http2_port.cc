@@ -1,9 +1,9 @@
 // Fuzzes an HTTP/2 connection as a whole, and gRPC's framing alone. PortHarness asserts the order of events,
 // valid response fields, the absence of busy loops, and that a disconnect releases everything.
-#include "kv/api/http/gzip.h"
-#include "kv/api/http2/grpc_framing.h"
+#include "kv/api/port/http/gzip.h"
+#include "kv/api/port/http2/grpc_framing.h"
 #include "tests/fuzz/target.h"
-#include "tests/kv/api/http2/port_harness.h"
+#include "tests/kv/api/port/http2/port_harness.h"
 
 namespace cairn::fuzz {
 namespace {

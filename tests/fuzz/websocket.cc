@@ -1,6 +1,6 @@
 // Fuzzes the frames of a WebSocket whose handler echoes.
 #include "tests/fuzz/target.h"
-#include "tests/kv/api/http/websocket_harness.h"
+#include "tests/kv/api/port/http/websocket_harness.h"
 
 namespace cairn::fuzz {
 namespace {

@@ -28,10 +28,10 @@ rules() {
   rule "raft/lineage" '"raft/(log|transport|replica)/' "the replica and the transport share the lineage"
   rule "raft" '"(kv|cmd|tests)/' "raft replicates opaque bytes"
   rule "kv" '"(cmd|tests)/' "kv is a library"
-  rule "$(echo kv/{auth,backup,convert,follow,integrity,lease,membership,migrate,model,objects,space,telemetry,tls,watch})" '"kv/node/' "kv/node only assembles"
+  rule "$(echo kv/{auth,etcd,integrity,lease,membership,model,recovery,space,telemetry,tls,watch})" '"kv/node/' "kv/node only assembles"
   rule "cmd" '"tests/' "programs do not need tests"
   local above=server folder
-  for folder in admin gateway peer services rpc backend access protocol async http net; do
+  for folder in admin gateway peer services rpc backend access async port protocol; do
     rule "kv/api/$folder" "\"kv/api/($above)[/.]" "a folder of kv/api includes only those below it"
     above+="|$folder"
   done
@@ -42,7 +42,7 @@ rules() {
   for folder in cairnd cairnctl cairn-bench cairn-torture; do
     rule "cmd/$folder" "\"cmd/(?!$folder/)" "programs share code through libraries"
   done
-  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|backup|membership|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
+  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|etcd|recovery|membership|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
 }
 
 root=$1
@@ -66,7 +66,7 @@ plant kv/store/a.h '#include "cmd/cairnd/heap.h"'
 plant cmd/cairnd/a.cc '#include "tests/sim/sim_disk.h"'
 plant jepsen/run/a.cc '#include "kv/store/writer.h"'
 above=server.h
-for folder in admin gateway peer services rpc backend access protocol async http net; do
+for folder in admin gateway peer services rpc backend access async port protocol; do
   plant "kv/api/$folder/a.h" "#include \"kv/api/$above\""
   above=$folder/a.h
 done
@@ -76,8 +76,8 @@ plant kv/config/a.h '#include "kv/api/server.h"'
 plant kv/client/a.h '#include "kv/api/protocol/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'
 noticed=$(rules | grep -c -- '<-')
-if [ "$noticed" -ne 25 ]; then
-  echo "of 25 broken includes planted in an empty tree, $noticed were noticed:"
+if [ "$noticed" -ne 24 ]; then
+  echo "of 24 broken includes planted in an empty tree, $noticed were noticed:"
   rules
   exit 1
 fi

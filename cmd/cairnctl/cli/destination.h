@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "kv/compare/members.h"
+#include "kv/etcd/compare/members.h"
 
 namespace cairn::ctl {
 

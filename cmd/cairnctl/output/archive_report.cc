@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/archive/catalog.h"
+#include "kv/recovery/archive/catalog.h"
 
 namespace cairn::ctl {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/archive/verify.h"
 #include "kv/model/stamp.h"
+#include "kv/recovery/archive/verify.h"
 
 namespace cairn::ctl {
 

@@ -9,7 +9,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/admin/metrics_text.h"
 #include "kv/api/admin/status_page.h"
-#include "kv/api/http/gzip.h"
+#include "kv/api/port/http/gzip.h"
 #include "kv/api/protocol/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"

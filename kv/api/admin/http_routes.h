@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "kv/api/backend/backend.h"
-#include "kv/api/http/http_server.h"
+#include "kv/api/port/http/http_server.h"
 
 namespace cairn::kv::api {
 

@@ -8,8 +8,8 @@
 
 #include "kv/api/admin/http_routes.h"
 #include "kv/api/backend/backend.h"
-#include "kv/api/http/http_server.h"
-#include "kv/api/net/acceptor.h"
+#include "kv/api/port/http/http_server.h"
+#include "kv/api/port/net/acceptor.h"
 
 namespace cairn::kv::api {
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string_view>
 
-#include "kv/api/http/http_response.h"
+#include "kv/api/port/http/http_response.h"
 
 namespace cairn::kv::api {
 

@@ -2,7 +2,7 @@
 
 #include <atomic>
 
-#include "kv/api/net/event_loop.h"
+#include "kv/api/port/net/event_loop.h"
 
 namespace cairn::kv::api {
 

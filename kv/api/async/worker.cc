@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "kv/api/net/batch_scheduling.h"
+#include "kv/api/port/net/batch_scheduling.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/api/net/listen_address.h"
+#include "kv/api/port/net/listen_address.h"
 #include "kv/model/stamp.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/transport/peer_url.h"

@@ -7,7 +7,7 @@
 
 #include "kv/api/gateway/gateway_json.h"
 #include "kv/api/gateway/gateway_json_stream.h"
-#include "kv/api/http/http_exchange.h"
+#include "kv/api/port/http/http_exchange.h"
 #include "kv/api/rpc/poller.h"
 
 namespace cairn::kv::api {

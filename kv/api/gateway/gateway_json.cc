@@ -16,7 +16,7 @@
 #include "etcd/v3election.pb.h"
 #include "etcd/v3lock.pb.h"
 #include "kv/api/gateway/gateway_prune.h"
-#include "kv/api/http/http_response.h"
+#include "kv/api/port/http/http_response.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/net/batch_scheduling.h"
+#include "kv/api/port/net/batch_scheduling.h"
 #include "raft/base/assert.h"
 #include "raft/replica/runtime/inline_executor.h"
 

@@ -11,7 +11,7 @@
 
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
-#include "kv/api/http2/http2_server.h"
+#include "kv/api/port/http2/http2_server.h"
 #include "kv/api/rpc/completion_pacer.h"
 #include "kv/api/rpc/raft_batcher.h"
 #include "kv/api/rpc/round_interval.h"

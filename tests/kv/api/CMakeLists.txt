@@ -1,8 +1,8 @@
 cairn_library(cairn_raw_client SOURCES raw_client.cc DEPS cairn_base ${CAIRN_NGHTTP2})
 target_include_directories(cairn_raw_client SYSTEM PRIVATE ${CAIRN_NGHTTP2_INCLUDE})
-add_subdirectory(net)
-add_subdirectory(http)
-add_subdirectory(http2)
+add_subdirectory(port/net)
+add_subdirectory(port/http)
+add_subdirectory(port/http2)
 
 cairn_test(kv_api_test
   SOURCES admin/http_test.cc fake_group.cc fake_hub.cc fake_store.cc gateway/gateway_json_test.cc

@@ -15,7 +15,7 @@
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
 #include "raft/replica/reconcile.h"
-#include "tests/kv/backup/backup_in_memory.h"
+#include "tests/kv/recovery/backup/backup_in_memory.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::node {

@@ -6,7 +6,7 @@
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/history/cluster_timeline.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
-#include "kv/archive/archive_reader.h"
+#include "kv/recovery/archive/archive_reader.h"
 
 namespace cairn::ctl {
 

@@ -7,8 +7,8 @@
 
 #include "cmd/cairnctl/commands/history/key_selection.h"
 #include "etcd/kv.pb.h"
-#include "kv/archive/archive_reader.h"
 #include "kv/model/moment.h"
+#include "kv/recovery/archive/archive_reader.h"
 
 namespace cairn::ctl {
 

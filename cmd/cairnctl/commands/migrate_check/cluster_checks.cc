@@ -5,7 +5,7 @@
 #include <set>
 
 #include "cmd/cairnctl/commands/migrate_check/checks.h"
-#include "kv/compare/choice.h"
+#include "kv/etcd/compare/choice.h"
 
 namespace cairn::ctl {
 namespace {

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/compare/rows.h"
+#include "kv/etcd/compare/rows.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/compare/comparison.h"
+#include "kv/etcd/compare/comparison.h"
 #include "kv/telemetry/diagnosis/finding.h"
 
 namespace cairn::ctl {

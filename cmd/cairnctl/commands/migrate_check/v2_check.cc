@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/commands/migrate_check/checks.h"
-#include "kv/objects/s3/http_client.h"
+#include "kv/recovery/objects/s3/http_client.h"
 
 namespace cairn::ctl {
 namespace {

@@ -5,7 +5,7 @@
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/archive_report.h"
-#include "kv/archive/catalog.h"
+#include "kv/recovery/archive/catalog.h"
 
 namespace cairn::ctl {
 namespace {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
-#include "kv/archive/find_target.h"
-#include "kv/archive/restore.h"
+#include "kv/recovery/archive/find_target.h"
+#include "kv/recovery/archive/restore.h"
 
 namespace cairn::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/auth/change.h"
 #include "kv/client/auth.h"
-#include "kv/compare/comparison.h"
+#include "kv/etcd/compare/comparison.h"
 #include "kv/model/key_intervals.h"
 #include "raft/base/status.h"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "kv/client/client.h"
-#include "kv/compare/members.h"
-#include "kv/migrate/progress.h"
+#include "kv/etcd/compare/members.h"
+#include "kv/etcd/format/progress.h"
 
 namespace cairn::ctl {
 

@@ -3,7 +3,7 @@
 #include <absl/strings/str_split.h>
 
 #include "cmd/cairnctl/cli/command_context.h"
-#include "kv/compare/members.h"
+#include "kv/etcd/compare/members.h"
 
 namespace cairn::ctl {
 

@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/table.h"
-#include "kv/migrate/etcd_source.h"
+#include "kv/etcd/format/etcd_source.h"
 #include "kv/store/crc32c.h"
 #include "raft/base/status.h"
 

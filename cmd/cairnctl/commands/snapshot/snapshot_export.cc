@@ -8,7 +8,7 @@
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/migrate/export_backup.h"
+#include "kv/etcd/format/export_backup.h"
 
 namespace cairn::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/backup/sha256.h"
+#include "kv/recovery/backup/sha256.h"
 
 namespace cairn::ctl {
 

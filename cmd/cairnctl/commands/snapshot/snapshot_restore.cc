@@ -9,9 +9,9 @@
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
 #include "kv/datadir/restored_directory.h"
-#include "kv/migrate/backup_label.h"
-#include "kv/migrate/etcd_source.h"
-#include "kv/migrate/import_store.h"
+#include "kv/etcd/format/backup_label.h"
+#include "kv/etcd/format/etcd_source.h"
+#include "kv/etcd/format/import_store.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 

@@ -4,8 +4,8 @@
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/backup/backup_reader.h"
-#include "kv/migrate/etcd_source.h"
+#include "kv/etcd/format/etcd_source.h"
+#include "kv/recovery/backup/backup_reader.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

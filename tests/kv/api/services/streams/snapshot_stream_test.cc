@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
-#include "kv/backup/backup_reader.h"
-#include "kv/backup/sha256.h"
+#include "kv/recovery/backup/backup_reader.h"
+#include "kv/recovery/backup/sha256.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/kv/api/raw_client.h"
-#include "tests/kv/backup/backup_in_memory.h"
-#include "tests/kv/backup/fake_image.h"
+#include "tests/kv/recovery/backup/backup_in_memory.h"
+#include "tests/kv/recovery/backup/fake_image.h"
 
 namespace cairn::kv::api {
 namespace {

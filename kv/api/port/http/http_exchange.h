@@ -1,0 +1,69 @@
+#pragma once
+
+#include <absl/functional/any_invocable.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "kv/api/port/http/http_body.h"
+#include "kv/api/port/http/http_request.h"
+#include "kv/api/port/http/http_response.h"
+#include "kv/api/port/net/event_loop.h"
+
+namespace cairn::kv::api {
+
+// A handle for responding to one request: call Respond() once, or Begin(), any number of Write()s and End().
+// Usable from any thread. May outlive the connection and the server, and then does nothing.
+class HttpExchange {
+ public:
+  // Receives the calls of an exchange on the connection's thread, but TakeOver() on the handler's.
+  class Sink {
+   public:
+    virtual ~Sink() = default;
+    virtual void TakeOver(absl::AnyInvocable<void()> on_disconnect) = 0;
+    virtual void Respond(HttpResponse response) = 0;
+    virtual void Begin(const HttpResponse& head) = 0;
+    virtual void Write(std::string piece, std::shared_ptr<const void> keep,
+                       absl::AnyInvocable<void()> on_written) = 0;
+    virtual void End(std::string last_piece) = 0;
+    virtual void Read(absl::AnyInvocable<void(HttpBody)>&& /*on_message*/) {}
+    [[nodiscard]] virtual std::uint64_t request_number() const = 0;
+  };
+
+  HttpExchange(std::shared_ptr<EventLoop::Inbox> inbox, std::weak_ptr<Sink> connection,
+               std::uint64_t request_number)
+      : inbox_(std::move(inbox)), connection_(std::move(connection)), request_number_(request_number) {}
+
+  // Exempts a long-running request from the handler timeout and the connection limit. `on_disconnect` runs on
+  // the connection's thread if the client disconnects early. REQUIRES: called in the handler, before
+  // responding.
+  void TakeOver(absl::AnyInvocable<void()> on_disconnect) const;
+
+  void Respond(HttpResponse response) const;
+  // Starts a chunked response; `head.body` is ignored.
+  void Begin(HttpResponse head) const;
+  // Writes one chunk. `on_written` runs on the connection's thread once the kernel has accepted all of it;
+  // the next Write() must wait for that.
+  void Write(std::string piece, std::shared_ptr<const void> keep,
+             absl::AnyInvocable<void()> on_written) const;
+  void End(std::string last_piece) const;
+  // Gets the next message of a WebSocket, on the connection's thread. Each line of the response is a message
+  // too.
+  void Read(absl::AnyInvocable<void(HttpBody)> on_message) const;
+
+ private:
+  // Runs `action` on the connection's thread, unless the connection has closed or begun another request.
+  void Dispatch(absl::AnyInvocable<void(Sink&)> action) const;
+
+  std::shared_ptr<EventLoop::Inbox> inbox_;
+  std::weak_ptr<Sink> connection_;
+  std::uint64_t request_number_;
+};
+
+// On the server's thread; must not block. If it keeps `exchange`, the connection waits for it.
+using HttpHandler = std::function<void(const HttpRequest& request, HttpBody body, HttpExchange exchange)>;
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+
+#include "kv/api/port/http/http_access.h"
+#include "kv/api/port/http/http_request.h"
+
+namespace cairn::kv::api {
+
+// The limits and timeouts of an HttpServer.
+struct HttpServerOptions {
+  HttpAccess access = {};
+  // Excludes connections taken over. At the limit, a new connection evicts the longest idle one.
+  std::size_t max_connections = 4096;
+  // The total that those connections may buffer: input, request heads, and responses without `keep`. Above
+  // it, the largest are closed. An idle connection buffers nothing.
+  std::size_t max_buffered_bytes = 64 << 20;
+  // Selects the requests whose body the handler gets, and which may open a WebSocket. Other bodies are
+  // discarded; all of them if null.
+  std::function<bool(const HttpRequest& request)> keeps_body = nullptr;
+  std::size_t max_body_bytes = 4 << 20;
+  // Above this total, only one large body at a time is read.
+  std::size_t max_all_bodies_bytes = 64 << 20;
+  // Between requests. Longer than clients keep idle connections (Go: 90 s), so that they close first.
+  std::chrono::milliseconds idle_timeout = std::chrono::minutes(10);
+  std::chrono::milliseconds read_deadline = std::chrono::seconds(10);   // For one head.
+  std::chrono::milliseconds body_deadline = std::chrono::seconds(30);   // For one body.
+  std::chrono::milliseconds write_deadline = std::chrono::seconds(30);  // For one response.
+  // For a response or chunk of at least `large_bytes`; restarts with each MiB written. Smaller chunks have no
+  // timeout.
+  std::chrono::milliseconds large_write_deadline = std::chrono::seconds(60);
+  std::size_t large_bytes = 64 << 10;
+  std::chrono::milliseconds handler_deadline = std::chrono::seconds(15);
+};
+
+}  // namespace cairn::kv::api

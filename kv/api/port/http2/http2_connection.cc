@@ -1,0 +1,387 @@
+#include "kv/api/port/http2/http2_connection.h"
+
+#include <utility>
+
+#include "kv/api/port/http2/grpc_framing.h"
+#include "kv/api/port/http2/grpc_stream.h"
+#include "kv/api/port/http2/http_stream.h"
+#include "raft/base/assert.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// A turn ends after 128 small requests, or as many bytes.
+constexpr std::size_t kTurnCost = raft::CostOf(0, 128);
+constexpr int kWritesPerTurn = 4;
+// A client is not read while this many frames wait for it.
+constexpr std::size_t kMaxUnsentFrames = 1024;
+// Up to this size, a head that is too large fails only its request.
+constexpr std::size_t kMaxDecodedHeadBytes = 4 * RequestHead::kMaxBytes;
+
+// etcd's defaults.
+constexpr std::chrono::hours kIdleBeforePing{2};
+constexpr std::chrono::seconds kPingTimeout{20};
+
+constexpr std::chrono::seconds kLastResponsesTimeout{30};
+constexpr std::chrono::seconds kGoawayReadTimeout{1};
+constexpr std::string_view kGoawayPing = "shutdown";
+constexpr std::size_t kFrameHeaderBytes = 9;
+
+std::string_view AsText(const std::uint8_t* bytes, std::size_t size) {
+  return {reinterpret_cast<const char*>(bytes), size};
+}
+const std::uint8_t* AsOctets(std::string_view text) {
+  return reinterpret_cast<const std::uint8_t*>(text.data());
+}
+Http2Connection& ConnectionAt(void* user_data) { return *static_cast<Http2Connection*>(user_data); }
+
+bool CarriesStream(const nghttp2_frame_hd& frame) {
+  return frame.type == NGHTTP2_HEADERS || frame.type == NGHTTP2_DATA;
+}
+bool EndsStream(const nghttp2_frame_hd& frame) {
+  return CarriesStream(frame) && (frame.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+}
+
+}  // namespace
+
+const nghttp2_session_callbacks& Http2Connection::Callbacks() {
+  using Octets = const std::uint8_t*;
+  static const nghttp2_session_callbacks* const callbacks = [] {
+    nghttp2_session_callbacks* made = nullptr;
+    const int result = nghttp2_session_callbacks_new(&made);
+    CAIRN_ASSERT(result == 0, "{}", nghttp2_strerror(result));
+    nghttp2_session_callbacks_set_on_begin_frame_callback(
+        made, [](nghttp2_session*, const nghttp2_frame_hd* frame, void* self) {
+          ConnectionAt(self).CountFrame(*frame);
+          return 0;
+        });
+    nghttp2_session_callbacks_set_on_header_callback(
+        made, [](nghttp2_session*, const nghttp2_frame*, Octets name, std::size_t name_size, Octets value,
+                 std::size_t value_size, std::uint8_t, void* self) {
+          return ConnectionAt(self).OnHeader(AsText(name, name_size), AsText(value, value_size));
+        });
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
+        made, [](nghttp2_session*, std::uint8_t, StreamId id, Octets bytes, std::size_t size, void* self) {
+          ConnectionAt(self).OnData(id, AsText(bytes, size));
+          return 0;
+        });
+    nghttp2_session_callbacks_set_on_frame_recv_callback(
+        made, [](nghttp2_session*, const nghttp2_frame* frame, void* self) {
+          ConnectionAt(self).OnFrame(*frame);
+          return 0;
+        });
+    nghttp2_session_callbacks_set_send_data_callback(
+        made,
+        [](nghttp2_session*, nghttp2_frame* frame, Octets header, std::size_t size, nghttp2_data_source*,
+           void* self) { return ConnectionAt(self).AppendDataFrame(frame->hd.stream_id, header, size); });
+    nghttp2_session_callbacks_set_on_frame_send_callback(
+        made, [](nghttp2_session*, const nghttp2_frame* frame, void* self) {
+          ConnectionAt(self).OnFrameSent(frame->hd);
+          return 0;
+        });
+    nghttp2_session_callbacks_set_on_stream_close_callback(
+        made, [](nghttp2_session* session, StreamId id, std::uint32_t, void*) {
+          if (Http2Stream* const stream = Http2Stream::Find(session, id)) stream->MarkClosed();
+          return 0;
+        });
+    return made;
+  }();
+  return *callbacks;
+}
+
+Http2Connection::Http2Connection(Http2Loop& loop, AcceptedConnection accepted)
+    : loop_(loop),
+      socket_(std::move(accepted.socket)),
+      serves_http_(accepted.serves_http),
+      first_bytes_(std::move(accepted.first_bytes)),
+      client_(ClientConnection::Make(socket_->address(), this)),
+      session_(loop.port, loop.grants, Callbacks(), this, [this] { Wake(); }),
+      limits_(loop.port.ping_interval_min),
+      close_at_(last_read_ + loop.port.settings_timeout) {
+  client_->common_name = socket_->CommonName();
+  ++loop.port.connections;
+}
+
+// --- Frames ---
+
+void Http2Connection::CountFrame(const nghttp2_frame_hd& frame) {
+  if (frame.type == NGHTTP2_HEADERS) head_.Clear();
+  if (frame.type == NGHTTP2_RST_STREAM && !limits_.AllowReset(last_read_)) violation_ = "too_many_resets";
+  if (frame.type == NGHTTP2_SETTINGS) {
+    if (!limits_.AllowSettings(last_read_)) violation_ = "too_many_settings";
+  } else if (frame.type == NGHTTP2_PRIORITY || (frame.length == 0 && !EndsStream(frame))) {
+    if (!limits_.AllowEmptyFrame(last_read_)) violation_ = "too_many_empty_frames";
+  }
+}
+
+int Http2Connection::OnHeader(std::string_view name, std::string_view value) {
+  head_.Add(name, value);
+  if (head_.bytes() > kMaxDecodedHeadBytes) violation_ = "headers_too_large";
+  return violation_.empty() ? 0 : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+}
+
+void Http2Connection::OnData(StreamId id, std::string_view bytes) {
+  // Only streams apply backpressure, so that one cannot block the others.
+  nghttp2_session_consume_connection(session_.get(), bytes.size());
+  if (Http2Stream* const stream = Http2Stream::Find(session_.get(), id)) stream->Receive(bytes);
+}
+
+void Http2Connection::OnFrame(const nghttp2_frame& frame) {
+  if (frame.hd.type == NGHTTP2_SETTINGS) return OnSettings(frame.hd);
+  if (frame.hd.type == NGHTTP2_PING) return OnPing(frame.ping);
+  if (!CarriesStream(frame.hd)) return;
+  if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST)
+    OpenStream(frame.hd.stream_id);
+  head_.Clear();
+  Http2Stream* const stream = Http2Stream::Find(session_.get(), frame.hd.stream_id);
+  if (stream == nullptr) return;
+  if (EndsStream(frame.hd)) stream->EndInput();
+  stream->ScheduleInput();
+}
+
+void Http2Connection::OnSettings(const nghttp2_frame_hd& frame) {
+  has_settings_ = true;
+  if ((frame.flags & NGHTTP2_FLAG_ACK) == 0) return;
+  for (const auto& [id, stream] : streams_) stream->ScheduleInput();  // Their windows may have shrunk.
+}
+
+void Http2Connection::OnPing(const nghttp2_ping& ping) {
+  if ((ping.hd.flags & NGHTTP2_FLAG_ACK) == 0) {
+    if (!limits_.AllowPing(last_read_)) violation_ = "too_many_pings";  // Clients look for this text.
+  } else if (AsText(ping.opaque_data, sizeof(ping.opaque_data)) == kGoawayPing &&
+             std::exchange(awaits_goaway_ack_, false)) {
+    SubmitGoaway(NGHTTP2_NO_ERROR, "");
+  }
+}
+
+void Http2Connection::OpenStream(StreamId id) {
+  // nghttp2 1.52 opens streams until the GOAWAY is written. Their client retries them, so they must not run.
+  if (last_stream_chosen_ || session_.IsOverBudget()) {
+    nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
+  } else if (IsGrpcContentType(head_.Find("content-type")) && head_.Find(":method") == "POST") {
+    had_grpc_ = true;
+    streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
+  } else {
+    const HttpStreamOrigin origin{
+        .loop = loop_.events, .address = client_->address, .serves_http = serves_http_};
+    had_http_ = true;
+    streams_.emplace(id, MakeHttpStream(session_, id, head_, origin));
+  }
+}
+
+int Http2Connection::AppendDataFrame(StreamId id, const std::uint8_t* header, std::size_t bytes) {
+  Http2Stream* const stream = Http2Stream::Find(session_.get(), id);
+  CAIRN_ASSERT(stream != nullptr, "stream {} has just offered this frame", id);
+  loop_.output += AsText(header, kFrameHeaderBytes);
+  stream->MoveOutputTo(loop_.output, bytes);
+  return loop_.output.size() < Socket::kWriteBytes ? 0 : NGHTTP2_ERR_PAUSE;
+}
+
+void Http2Connection::OnFrameSent(const nghttp2_frame_hd& frame) {
+  if (CarriesStream(frame)) limits_.OnResponseSent();
+  // nghttp2 sends pings first, so this one must not be queued together with the GOAWAY.
+  if (frame.type == NGHTTP2_GOAWAY && awaits_goaway_ack_)
+    nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, AsOctets(kGoawayPing));
+  if (!EndsStream(frame)) return;
+  if (Http2Stream* const stream = Http2Stream::Find(session_.get(), frame.stream_id)) stream->OnEndSent();
+}
+
+// --- Turns ---
+
+void Http2Connection::Wake() {
+  if (!closed() && !std::exchange(has_turn_, true)) loop_.turns.push_back(shared_from_this());
+}
+
+void Http2Connection::TakeTurn() {
+  if (socket_->failed()) return Close();
+  Receive();
+  if (state_ == State::kOpen) Send();
+  DestroyClosedStreams();
+  if (socket_->failed()) return Close();
+  has_turn_ = false;
+  AwaitSocket();
+  if (MayRead() || has_more_output_ || !session_.readable.empty() || !session_.written.empty()) Wake();
+}
+
+bool Http2Connection::MayRead() const {
+  return readable_ && (state_ != State::kOpen ||
+                       nghttp2_session_get_outbound_queue_size(session_.get()) < kMaxUnsentFrames);
+}
+
+Http2Stream* Http2Connection::TakeNext(std::deque<StreamId>& queue) {
+  const StreamId id = queue.front();
+  queue.pop_front();
+  return Http2Stream::Find(session_.get(), id);
+}
+
+// The socket is read only when all that came before is delivered.
+void Http2Connection::Receive() {
+  if (!first_bytes_.empty()) Parse(std::exchange(first_bytes_, {}));
+  for (std::size_t cost = 0; cost < kTurnCost && !closed();) {
+    if (!session_.readable.empty()) {
+      Http2Stream* const stream = TakeNext(session_.readable);
+      cost += raft::CostOf(stream != nullptr ? stream->DeliverInput() : 0, 1);
+      continue;
+    }
+    if (!MayRead()) return;
+    const std::string_view bytes = ReadSome();
+    cost += raft::CostOf(bytes.size(), 1);
+    Parse(bytes);
+  }
+}
+
+std::string_view Http2Connection::ReadSome() {
+  const ReadResult read = socket_->Read(loop_.input);
+  if (read.closed()) Close();
+  // After a short read the loop reports any more input, which saves a system call.
+  readable_ = read.bytes >= loop_.input.size() / 2 || socket_->has_buffered_input();
+  return {loop_.input.data(), read.bytes};
+}
+
+void Http2Connection::Parse(std::string_view bytes) {
+  if (state_ != State::kOpen || bytes.empty()) return;
+  last_read_ = Clock::now();
+  const ssize_t result = nghttp2_session_mem_recv(session_.get(), AsOctets(bytes), bytes.size());
+  if (has_settings_) close_at_ = Clock::time_point::max();
+  if (result >= 0 && violation_.empty()) return;
+  if (result >= 0) {
+    SubmitGoaway(NGHTTP2_ENHANCE_YOUR_CALM, violation_);
+    WriteBatch();
+  }
+  Linger(kGoawayReadTimeout);
+}
+
+void Http2Connection::Send() {
+  session_.ShrinkWindowIfCongested();
+  DeliverWritten();
+  has_more_output_ = !loop_.output_held && !socket_->blocked();
+  for (int i = 0; i < kWritesPerTurn && has_more_output_; ++i) has_more_output_ = WriteBatch();
+  DestroyClosedStreams();
+  if (state_ != State::kOpen) return;
+  if (nghttp2_session_want_write(session_.get()) != 0) {
+    has_more_output_ = !loop_.output_held && !socket_->blocked();
+  } else if (nghttp2_session_want_read(session_.get()) == 0) {
+    Linger(kLastResponsesTimeout);
+  }
+}
+
+bool Http2Connection::WriteBatch() {
+  std::string& output = loop_.output;
+  output.clear();
+  while (output.size() < Socket::kWriteBytes) {
+    const std::uint8_t* frame = nullptr;
+    const ssize_t size = nghttp2_session_mem_send(session_.get(), &frame);
+    if (size < 0) {
+      Close();
+      return false;
+    }
+    if (size > 0) {
+      output += AsText(frame, static_cast<std::size_t>(size));
+      continue;
+    }
+    if (session_.written.empty()) break;
+    DeliverWritten();
+  }
+  socket_->Write(output);
+  return output.size() >= Socket::kWriteBytes && !socket_->blocked() && !socket_->failed();
+}
+
+void Http2Connection::DeliverWritten() {
+  while (!session_.written.empty()) {
+    if (Http2Stream* const stream = TakeNext(session_.written)) stream->DeliverWritten();
+  }
+}
+
+void Http2Connection::AwaitSocket() {
+  if (!readable_ && !std::exchange(awaits_readable_, true)) {
+    socket_->AwaitReadable([self = shared_from_this()] {
+      self->awaits_readable_ = false;
+      self->readable_ = true;
+      self->Wake();
+    });
+  }
+  if (socket_->blocked() && !std::exchange(awaits_flush_, true)) {
+    socket_->AwaitFlushed([self = shared_from_this()] {
+      self->awaits_flush_ = false;
+      self->Wake();
+    });
+  }
+}
+
+void Http2Connection::Tick(Clock::time_point now) {
+  if (now >= close_at_) return Close();
+  if (state_ != State::kOpen) return;
+  session_.RestoreWindowIfRelaxed();
+  if (session_.DetectStall()) {
+    for (const auto& [id, stream] : streams_) {
+      if (stream->awaits_grant()) stream->ScheduleInput();
+    }
+  }
+  if (now - last_read_ >= kIdleBeforePing && close_at_ == Clock::time_point::max()) {
+    nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, nullptr);
+    close_at_ = now + kPingTimeout;
+    Wake();
+  }
+  if (now < session_.earliest_deadline) return;
+  session_.earliest_deadline = Clock::time_point::max();
+  for (const auto& [id, stream] : streams_) stream->CheckDeadline(now);
+}
+
+// --- Closing ---
+
+// RFC 9113 §6.8: the first GOAWAY allows every stream, and the second follows a round trip later.
+void Http2Connection::BeginGoaway() {
+  if (state_ != State::kOpen) return;
+  awaits_goaway_ack_ = true;
+  nghttp2_submit_shutdown_notice(session_.get());
+  Wake();
+}
+
+void Http2Connection::CloseIdle() {
+  SubmitGoaway(NGHTTP2_NO_ERROR, "");
+  WriteBatch();
+  Linger(kGoawayReadTimeout);
+}
+
+void Http2Connection::SubmitGoaway(std::uint32_t error_code, std::string_view reason) {
+  last_stream_chosen_ = true;
+  nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE,
+                        nghttp2_session_get_last_proc_stream_id(session_.get()), error_code, AsOctets(reason),
+                        reason.size());
+}
+
+void Http2Connection::DestroyClosedStreams() {
+  while (!session_.closed.empty()) {
+    const auto entry = streams_.extract(session_.closed.back());
+    session_.closed.pop_back();
+    entry.mapped()->OnClosed();
+  }
+  session_.PublishMemory();
+}
+
+void Http2Connection::CloseStreams() {
+  for (const auto& [id, stream] : streams_) stream->MarkClosed();
+  DestroyClosedStreams();
+  session_.readable.clear();
+  session_.written.clear();
+  has_more_output_ = false;
+}
+
+// Closing with unread input would reset the connection, and the client could lose responses.
+void Http2Connection::Linger(Clock::duration timeout) {
+  if (state_ != State::kOpen) return;
+  state_ = State::kLingering;
+  close_at_ = Clock::now() + timeout;
+  CloseStreams();
+  socket_->EndOutput();
+  Wake();
+}
+
+void Http2Connection::Close() {
+  if (std::exchange(state_, State::kClosed) == State::kClosed) return;
+  CloseStreams();
+  socket_->Close();
+  --loop_.port.connections;
+}
+
+}  // namespace cairn::kv::api

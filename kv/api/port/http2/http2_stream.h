@@ -1,0 +1,98 @@
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "kv/api/port/http2/http2_session.h"
+#include "kv/api/port/http2/output_queue.h"
+
+namespace cairn::kv::api {
+
+// One request and its response: flow control, output and closing. Its connection owns it, and destroys it
+// after OnClosed(). Internal to kv/api/port/http2.
+class Http2Stream {
+ public:
+  using Clock = Http2Session::Clock;
+
+  // Null for a stream that is closed or was refused.
+  static Http2Stream* Find(nghttp2_session* session, Http2Session::StreamId id);
+
+  virtual ~Http2Stream();
+  Http2Stream(const Http2Stream&) = delete;
+  Http2Stream& operator=(const Http2Stream&) = delete;
+
+  // --- From nghttp2's callbacks: these run no handler ---
+
+  void Receive(std::string_view bytes);
+  void EndInput() { input_ended_ = true; }
+  void ScheduleInput();
+  void MoveOutputTo(std::string& out, std::size_t bytes);
+  void OnEndSent();
+  void MarkClosed();
+
+  // --- From the connection's turn ---
+
+  std::size_t DeliverInput();  // Returns the bytes that it has processed.
+  void DeliverWritten();
+  [[nodiscard]] bool awaits_grant() const { return grant_.waiting(); }
+  void CheckDeadline(Clock::time_point now);
+  virtual void OnClosed() = 0;
+
+ protected:
+  Http2Stream(Http2Session& session, Http2Session::StreamId id, std::size_t head_bytes);
+
+  virtual void OnData(std::string_view bytes) = 0;  // Inside nghttp2.
+  virtual std::size_t OnInput() = 0;
+  virtual void OnWritten() = 0;
+  virtual void OnDeadline() = 0;
+  virtual bool MaybeSubmitTrailers() { return false; }
+
+  static nghttp2_nv Field(std::string_view name, std::string_view value);
+  static nghttp2_nv StaticField(std::string_view name, std::string_view value);  // Not copied.
+
+  [[nodiscard]] bool RequestGrant(std::size_t bytes);  // If false, OnInput() runs again later.
+  // Lets the client send `needed` more bytes, and tops its window up, less what is `buffered`.
+  void OpenWindow(std::size_t needed, std::size_t buffered);
+  void SetBufferBytes(std::size_t bytes);
+  void SetDeadline(Clock::time_point deadline);
+
+  enum class Body : bool { kNone, kFollows };
+  void SendHead(std::span<const nghttp2_nv> fields, Body body);
+  void Send(std::string_view prefix, std::span<Bytes> pieces);  // OnWritten() follows.
+  void EndOutput();
+  void Reset(std::uint32_t error_code);
+
+  [[nodiscard]] Http2Session& session() { return session_; }
+  [[nodiscard]] Http2Session::StreamId id() const { return id_; }
+  [[nodiscard]] GrantQueue::Grant& grant() { return grant_; }
+  [[nodiscard]] bool input_ended() const { return input_ended_; }
+  [[nodiscard]] bool head_sent() const { return head_sent_; }
+  [[nodiscard]] bool writable() const { return !output_ended_ && !closed_; }
+  [[nodiscard]] std::size_t unsent() const { return output_.size(); }
+  [[nodiscard]] bool end_sent() const { return end_sent_; }
+
+ private:
+  static ssize_t NextFrame(nghttp2_session* session, std::int32_t id, std::uint8_t* buffer, std::size_t limit,
+                           std::uint32_t* flags, nghttp2_data_source* source, void* user_data);
+  void Resume();
+  void ScheduleWritten();
+
+  Http2Session& session_;
+  const Http2Session::StreamId id_;
+  const std::size_t fixed_bytes_;
+  std::size_t buffer_bytes_ = 0;
+  Clock::time_point deadline_ = Clock::time_point::max();
+  OutputQueue output_;
+  bool input_scheduled_ = false;
+  bool input_ended_ = false;
+  bool head_sent_ = false;
+  bool writing_ = false;   // OnWritten() is due once the output is empty.
+  bool deferred_ = false;  // nghttp2 asks for no data until it is resumed.
+  bool output_ended_ = false;
+  bool trailers_submitted_ = false;
+  bool end_sent_ = false;
+  bool closed_ = false;
+  GrantQueue::Grant grant_{session_.share(), [this] { ScheduleInput(); }};
+};
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,111 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <list>
+#include <memory>
+#include <string>
+#include <thread>
+#include <unordered_map>
+#include <vector>
+
+#include "kv/api/port/net/handshake_thread.h"
+#include "kv/api/port/net/listen_address.h"
+#include "kv/api/port/net/tls_relay.h"
+#include "raft/base/unique_fd.h"
+
+namespace cairn::kv::api {
+
+// The listening sockets of the client or peer port. One thread accepts connections, detects their protocol,
+// and passes each to its server with the bytes read so far. Until then a connection is "half-open": it has a
+// deadline, and at the limit the oldest is closed, so that a flood of idle connections cannot lock clients
+// out. TLS connections go through a HandshakeThread, which does the same after decryption.
+class Acceptor {
+ public:
+  struct Options {
+    std::vector<ListenAddress> listen;
+    std::size_t max_half_open = 1024;
+    std::chrono::milliseconds half_open_deadline = std::chrono::seconds(10);
+    // A connection whose descriptor is at least this number is closed at once. The remaining descriptors are
+    // reserved for the log, the store and the peers.
+    int max_descriptor = std::numeric_limits<int>::max();
+    std::size_t tls_threads = 1;
+    // Called on the acceptor's thread whenever descriptors or memory do not suffice for a connection.
+    std::function<void(const std::string& cause)> on_exhausted = nullptr;
+  };
+  // Called on the acceptor's or a handshake thread; must not block.
+  using Receiver = std::function<void(AcceptedConnection connection)>;
+
+  // Binds all addresses. Unavailable, with address and reason, if one cannot be bound.
+  static absl::StatusOr<std::unique_ptr<Acceptor>> Bind(Options options);
+
+  ~Acceptor();  // Calls Stop().
+
+  // Starts accepting. Once.
+  void Start(Receiver http2, Receiver http1);
+  // The same for a server of the gRPC library. TLS connections are relayed while this object lives.
+  void StartRelayed(std::function<void(UniqueFd plain_socket, const std::string& first_bytes)> http2);
+  // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
+  void Stop();
+
+  // 0 for a unix socket.
+  [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
+
+  // For metrics and tests; thread-safe.
+  [[nodiscard]] std::size_t half_open() const { return half_open_count_.load(std::memory_order_relaxed); }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct HalfOpen {
+    const ListenAddress* listener;
+    UniqueFd socket;
+    std::string bytes;
+    Clock::time_point deadline;
+  };
+
+  explicit Acceptor(Options options) : options_(std::move(options)) {}
+  absl::Status BindOne(const ListenAddress& address);
+  void Run();
+  void AcceptAll(std::size_t listener);
+  absl::Status StartHandshakeThreads();
+  void Admit(const ListenAddress& listener, UniqueFd socket);
+  void Deliver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection);
+  void ReadFirstBytes(int fd);
+  HalfOpen Take(std::list<HalfOpen>::iterator connection);  // Dropping the result closes it.
+  void DropExpired(Clock::time_point now);
+  void SetListening(bool on);
+  [[nodiscard]] int WaitMilliseconds(Clock::time_point now) const;
+
+  const Options options_;
+  std::vector<UniqueFd> listeners_;
+  std::vector<std::uint16_t> ports_;
+  UniqueFd epoll_;
+  UniqueFd stop_event_;
+  Receiver http2_;
+  Receiver http1_;
+  std::thread thread_;
+
+  // Used on the acceptor's thread only. In order of arrival, and thus of deadlines.
+  std::list<HalfOpen> half_open_;
+  std::unordered_map<int, std::list<HalfOpen>::iterator> by_fd_;
+  Clock::time_point resume_at_{};  // When to accept again after running out of descriptors.
+  bool listening_ = false;
+  std::atomic<std::size_t> half_open_count_{0};
+
+  absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.
+  bool stopped_ ABSL_GUARDED_BY(deliver_mu_) = false;
+  std::unique_ptr<TlsRelay> relay_;
+  std::size_t next_handshake_ = 0;
+  std::vector<std::unique_ptr<HandshakeThread>>
+      handshakes_;  // Last, since their threads use the other fields.
+};
+
+}  // namespace cairn::kv::api

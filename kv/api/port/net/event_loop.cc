@@ -1,0 +1,82 @@
+#include "kv/api/port/net/event_loop.h"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <utility>
+
+namespace cairn::kv::api {
+namespace {
+
+constexpr int kMaxReadyJobs = 256;
+constexpr std::chrono::milliseconds kCheckInterval{100};
+constexpr std::chrono::milliseconds kCheckSlice{2};
+
+}  // namespace
+
+void EventLoop::Inbox::Push(Job job) {
+  const absl::MutexLock lock(&mu_);
+  if (loop_ == nullptr) return;
+  loop_->Post([this, job = std::move(job)]() mutable {
+    if (IsOpen()) job();
+  });
+}
+
+void EventLoop::Inbox::Close() {
+  const absl::MutexLock lock(&mu_);
+  loop_ = nullptr;
+}
+
+bool EventLoop::Inbox::IsOpen() {
+  const absl::MutexLock lock(&mu_);
+  return loop_ != nullptr;
+}
+
+EventLoop::EventLoop()
+    : inbox_(std::make_shared<Inbox>(*this)), io_(std::make_unique<boost::asio::io_context>(1)) {
+  // Asio opens its epoll descriptors with the first I/O object, and throws if it cannot. That must happen at
+  // startup, not when a client connects to a process at its descriptor limit.
+  const boost::asio::steady_timer first_io_object(*io_);
+  io_->get_executor().on_work_started();  // An idle loop waits instead of stopping.
+}
+
+EventLoop::~EventLoop() { inbox_->Close(); }
+
+void EventLoop::Post(Job job) { boost::asio::post(*io_, std::move(job)); }
+
+void EventLoop::After(Clock::duration delay, Job job) {
+  const auto timer = std::make_shared<boost::asio::steady_timer>(*io_, delay);
+  timer->async_wait([timer, job = std::move(job)](const boost::system::error_code&) mutable { job(); });
+}
+
+EventLoop::Check EventLoop::AddCheck(Job check) {
+  if (!std::exchange(checks_scheduled_, true)) After(kCheckInterval, [this] { RunChecks(); });
+  return checks_.insert(checks_.end(), std::move(check));
+}
+
+void EventLoop::RemoveCheck(Check check) {
+  if (next_check_ == check) ++next_check_;
+  checks_.erase(check);
+}
+
+void EventLoop::RunChecks() {
+  checks_scheduled_ = !checks_.empty();
+  if (!checks_scheduled_) return;
+  if (next_check_ == checks_.end()) next_check_ = checks_.begin();
+  const Clock::time_point end = Clock::now() + kCheckSlice;
+  while (next_check_ != checks_.end() && Clock::now() < end) (*next_check_++)();
+  After(next_check_ == checks_.end() ? kCheckInterval : kCheckSlice / 2, [this] { RunChecks(); });
+}
+
+void EventLoop::RunOne() { io_->run_one(); }
+
+bool EventLoop::RunOneUntil(Clock::time_point deadline) { return io_->run_one_until(deadline) > 0; }
+
+bool EventLoop::RunReady() {
+  for (int i = 0; i < kMaxReadyJobs; ++i) {
+    if (io_->poll_one() == 0) return false;
+  }
+  return true;
+}
+
+}  // namespace cairn::kv::api

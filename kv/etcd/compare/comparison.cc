@@ -1,0 +1,273 @@
+#include "kv/etcd/compare/comparison.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "kv/etcd/compare/key_pages.h"
+#include "kv/model/errors.h"
+#include "kv/model/text.h"
+#include "raft/base/assert.h"
+#include "raft/base/checksum.h"
+
+namespace cairn::kv::compare {
+namespace {
+
+constexpr std::size_t kMaxExamples = 8;
+// Three readings rule out a single concurrent change. The others are for a row that changes back and forth.
+constexpr int kReadings = 10;
+constexpr int kMaxCompactionsPerPage = 100;
+
+// A member while it is being compared.
+struct Participant {
+  Member* member;
+  std::int64_t latest = 0;    // Its revision at the last read.
+  std::int64_t revision = 0;  // Its keys are read at this one; 0 until that is chosen.
+  KeyPage page = {};          // What it returned last.
+  bool compacted = false;
+  Rows first_reading = {};
+  std::uint64_t fingerprint = 0;  // A sum over its rows that differ among the members.
+  std::uint64_t lease_fingerprint = 0;
+};
+
+std::optional<std::uint64_t> RowOf(const Rows& rows, const std::string& name) {
+  const auto row = rows.find(name);
+  return row == rows.end() ? std::nullopt : std::optional(row->second);
+}
+
+std::string Against(const std::vector<Group>& groups) {
+  std::vector<std::string> names(groups.size());
+  std::ranges::transform(groups, names.begin(), NamesOf);
+  return fmt::to_string(fmt::join(names, " against "));
+}
+
+class MemberComparer {
+ public:
+  MemberComparer(Membership& cluster, const Progress& progress) : cluster_(cluster), progress_(progress) {
+    for (Member& member : cluster.members) {
+      if (member.found() && !member.learner) participants_.push_back({.member = &member});
+    }
+  }
+
+  absl::StatusOr<Comparison> Run() {
+    if (participants_.empty()) return absl::UnavailableError("no voting member of etcd responds");
+    CAIRN_RETURN_IF_ERROR(CompareKeys());
+    for (Participant& each : participants_) each.lease_fingerprint = each.fingerprint;
+    const std::uint64_t key_differences = result_.differences;
+    CAIRN_ASSIGN_OR_RETURN(result_.leases, CompareUnversioned(ReadLeases));
+    result_.lease_differences = result_.differences - key_differences;
+    for (Participant& each : participants_)
+      each.lease_fingerprint = each.fingerprint - each.lease_fingerprint;
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t auth_rows, CompareUnversioned(ReadUsersAndRoles));
+    if (auth_rows > 0 && cluster_.AllKnowAuthStatus())
+      CAIRN_RETURN_IF_ERROR(CompareUnversioned(ReadAuthRevision).status());
+    result_.groups = GroupBy([](const Participant& each) { return each.fingerprint; });
+    result_.lease_groups = GroupBy([](const Participant& each) { return each.lease_fingerprint; });
+    CAIRN_ASSERT(result_.differ() == (result_.differences > 0), "groups={} differences={}",
+                 result_.groups.size(), result_.differences);
+    return result_;
+  }
+
+ private:
+  // Drops the participants for which `read` fails.
+  absl::Status ReadAll(absl::FunctionRef<absl::Status(Participant&, const std::stop_token&)> read) {
+    const auto check = [&] { return progress_("comparing etcd's members", result_.keys, total_keys_); };
+    const auto task = [&](std::size_t i, const std::stop_token& stop) {
+      return read(participants_[i], stop);
+    };
+    CAIRN_ASSIGN_OR_RETURN(const auto results, RunTasks(participants_.size(), check, task));
+    absl::Status failure;
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      participants_[i].member->failure = results[i];
+      failure.Update(results[i]);
+    }
+    std::erase_if(participants_, [](const Participant& each) { return !each.member->failure.ok(); });
+    return participants_.size() < cluster_.majority() || result_.differences > 0 ? failure : absl::OkStatus();
+  }
+
+  absl::Status ReadLatestRevisions() {
+    return ReadAll([](Participant& each, const std::stop_token& stop) {
+      CAIRN_ASSIGN_OR_RETURN(const std::int64_t latest, ReadRevision(each.member->connection, stop));
+      if (latest < std::max<std::int64_t>(1, each.latest))
+        return absl::UnavailableError(
+            fmt::format("the revision of {} fell to {}", NamesOf({each.member}), latest));
+      each.latest = latest;
+      return absl::OkStatus();
+    });
+  }
+
+  // Once a member has reported a revision, a later linearizable read finds every equal member at or above it.
+  // So equal members get the same revision under any load, and one that stays below it has other data.
+  absl::Status ChooseRevisions() {
+    for (Participant& each : participants_) each.revision = 0;
+    std::int64_t wanted = 0;
+    while (std::ranges::count(participants_, 0, &Participant::revision) > 0) {
+      CAIRN_RETURN_IF_ERROR(ReadLatestRevisions());
+      std::int64_t highest = 0;
+      for (const Participant& each : participants_) {
+        if (each.revision == 0) highest = std::max(highest, each.latest);
+      }
+      if (wanted == 0 || highest < wanted) wanted = highest;
+      for (Participant& each : participants_) {
+        if (each.revision == 0 && each.latest >= wanted) each.revision = wanted;
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // After a compaction the scan continues at a newer revision, so that it ends however often etcd compacts.
+  absl::Status ReadPages(const KeyPages& pages) {
+    for (int compactions = 0; compactions < kMaxCompactionsPerPage; ++compactions) {
+      CAIRN_RETURN_IF_ERROR(ReadAll([&](Participant& each, const std::stop_token& stop) {
+        absl::StatusOr<KeyPage> page = pages.Read(each.member->connection, each.revision, stop);
+        each.compacted = MessageOf(page.status()) == MessageOf(errors::Compacted());
+        if (each.compacted) return absl::OkStatus();
+        CAIRN_ASSIGN_OR_RETURN(each.page, std::move(page));
+        return absl::OkStatus();
+      }));
+      if (std::ranges::none_of(participants_, &Participant::compacted)) return absl::OkStatus();
+      CAIRN_RETURN_IF_ERROR(ChooseRevisions());
+    }
+    return absl::UnavailableError("etcd compacts each revision before its members can be compared there");
+  }
+
+  absl::Status CompareKeys() {
+    CAIRN_RETURN_IF_ERROR(ChooseRevisions());
+    for (KeyPages pages; !pages.done();) {
+      CAIRN_RETURN_IF_ERROR(ReadPages(pages));
+      std::vector<KeyPage*> read;
+      for (Participant& each : participants_) read.push_back(&each.page);
+      total_keys_ = std::max(total_keys_, static_cast<std::uint64_t>(read.front()->in_range));
+      pages.Advance(read);
+      for (const std::string& key : RowNames()) {
+        ++result_.keys;
+        result_.key_bytes += key.size();
+        if (Differs(key)) AddDifference(key, "key " + QuotedName(key));
+      }
+    }
+    const std::string name = "the current revision";
+    for (Participant& each : participants_)
+      each.page.rows = {{name, static_cast<std::uint64_t>(each.revision)}};
+    if (Differs(name)) AddDifference(name, name);
+    return absl::OkStatus();
+  }
+
+  // Such state cannot be read at a revision, so a difference counts only if repeated readings are the same.
+  // Returns the number of rows.
+  absl::StatusOr<std::size_t> CompareUnversioned(absl::StatusOr<Rows> (*rows_of)(const Connection&,
+                                                                                 const std::stop_token&)) {
+    const auto read = [&](Participant& each, const std::stop_token& stop) {
+      CAIRN_ASSIGN_OR_RETURN(each.page.rows, rows_of(each.member->connection, stop));
+      return absl::OkStatus();
+    };
+    CAIRN_RETURN_IF_ERROR(ReadAll(read));
+    std::set<std::string> names = RowNames();
+    const std::size_t count = names.size();
+    std::erase_if(names, [&](const std::string& name) { return !Differs(name); });
+    for (Participant& each : participants_) each.first_reading = std::exchange(each.page.rows, {});
+    for (int reading = 1; reading < kReadings && !names.empty(); ++reading) {
+      CAIRN_RETURN_IF_ERROR(ReadAll(read));
+      std::erase_if(names, [&](const std::string& name) { return !Differs(name) || Changed(name); });
+    }
+    for (const std::string& name : names) AddDifference(name, name);
+    return count;
+  }
+
+  [[nodiscard]] std::set<std::string> RowNames() const {
+    std::set<std::string> names;
+    for (const Participant& each : participants_) {
+      for (const auto& row : each.page.rows) names.insert(row.first);
+    }
+    return names;
+  }
+
+  [[nodiscard]] bool Differs(const std::string& name) const {
+    const std::optional<std::uint64_t> first = RowOf(participants_.front().page.rows, name);
+    return std::ranges::any_of(participants_,
+                               [&](const Participant& each) { return RowOf(each.page.rows, name) != first; });
+  }
+
+  [[nodiscard]] bool Changed(const std::string& name) const {
+    return std::ranges::any_of(participants_, [&](const Participant& each) {
+      return RowOf(each.page.rows, name) != RowOf(each.first_reading, name);
+    });
+  }
+
+  void AddDifference(const std::string& name, const std::string& subject) {
+    ++result_.differences;
+    Group missing;
+    for (Participant& each : participants_) {
+      const std::optional<std::uint64_t> row = RowOf(each.page.rows, name);
+      each.fingerprint +=
+          Checksum(row ? fmt::to_string(*row) : "missing", Checksum(fmt::to_string(result_.differences)));
+      if (!row) missing.push_back(each.member);
+    }
+    if (result_.examples.size() == kMaxExamples) return;
+    const auto row_of = [&](const Participant& each) { return RowOf(each.page.rows, name).value_or(0); };
+    result_.examples.push_back(missing.empty()
+                                   ? fmt::format("{} differs ({})", subject, Against(GroupBy(row_of)))
+                                   : fmt::format("{} is missing on {}", subject, NamesOf(missing)));
+  }
+
+  [[nodiscard]] std::vector<Group> GroupBy(absl::FunctionRef<std::uint64_t(const Participant&)> value) const {
+    std::map<std::uint64_t, std::size_t> positions;
+    std::vector<Group> groups;
+    for (const Participant& each : participants_) {
+      const auto [position, added] = positions.emplace(value(each), groups.size());
+      (added ? groups.emplace_back() : groups[position->second]).push_back(each.member);
+    }
+    std::ranges::sort(groups, [](const Group& a, const Group& b) {
+      return a.size() != b.size() ? a.size() > b.size() : a.front() < b.front();
+    });
+    return groups;
+  }
+
+  const Membership& cluster_;
+  const Progress& progress_;
+  std::vector<Participant> participants_;
+  std::uint64_t total_keys_ = 1;
+  Comparison result_;
+};
+
+}  // namespace
+
+std::size_t Comparison::compared() const {
+  std::size_t count = 0;
+  for (const Group& group : groups) count += group.size();
+  return count;
+}
+
+std::string Comparison::Describe() const {
+  return fmt::format(
+      "{}: {}{}", Against(groups), fmt::join(examples, "; "),
+      differences > examples.size() ? fmt::format("; and {} more", differences - examples.size()) : "");
+}
+
+absl::StatusOr<Comparison> CompareMembers(Membership& cluster, const Progress& progress) {
+  return MemberComparer(cluster, progress).Run();
+}
+
+std::string NamesOf(const Group& group) {
+  std::vector<std::string> names;
+  for (const Member* member : group) names.push_back(EscapeUnprintable(member->name));
+  return fmt::to_string(fmt::join(names, ", "));
+}
+
+std::vector<std::string> DescribeLeftOut(const Membership& cluster) {
+  std::vector<std::string> lines;
+  for (const Member& member : cluster.members) {
+    if (member.learner || member.failure.ok()) continue;
+    lines.push_back(
+        EscapeUnprintable(fmt::format("{} was not compared: {}", member.name, MessageOf(member.failure))));
+  }
+  if (!cluster.listed)
+    lines.push_back(
+        fmt::format("a proxy hides the member list, and leads to {} of the members", cluster.members.size()));
+  return lines;
+}
+
+}  // namespace cairn::kv::compare

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kv/etcd/format/backup_label.h"
+#include "kv/etcd/format/bolt_reader.h"
+#include "kv/etcd/format/etcd_schema.h"
+#include "kv/etcd/format/progress.h"
+#include "kv/recovery/backup/backup_reader.h"
+
+namespace cairn::kv::etcd {
+
+// etcd's database: a snapshot file, or member/snap/db of a data directory. One thread.
+class Snapshot {
+ public:
+  // As `etcdctl snapshot status` of 3.4 and 3.5 computes them.
+  struct Summary {
+    std::uint32_t hash = 0;
+    Revision revision = kFirstRevision;
+    std::int64_t rows = 0;  // Total over all buckets.
+    std::uint64_t bytes = 0;
+  };
+
+  // Verifies the trailing SHA-256 if there is one.
+  static absl::StatusOr<Snapshot> Open(std::unique_ptr<BackupBytesInput> input, BackupDigest digest,
+                                       Progress progress);
+
+  [[nodiscard]] Revision compacted() const { return compacted_; }
+  [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
+  [[nodiscard]] const std::string& storage_version() const { return storage_version_; }  // Empty before 3.6.
+  [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
+  [[nodiscard]] const Progress& progress() const { return progress_; }
+  BackupBytesInput& input() { return *input_; }
+  bolt::Reader& file() { return file_; }
+
+  // Visits changes in order, including those left by an unfinished compaction. Returns the current revision.
+  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
+                                       std::string_view step = "reading keys");
+  absl::Status ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit);
+  // Also decodes every change and lease.
+  absl::StatusOr<Summary> Summarize();
+
+  // The error for a row that cannot be decoded.
+  [[nodiscard]] absl::Status InvalidRow(std::string_view bucket, std::string_view key) const;
+
+ private:
+  Snapshot(std::unique_ptr<BackupBytesInput> input, bolt::Reader file, Progress progress)
+      : input_(std::move(input)), file_(std::move(file)), progress_(std::move(progress)) {}
+
+  [[nodiscard]] bool has_digest() const { return input_->size() % kBackupPageBytes == Sha256::kBytes; }
+  absl::Status CheckDigest(BackupDigest digest);
+  absl::Status ReadMetaRow(std::string_view key, std::string_view value);
+
+  std::unique_ptr<BackupBytesInput> input_;
+  bolt::Reader file_;
+  Progress progress_;
+  std::optional<BackupLabel> label_;
+  Revision compacted_ = kNeverCompacted;
+  std::uint64_t consistent_index_ = 0;
+  std::string storage_version_;
+};
+
+// The SHA-256 of the first `bytes` bytes.
+absl::StatusOr<std::string> DigestOfFile(BackupBytesInput& input, std::uint64_t bytes,
+                                         const Progress& progress);
+
+}  // namespace cairn::kv::etcd

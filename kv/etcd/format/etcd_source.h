@@ -1,0 +1,24 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/etcd/format/etcd_snapshot.h"
+
+namespace cairn::kv::etcd {
+
+// The file that marks a data directory whose etcd files cairnd has taken over.
+inline constexpr char kConvertedFile[] = "converted-from-etcd";
+
+// Opens a file with the shared lock that keeps etcd from starting. FailedPrecondition: etcd is using it.
+absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenLocked(const std::string& path);
+
+// Whether `path` is a directory, or a file that starts like a bbolt file.
+bool IsSource(const std::string& path);
+
+// Opens a snapshot file or a data directory, read-only. A directory is rejected unless its database provably
+// holds every acknowledged write. The result holds a lock that keeps etcd from starting on it.
+absl::StatusOr<Snapshot> OpenSource(const std::string& path, BackupDigest digest, const Progress& progress);
+
+}  // namespace cairn::kv::etcd

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/etcd/format/progress.h"
+#include "kv/model/revision.h"
+
+namespace cairn::kv {
+
+// Converts the backup at `path`, in either format, into an etcd snapshot, and returns its revision. Works in
+// a temporary directory beside `output`, which appears only when complete and durable. AlreadyExists if
+// `output` exists.
+absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
+                                      const Progress& progress);
+
+}  // namespace cairn::kv

@@ -1,0 +1,15 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <memory>
+
+#include "kv/recovery/backup/backup_stream.h"
+#include "kv/store/directory/store_directory.h"
+
+namespace cairn::kv {
+
+// Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk.
+absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
+
+}  // namespace cairn::kv

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "kv/etcd/swap/environment.h"
+
+namespace cairn::node::convert {
+
+// Called only if there is something to convert, with the data directory locked.
+using OpenEnvironment = std::function<absl::StatusOr<Environment>()>;
+
+// Converts the data directory if it is etcd's, and checks it if it once was. Returns the directory of the
+// Raft log. May wait indefinitely for a majority. The process may be killed at any point.
+absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
+                                             const OpenEnvironment& open_environment);
+
+}  // namespace cairn::node::convert

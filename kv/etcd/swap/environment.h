@@ -1,0 +1,30 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "kv/api/backend/options.h"
+#include "kv/api/port/net/acceptor.h"
+#include "kv/apply/database.h"
+#include "kv/config/settings.h"
+#include "kv/tls/source.h"
+#include "raft/transport/peer_url.h"
+
+namespace cairn::node::convert {
+
+// The parts of a member's configuration that a conversion uses.
+struct Environment {
+  using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
+
+  kv::ApiOptions api;  // For its listen addresses.
+  kv::DatabaseOptions database;
+  std::shared_ptr<tls::Source> peer_tls;  // May be null.
+  raft::TlsCredentialsFor peer_credentials;
+  std::function<void()> reload_tls;
+  std::function<absl::StatusOr<std::unique_ptr<kv::api::Acceptor>>(AddConnection)> listen_for_peers;
+};
+
+}  // namespace cairn::node::convert

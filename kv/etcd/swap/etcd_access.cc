@@ -1,0 +1,124 @@
+#include "kv/etcd/swap/etcd_access.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "etcd/rpc.pb.h"
+#include "kv/auth/rights.h"
+#include "kv/etcd/format/etcd_wal.h"
+#include "raft/base/status.h"
+
+namespace cairn::node::convert {
+namespace {
+
+// NOLINTBEGIN(misc-no-recursion): protobuf's parser bounds the depth.
+void RemoveUncheckedParts(etcdserverpb::TxnRequest& txn, TxnChecks checks) {
+  const auto unchecked = [&](const etcdserverpb::RequestOp& operation) {
+    return operation.request_case() == etcdserverpb::RequestOp::REQUEST_NOT_SET ||
+           (operation.has_request_txn() && checks < TxnChecks::kNested);
+  };
+  for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
+    branch->erase(std::remove_if(branch->begin(), branch->end(), unchecked), branch->end());
+    for (etcdserverpb::RequestOp& operation : *branch) {
+      if (operation.has_request_txn()) RemoveUncheckedParts(*operation.mutable_request_txn(), checks);
+      if (checks >= TxnChecks::kPutOptions || !operation.has_request_put()) continue;
+      operation.mutable_request_put()->clear_lease();
+      operation.mutable_request_put()->clear_prev_kv();
+    }
+  }
+}
+
+bool NeedsSpace(const etcdserverpb::TxnRequest& txn, TxnChecks checks) {
+  const auto puts = [&](const etcdserverpb::RequestOp& operation) {
+    return operation.has_request_put() || (checks >= TxnChecks::kNestedSpace && operation.has_request_txn() &&
+                                           NeedsSpace(operation.request_txn(), checks));
+  };
+  return std::ranges::any_of(txn.success(), puts) || std::ranges::any_of(txn.failure(), puts);
+}
+// NOLINTEND(misc-no-recursion)
+
+// The parts of a put, deletion or transaction that etcd checks.
+absl::StatusOr<etcdserverpb::TxnRequest> CheckedOperations(const EtcdRequest& request, TxnChecks checks) {
+  etcdserverpb::TxnRequest txn;
+  google::protobuf::MessageLite* message = &txn;
+  if (request.kind == EtcdRequest::Kind::kPut) message = txn.add_success()->mutable_request_put();
+  if (request.kind == EtcdRequest::Kind::kDeleteRange)
+    message = txn.add_success()->mutable_request_delete_range();
+  if (!message->ParseFromString(std::string(request.body)))
+    return absl::DataLossError("the request is malformed");
+  if (request.kind == EtcdRequest::Kind::kTxn) RemoveUncheckedParts(txn, checks);
+  return txn;
+}
+
+// `rights` is null for a sender who may write nothing.
+absl::StatusOr<bool> MayWriteLeasedKeys(const kv::auth::Rights* rights, kv::LeaseId lease,
+                                        kv::KvDatabase& database) {
+  const auto seek = [&](std::string_view from) { return database.FirstLeasedKey(lease, from); };
+  if (rights != nullptr) return rights->AllowsAll(kv::auth::Access::kWrite, seek);
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<std::string> key, seek(""));
+  return !key.has_value();
+}
+
+absl::StatusOr<bool> MayRun(const kv::auth::Rights* rights, const etcdserverpb::TxnRequest& txn,
+                            kv::KvDatabase& database) {
+  if (rights == nullptr) return txn.ByteSizeLong() == 0;
+  std::vector<kv::LeaseId> leases;
+  if (!rights->Allows(txn, leases)) return false;
+  for (const kv::LeaseId lease : leases) {
+    CAIRN_ASSIGN_OR_RETURN(const bool allowed, MayWriteLeasedKeys(rights, lease, database));
+    if (!allowed) return false;
+  }
+  return true;
+}
+
+absl::StatusOr<bool> ReleasePermits(const EtcdRequest& request, std::uint64_t auth_revision, TxnChecks checks,
+                                    kv::KvDatabase& database) {
+  using Kind = EtcdRequest::Kind;
+  if (request.kind == Kind::kTxn && database.alarms()->Has(kv::AlarmType::kNoSpace)) {
+    CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
+    if (NeedsSpace(txn, checks)) return false;
+  }
+  const std::shared_ptr<const kv::auth::State> auth = database.auth();
+  if (!auth->enabled) return true;
+  const auto rights = kv::auth::Rights::Of(*auth, {.user = std::string(request.user)});
+  const bool is_root = rights.ok() && rights->unrestricted();
+  const kv::auth::Rights* const current =
+      rights.ok() && request.auth_revision >= auth_revision ? &*rights : nullptr;
+  if (request.kind >= Kind::kAuthEnable && request.kind <= Kind::kRoleRevokePermission) return is_root;
+  if (request.kind == Kind::kLeaseRevoke && !is_root) {
+    const auto lease = static_cast<std::int64_t>(kv::etcd::LowFields(request.body).numbers[1]);
+    return MayWriteLeasedKeys(current, kv::LeaseId{lease}, database);
+  }
+  if (request.kind < Kind::kPut || request.kind > Kind::kTxn) return true;
+  CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
+  return MayRun(current, txn, database);
+}
+
+}  // namespace
+
+absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules,
+                                 kv::KvDatabase& database) {
+  CAIRN_ASSIGN_OR_RETURN(const bool by_all,
+                         ReleasePermits(request, rules.auth_revision, rules.checks.most, database));
+  if (by_all) return true;
+  CAIRN_ASSIGN_OR_RETURN(const bool by_some,
+                         ReleasePermits(request, rules.auth_revision, rules.checks.least, database));
+  if (!by_some) return false;
+  return absl::FailedPreconditionError(
+      "some etcd releases apply this transaction and later ones reject it, and the files do not name the "
+      "release; "
+      "start again with --previous-etcd-version=3.X.Y, the one that last ran here");
+}
+
+absl::StatusOr<bool> EachAlarmRejects(const EtcdRequest& request, const AccessRules& rules,
+                                      const kv::Alarms& alarms) {
+  using Kind = EtcdRequest::Kind;
+  if (!alarms.Has(kv::AlarmType::kNoSpace))
+    return request.kind >= Kind::kPut && request.kind <= Kind::kLeaseRevoke;
+  if (request.kind != Kind::kTxn) return request.kind == Kind::kPut || request.kind == Kind::kLeaseGrant;
+  CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, rules.checks.least));
+  return NeedsSpace(txn, rules.checks.least);
+}
+
+}  // namespace cairn::node::convert

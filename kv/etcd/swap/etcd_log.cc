@@ -1,0 +1,125 @@
+#include "kv/etcd/swap/etcd_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::node::convert {
+
+absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_limit) {
+  using kv::etcd::WalReader;
+  EtcdLog log;
+  log.snapshot_limit_ = snapshot_limit;
+  WalReader reader;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    const auto torn_end =
+        i + 1 == segments.size() ? WalReader::TornEnd::kIgnore : WalReader::TornEnd::kReject;
+    CAIRN_RETURN_IF_ERROR(reader.Read(*segments[i], torn_end, [&](const WalReader::Record& record) {
+      return log.Add(i, record) ? absl::OkStatus()
+                                : Corruption(segments[i]->name(), record.offset, "a record is malformed");
+    }));
+  }
+  CAIRN_RETURN_IF_ERROR(log.CheckComplete());
+  log.segments_ = std::move(segments);
+  return log;
+}
+
+bool EtcdLog::Add(std::size_t segment, const kv::etcd::WalReader::Record& record) {
+  const kv::etcd::LowFields fields(record.data);
+  const auto located = [&](std::uint64_t index) {
+    return Location{.position = {.term = fields.numbers[2], .index = index},
+                    .segment = segment,
+                    .offset = record.offset,
+                    .length = record.length};
+  };
+  switch (record.type) {
+    case kv::etcd::kMetadataRecord:
+      member_ = fields.numbers[1];
+      cluster_ = fields.numbers[2];
+      return fields.ok;
+    case kv::etcd::kEntryRecord:
+      AddEntry(located(fields.numbers[3]));
+      return fields.ok && fields.numbers[1] <= 1;  // etcd does not use joint consensus.
+    case kv::etcd::kStateRecord:
+      term_ = fields.numbers[1];
+      commit_ = fields.numbers[3];
+      break;
+    case kv::etcd::kSnapshotRecord:
+      if (fields.numbers[1] < snapshot_limit_) pending_snapshots_.push_back(located(fields.numbers[1]));
+      break;
+    default:
+      return record.type == kv::etcd::kCrcRecord;
+  }
+  AdoptCommittedSnapshots();
+  return fields.ok;
+}
+
+void EtcdLog::AddEntry(const Location& entry) {
+  // A later leader's entry replaces the log from its index on.
+  while (!entries_.empty() && entries_.back().position.index >= entry.position.index) entries_.pop_back();
+  if (entry.position.index > snapshot_.index) entries_.push_back(entry);
+}
+
+void EtcdLog::KeepCovered(const Location& entry) {
+  constexpr std::size_t kMostCovered = 200'000;
+  if (!covered_.empty() && covered_.back().position.index + 1 != entry.position.index) covered_.clear();
+  covered_.push_back(entry);
+  if (covered_.size() > kMostCovered) covered_.pop_front();
+}
+
+// etcd records a received snapshot before the commit index, and ignores it after a crash between the two.
+void EtcdLog::AdoptCommittedSnapshots() {
+  for (const Location& snapshot : pending_snapshots_) {
+    if (snapshot.position.index > commit_ || snapshot.position.index <= snapshot_.index) continue;
+    snapshot_ = snapshot.position;
+    bool conflicts = false;
+    for (; !entries_.empty() && entries_.front().position.index <= snapshot_.index; entries_.pop_front()) {
+      conflicts = entries_.front().position.term != snapshot_.term;
+      KeepCovered(entries_.front());
+    }
+    // Raft §5.3: only a matching last entry shows that the earlier ones were committed.
+    if (!covered_.empty() && covered_.back().position != snapshot_) covered_.clear();
+    if (!conflicts) continue;
+    std::erase_if(entries_, [&](const Location& entry) {
+      return std::tie(entry.segment, entry.offset) < std::tie(snapshot.segment, snapshot.offset);
+    });
+  }
+  std::erase_if(pending_snapshots_, [this](const Location& each) { return each.position.index <= commit_; });
+}
+
+absl::Status EtcdLog::CheckComplete() const {
+  if (member_ == 0) return absl::DataLossError("etcd's write-ahead log does not name its member");
+  if (last().index - snapshot_.index == entries_.size() && last().index >= commit_) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("etcd's write-ahead log lacks entries after its snapshot at index {}", snapshot_.index));
+}
+
+absl::Status EtcdLog::ScanAfter(std::uint64_t index, Visit visit) const {
+  return Scan(std::max(index, snapshot_.index), last().index, visit);
+}
+
+absl::Status EtcdLog::Scan(std::uint64_t after, std::uint64_t until, Visit visit) const {
+  if (after >= until) return absl::OkStatus();
+  CAIRN_ASSERT(after >= readable_after(), "after={} readable_after={}", after, readable_after());
+  CAIRN_ASSERT(until <= last().index, "until={} last={}", until, last().index);
+  std::string record;
+  for (; after < until; ++after) {
+    const Location& location =
+        after < snapshot_.index ? covered_[after - readable_after()] : entries_[after - snapshot_.index];
+    CAIRN_ASSERT(location.position.index == after + 1, "entry {} after {}", location.position.index, after);
+    CAIRN_RETURN_IF_ERROR(segments_[location.segment]->Read(location.offset, location.length, record));
+    const kv::etcd::LowFields entry(kv::etcd::LowFields(record).bytes[3]);
+    const absl::Status status = visit(
+        {.index = location.position.index, .changes_members = entry.numbers[1] != 0, .data = entry.bytes[4]});
+    if (!status.ok()) return Annotate(status, fmt::format("entry {} of etcd's log", location.position.index));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::node::convert

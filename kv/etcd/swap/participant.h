@@ -1,0 +1,63 @@
+#pragma once
+
+#include <absl/time/time.h>
+
+#include <string>
+
+#include "kv/etcd/swap/comparison.h"
+#include "kv/etcd/swap/converted_store.h"
+#include "kv/etcd/swap/layout.h"
+#include "kv/etcd/swap/peers.h"
+
+namespace cairn::node::convert {
+
+// Carries out one member's part of the agreement, on its disk and the peer port.
+class Participant {
+ public:
+  struct Dependencies {
+    const Settings& settings;
+    const Environment& environment;
+    const Layout& layout;
+    EtcdFiles& etcd;
+    Identity self;
+    kv::Progress progress;
+  };
+
+  explicit Participant(Dependencies dependencies) : deps_(std::move(dependencies)) {}
+
+  // Returns the directory of the chosen store, which is closed when this object is destroyed.
+  absl::StatusOr<std::string> Run();
+
+ private:
+  [[nodiscard]] ConvertedStore StoreIn(std::string directory) const {
+    return {.directory = std::move(directory), .options = deps_.environment.database};
+  }
+  absl::Status Recover();
+  absl::StatusOr<Peers::Poll> Exchange();
+  absl::Status Step();
+  absl::Status Promise(const Ballot& ballot);
+  absl::Status Propose(const Peers::Poll& poll);
+  absl::Status OfferCandidate(const State& proposer);
+  absl::Status Answer(const State& proposer);
+  void WithdrawCandidate();
+  absl::Status AcceptCandidate(const Comparison::Verdict& verdict, const Peers::Poll& poll);
+  void NoteProblem(const Comparison::Verdict& verdict);
+  // Replaces the candidate with the store that `member` offers. Nullopt: try again.
+  absl::StatusOr<std::optional<kv::v1::StoreOrigin>> Fetch(std::uint64_t member);
+  absl::Status Copy(std::uint64_t member, bool is_chosen);
+  absl::Status OfferAcceptedStore();
+  absl::Status Commit();
+  void Wait(const Peers::Poll& poll);
+
+  const Dependencies deps_;
+  State state_ = deps_.etcd.InitialState();
+  Agreement agreement_;
+  Comparison comparison_;
+  PeerServer server_{deps_.self, deps_.etcd};
+  Peers peers_{deps_.self, deps_.environment};
+  std::optional<std::string> chosen_;
+  std::string reported_problem_;
+  absl::Time next_report_ = absl::InfinitePast();
+};
+
+}  // namespace cairn::node::convert

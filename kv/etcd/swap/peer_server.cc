@@ -1,0 +1,116 @@
+#include "kv/etcd/swap/peer_server.h"
+
+#include <grpcpp/resource_quota.h>
+#include <grpcpp/security/server_credentials.h>
+
+#include <chrono>
+#include <utility>
+
+#include "kv/api/protocol/peer_messages.h"
+#include "kv/etcd/swap/compared_data.h"
+#include "kv/etcd/swap/log_transfer.h"
+#include "kv/store/schema/schema.h"
+#include "raft/base/status.h"
+
+namespace cairn::node::convert {
+namespace {
+
+// The quorum may need a member whose removal is in the last entries.
+absl::Status CheckKnownCaller(const kv::Members& members, const kv::v1::RepairRequest& request) {
+  const raft::NodeId caller{request.member()};
+  if (members.Find(caller) != nullptr || members.WasRemoved(caller)) return absl::OkStatus();
+  return absl::PermissionDeniedError("it does not know this member");
+}
+
+}  // namespace
+
+PeerServer::~PeerServer() {
+  listener_.reset();
+  if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
+}
+
+absl::Status PeerServer::Start(const Environment& environment) {
+  grpc::ServerBuilder builder;
+  connections_ = builder.experimental().AddExternalConnectionAcceptor(
+      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+      grpc::InsecureServerCredentials());
+  builder.SetResourceQuota(grpc::ResourceQuota().SetMaxThreads(64));
+  builder.SetMaxReceiveMessageSize(64 << 10);
+  builder.RegisterService(this);
+  server_ = builder.BuildAndStart();
+  if (server_ == nullptr) return absl::InternalError("cannot start the gRPC server");
+  const auto add_connection = [this](UniqueFd socket, const std::string& first_bytes) {
+    const grpc::Slice slice(first_bytes);
+    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+    connection.listener_fd = connection.fd = socket.release();
+    connection.read_buffer = grpc::ByteBuffer(&slice, 1);
+    connections_->HandleNewConnection(&connection);
+  };
+  CAIRN_ASSIGN_OR_RETURN(listener_, environment.listen_for_peers(add_connection));
+  return absl::OkStatus();
+}
+
+void PeerServer::Publish(const State& state) {
+  const absl::MutexLock lock(&mu_);
+  state_ = state;
+}
+
+void PeerServer::Offer(std::unique_ptr<kv::KvDatabase> store) {
+  const absl::MutexLock lock(&store_mu_);
+  snapshots_.emplace(self_.member, kv::repair::kChunkBytes);
+  store_ = std::move(store);
+}
+
+std::map<std::uint64_t, State> PeerServer::TakeReceived() {
+  const absl::MutexLock lock(&mu_);
+  return std::exchange(received_, {});
+}
+
+grpc::Status PeerServer::Call(grpc::ServerContext* /*context*/, const kv::v1::RepairRequest* request,
+                              kv::v1::RepairResponse* response) {
+  kv::repair::Response result = Serve(*request);
+  if (!result.ok()) return kv::api::ToGrpcStatus(result.status());
+  *response = *std::move(result);
+  return grpc::Status::OK;
+}
+
+kv::repair::Response PeerServer::Serve(const kv::v1::RepairRequest& request) {
+  if (request.cluster() != self_.cluster.value())
+    return absl::PermissionDeniedError("it belongs to another cluster");
+  if (request.has_conversion()) {
+    const absl::MutexLock lock(&mu_);
+    if (received_.size() < kMaxPeers) received_[request.conversion().member()] = request.conversion();
+    kv::v1::RepairResponse response;
+    response.mutable_header()->set_member_id(self_.member.value());
+    *response.mutable_conversion() = state_;
+    return response;
+  }
+  if (request.has_comparison()) return ServeComparison(request);
+  const absl::MutexLock lock(&store_mu_);
+  if (store_ == nullptr || !snapshots_ || (!request.has_snapshot() && !request.has_chunk()))
+    return absl::UnavailableError("it is converting etcd's files");
+  CAIRN_RETURN_IF_ERROR(CheckKnownCaller(*store_->members(), request));
+  return snapshots_->Serve(request, store_->state_machine());
+}
+
+absl::StatusOr<kv::v1::ComparisonResponse> PeerServer::ListOfferedItems(const std::string& after) {
+  const absl::MutexLock lock(&store_mu_);
+  if (store_ == nullptr) return absl::UnavailableError("it is converting etcd's files");
+  return ListItems(*store_, after);
+}
+
+kv::repair::Response PeerServer::ServeComparison(const kv::v1::RepairRequest& request) {
+  CAIRN_RETURN_IF_ERROR(CheckKnownCaller(etcd_.members, request));
+  kv::v1::RepairResponse response;
+  response.mutable_header()->set_member_id(self_.member.value());
+  kv::v1::ComparisonResponse& page = *response.mutable_comparison();
+  if (request.comparison().has_items_after()) {
+    CAIRN_ASSIGN_OR_RETURN(page, ListOfferedItems(request.comparison().items_after()));
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(page, ReadLogPage(etcd_.log, request.comparison()));
+    page.set_members(kv::schema::EncodeMembers(etcd_.members));
+  }
+  return response;
+}
+
+}  // namespace cairn::node::convert

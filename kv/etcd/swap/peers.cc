@@ -1,0 +1,158 @@
+#include "kv/etcd/swap/peers.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <random>
+
+#include "kv/api/protocol/peer_calls.h"
+#include "kv/etcd/swap/etcd_probe.h"
+#include "kv/integrity/repair/snapshot_fetch.h"
+#include "kv/membership/membership_monitor.h"
+#include "kv/membership/peer_channel.h"
+#include "kv/recovery/repair/peer_client.h"
+#include "kv/store/directory/disk_store_directory.h"
+#include "raft/base/status.h"
+
+namespace cairn::node::convert {
+namespace {
+
+class ReportedFetch final : public kv::repair::Procedure {
+ public:
+  ReportedFetch(kv::repair::SnapshotFetch& fetch, const kv::Progress& progress)
+      : fetch_(fetch), progress_(progress) {}
+
+  absl::StatusOr<kv::repair::Call> Step(std::span<const kv::repair::Response> responses) override {
+    CAIRN_RETURN_IF_ERROR(progress_("copying", fetch_.received_bytes(), fetch_.total_bytes()));
+    return fetch_.Step(responses);
+  }
+
+ private:
+  kv::repair::SnapshotFetch& fetch_;
+  const kv::Progress& progress_;
+};
+
+}  // namespace
+
+// A member that was behind may not know the current members or their URLs.
+void Peers::Learn(const State& state) {
+  for (const State::Peer& peer : state.peers()) {
+    for (const std::string& url : peer.urls()) {
+      if (peer.id() != self_.member.value() && peers_.size() < kMaxPeers)
+        peers_.try_emplace(url, Peer{.id = peer.id(), .name = peer.name()});
+    }
+  }
+}
+
+kv::v1::RepairRequest Peers::NewRequest() const {
+  kv::v1::RepairRequest request;
+  request.set_cluster(self_.cluster.value());
+  request.set_member(self_.member.value());
+  request.set_incarnation(self_.incarnation.value());
+  return request;
+}
+
+void Peers::CallAll(const State& own) {
+  kv::v1::RepairRequest request = NewRequest();
+  *request.mutable_conversion() = own;
+  std::vector<kv::api::PeerTarget> targets;
+  for (auto& [url, peer] : peers_) {
+    // A new channel has no reconnection back-off.
+    const auto channel = kv::DialMember(url, environment_.peer_credentials);
+    if (channel.ok()) {
+      targets.push_back({.url = url, .channel = *channel});
+    } else {
+      peer.response = channel.status();
+    }
+  }
+  for (auto& result : kv::api::CallPeers<kv::v1::RepairResponse>(targets, kv::repair::kRepairPath, request,
+                                                                 std::chrono::seconds(3))) {
+    Peer& peer = peers_[result.target.url];
+    const kv::v1::RepairResponse& response = result.response;
+    if (!response.has_header()) {
+      peer.response = absl::UnavailableError(result.status.error_message());
+    } else if (!response.has_conversion() && !response.removed() && response.index() == 0) {
+      peer.response = absl::UnavailableError("it was started without etcd's data");
+    } else {
+      peer.id = response.header().member_id();
+      peer.response = response;
+    }
+  }
+}
+
+absl::StatusOr<Peers::Poll> Peers::Exchange(const State& own, PeerServer& server) {
+  Learn(own);
+  CallAll(own);
+  Poll poll;
+  for (const auto& [url, peer] : peers_) {
+    if (!peer.response.ok()) {
+      if (!EtcdRespondsAt(url, self_.cluster.value(), environment_.peer_tls.get())) continue;
+      return absl::FailedPreconditionError(
+          fmt::format("etcd is still running as member {} ({:x}) at {}; stop all of etcd's members, then "
+                      "start cairnd again",
+                      peer.name, peer.id, url));
+    }
+    if (peer.response->removed())
+      return RemovalError(fmt::format("{} reports that this member was removed", url));
+    if (peer.response->has_conversion()) {
+      poll.converting.push_back(peer.response->conversion());
+    } else {
+      poll.running.push_back(peer.id);
+    }
+  }
+  for (auto& [id, state] : server.TakeReceived()) poll.converting.push_back(std::move(state));
+  std::erase_if(poll.converting, [&](const State& state) { return state.member() == own.member(); });
+  for (const State& state : poll.converting) Learn(state);
+  std::random_device random;
+  std::ranges::shuffle(poll.converting, random);
+  std::ranges::shuffle(poll.running, random);
+  return poll;
+}
+
+std::string Peers::DescribeMissing() const {
+  std::vector<std::string> missing;
+  for (const auto& [url, peer] : peers_) {
+    if (!peer.response.ok())
+      missing.push_back(
+          fmt::format("{} ({:x}) at {}: {}", peer.name, peer.id, url, MessageOf(peer.response.status())));
+  }
+  return fmt::format("{}", fmt::join(missing, "; "));
+}
+
+absl::StatusOr<std::string> Peers::UrlOf(std::uint64_t member) const {
+  const auto peer = std::ranges::find_if(
+      peers_, [&](const auto& each) { return each.second.id == member && each.second.response.ok(); });
+  if (peer == peers_.end()) return absl::UnavailableError("it does not respond at its peer URLs");
+  return peer->first;
+}
+
+absl::StatusOr<Peers::Connection> Peers::Connect(std::uint64_t member) const {
+  kv::api::PeerTarget target{.member = member};
+  CAIRN_ASSIGN_OR_RETURN(target.url, UrlOf(member));
+  CAIRN_ASSIGN_OR_RETURN(target.channel, kv::DialMember(target.url, environment_.peer_credentials));
+  return Connection(
+      [this, target](const kv::v1::ComparisonRequest& subject) -> absl::StatusOr<kv::v1::ComparisonResponse> {
+        kv::v1::RepairRequest request = NewRequest();
+        *request.mutable_comparison() = subject;
+        auto results = kv::api::CallPeers<kv::v1::RepairResponse>({target}, kv::repair::kRepairPath, request,
+                                                                  std::chrono::seconds(10));
+        if (!results.front().status.ok())
+          return absl::UnavailableError(results.front().status.error_message());
+        return std::move(*results.front().response.mutable_comparison());
+      });
+}
+
+absl::Status Peers::CopyStore(std::uint64_t member, const std::string& directory,
+                              const kv::Progress& progress) const {
+  kv::DiskStoreDirectory target(directory, environment_.database.store);
+  CAIRN_RETURN_IF_ERROR(target.OpenForRepair());
+  kv::repair::Source source;
+  CAIRN_ASSIGN_OR_RETURN(source.url, UrlOf(member));
+  raft::EntryId reached;
+  kv::repair::SnapshotFetch fetch(source, target, environment_.database.store, reached);
+  ReportedFetch reported(fetch, progress);
+  return RunOnPeers(reported, self_, environment_.peer_credentials);
+}
+
+}  // namespace cairn::node::convert

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "kv/etcd/format/progress.h"
+#include "kv/etcd/swap/peer_server.h"
+
+namespace cairn::node::convert {
+
+// A converting member's calls to the others.
+class Peers {
+ public:
+  // In random order, so that a source that fails is not the only one tried.
+  struct Poll {
+    std::vector<State> converting;
+    std::vector<std::uint64_t> running;  // These members have the chosen store.
+  };
+
+  // Every failure is Unavailable.
+  using Connection =
+      std::function<absl::StatusOr<kv::v1::ComparisonResponse>(const kv::v1::ComparisonRequest&)>;
+
+  Peers(const Identity& self, const Environment& environment) : self_(self), environment_(environment) {}
+
+  // Sends `own` to every known peer. Fails if one is still etcd, or reports that this member was removed.
+  absl::StatusOr<Poll> Exchange(const State& own, PeerServer& server);
+  // Names the members that were missing from the last poll, with the causes.
+  [[nodiscard]] std::string DescribeMissing() const;
+  absl::Status CopyStore(std::uint64_t member, const std::string& directory,
+                         const kv::Progress& progress) const;
+  [[nodiscard]] absl::StatusOr<Connection> Connect(std::uint64_t member) const;
+
+ private:
+  struct Peer {
+    std::uint64_t id = 0;
+    std::string name;
+    kv::repair::Response response = absl::UnavailableError("not called yet");
+  };
+
+  [[nodiscard]] kv::v1::RepairRequest NewRequest() const;
+  [[nodiscard]] absl::StatusOr<std::string> UrlOf(std::uint64_t member) const;
+  void Learn(const State& state);
+  void CallAll(const State& own);
+
+  const Identity self_;
+  const Environment& environment_;
+  std::map<std::string, Peer> peers_;  // By URL.
+};
+
+}  // namespace cairn::node::convert

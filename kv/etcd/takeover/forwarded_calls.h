@@ -1,0 +1,30 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "kv/api/backend/upstream.h"
+#include "kv/etcd/takeover/forwarder.h"
+#include "kv/etcd/takeover/migration_calls.h"
+
+namespace cairn::kv::follow {
+
+// The calls that need etcd and are no Raft commands of the same form: lease reads, logins, changes of users
+// and roles, and the migration's own.
+class ForwardedCalls final : public api::Upstream {
+ public:
+  ForwardedCalls(Forwarder& forwarder, std::function<MemberNotes()> notes)
+      : forwarder_(forwarder), notes_(std::move(notes)) {}
+
+  // Whether Serve() implements the method.
+  static bool Serves(const api::MethodInfo& method);
+  void Serve(const api::MethodInfo& method, const Principal& sender, std::string_view request,
+             Done done) override;
+  void LocalBarrier(raft::ReadDone done) override { forwarder_.local.group().ReadBarrier(std::move(done)); }
+
+ private:
+  Forwarder& forwarder_;
+  const std::function<MemberNotes()> notes_;
+};
+
+}  // namespace cairn::kv::follow

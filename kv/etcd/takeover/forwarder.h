@@ -1,0 +1,80 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <memory>
+
+#include "kv/api/async/worker.h"
+#include "kv/api/services/results.h"
+#include "kv/auth/rights.h"
+#include "kv/etcd/takeover/auth_mirror.h"
+#include "kv/telemetry/log/limited_warning.h"
+
+namespace cairn::kv::follow {
+
+// A null result means that cairn has taken over, and the request has not taken effect in etcd.
+using Forwarded = absl::StatusOr<std::unique_ptr<KvResult>>;
+
+// What all requests to etcd on behalf of clients share: threads, the hold during a cut-over, the check of the
+// sender's rights, and errors. Thread-safe.
+class Forwarder {
+ public:
+  // Separate threads, so that held writes and slow logins delay nothing else.
+  enum class Pool : std::uint8_t { kWrites, kReads, kRenewals, kLeaseReads, kAuth, kMigration };
+  enum class Hold : std::uint8_t { kNever, kWhileFenced };
+  using Job = absl::AnyInvocable<void(absl::Time deadline)>;
+
+  Forwarder(LocalCluster& the_local, Source& the_source, AuthMirror& the_users);
+
+  // After Stop(), runs the job inline. The API's limits on calls bound the queues.
+  void Run(Pool pool, Job job);
+  void EndThreads();  // Waits for the jobs. Later ones start threads again.
+  void Stop();        // Waits for the jobs. REQUIRES: `local` and `source` are stopped.
+
+  // Calls `send` while etcd is the authority, and again if it failed without effect because of a cut-over.
+  Forwarded Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forwarded()> send);
+
+  // Checks the sender against etcd's current users and roles. `allows` is not called for root.
+  absl::Status Authorize(const Principal& sender,
+                         absl::FunctionRef<absl::StatusOr<bool>(const auth::Rights&)> allows);
+  [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
+                                                 LeaseId id) const;
+  // Waits until this member has applied every write that etcd has acknowledged.
+  absl::Status CatchUp(absl::Time deadline);
+
+  LocalCluster& local;
+  Source& source;
+  AuthMirror& users;
+
+ private:
+  absl::Status ErrorForClient(const absl::Status& status);
+
+  node::LimitedWarning warning_{"a request to etcd failed"};
+  absl::Mutex mu_;
+  std::vector<std::unique_ptr<api::Worker>> pools_ ABSL_GUARDED_BY(mu_);
+};
+
+// Keeps etcd's revision; the API adds this member's header.
+template <class Response>
+Forwarded ResultFrom(absl::StatusOr<Response> response) {
+  if (!response.ok()) return response.status();
+  const Revision revision{response->header().revision()};
+  response->clear_header();
+  return std::make_unique<KvResult>(api::ResultOf(*response, revision));
+}
+
+template <class Request>
+absl::StatusOr<Request> ParseRequest(std::string_view bytes) {
+  Request request;
+  if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return request;
+  return api::MalformedRequest(Request::descriptor()->name());
+}
+
+template <class Stub, class Request, class Response>
+Forwarded WriteEncoded(Source& source, Source::Method<Stub, Request, Response> method,
+                       std::string_view bytes) {
+  CAIRN_ASSIGN_OR_RETURN(const Request request, ParseRequest<Request>(bytes));
+  return ResultFrom(source.Write(method, request));
+}
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <vector>
+
+#include "kv/etcd/takeover/forwarder.h"
+
+namespace cairn::kv::follow {
+
+// The Raft group as the API sees it. While etcd is the authority, clients' writes and renewals go there, and
+// a read barrier covers both clusters. Locks, elections and the gateway therefore need no code of their own.
+class ForwardingGroup final : public raft::Group {
+ public:
+  explicit ForwardingGroup(Forwarder& forwarder) : forwarder_(forwarder) {}
+
+  void Propose(Payload command, raft::ProposeDone done) override;
+  void ReadBarrier(raft::ReadDone done) override;
+  void Submit(raft::Requests requests) override {
+    HasTakenOver(local_.phase()) ? group_.Submit(std::move(requests)) : Group::Submit(std::move(requests));
+  }
+
+  [[nodiscard]] raft::GroupStatus status() const override { return group_.status(); }
+  [[nodiscard]] bool has_leader() const override { return group_.has_leader(); }
+  void TransferLeadership(std::optional<raft::NodeId> to,
+                          absl::AnyInvocable<void(absl::Status)> done) override {
+    group_.TransferLeadership(to, std::move(done));
+  }
+  void ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) override {
+    group_.ChangeMembership(std::move(change), std::move(done));
+  }
+
+ private:
+  Forwarded Write(const UserCommand& request, absl::Time deadline);
+  Forwarded Renew(std::string_view body, absl::Time deadline);
+  void ConfirmReads(absl::Time deadline);
+
+  Forwarder& forwarder_;
+  LocalCluster& local_ = forwarder_.local;
+  raft::Group& group_ = local_.group();
+  absl::Mutex mu_;
+  std::vector<raft::ReadDone> reads_ ABSL_GUARDED_BY(mu_);  // Not empty: a job is queued for them.
+};
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,160 @@
+#include "kv/etcd/takeover/local_cluster.h"
+
+#include <utility>
+
+#include "cairn/command.pb.h"
+#include "etcd/rpc.pb.h"
+#include "kv/apply/kv_result.h"
+#include "kv/model/errors.h"
+#include "kv/model/user_command.h"
+#include "kv/store/schema/follow_rows.h"
+#include "raft/base/assert.h"
+#include "raft/base/checksum.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::follow {
+namespace {
+
+constexpr std::size_t kWindowEntries = 512;
+constexpr std::size_t kWindowBytes = 2 << 20;
+
+std::future<absl::Status> StartProposal(raft::Group& group, Payload command) {
+  std::promise<absl::Status> applied;
+  std::future<absl::Status> future = applied.get_future();
+  group.Propose(std::move(command), [applied = std::move(applied)](
+                                        absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) mutable {
+    applied.set_value(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
+  });
+  return future;
+}
+
+}  // namespace
+
+absl::Status LocalCluster::Propose(CommandKind kind, std::string_view body) {
+  ProposalWindow window(*this);
+  CAIRN_RETURN_IF_ERROR(window.Add(kind, body));
+  return window.Drain();
+}
+
+absl::Status LocalCluster::Enter(FollowPhase phase, FollowState state) {
+  state.phase = phase;
+  ++state.version;
+  return Propose(CommandKind::kFollowState, schema::EncodeFollow(state));
+}
+
+absl::Status LocalCluster::Compact(Revision revision) {
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(revision.value());
+  const Payload command = EncodeCommand(CommandKind::kCompact, request.SerializeAsString());
+  const absl::Status status =
+      Await(StartProposal(group_, EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes())));
+  return status == errors::Compacted() ? absl::OkStatus() : status;
+}
+
+absl::Status LocalCluster::Barrier() {
+  std::promise<absl::Status> confirmed;
+  std::future<absl::Status> future = confirmed.get_future();
+  group_.ReadBarrier([confirmed = std::move(confirmed)](absl::Status status) mutable {
+    confirmed.set_value(std::move(status));
+  });
+  return Await(std::move(future));
+}
+
+absl::Status LocalCluster::Await(std::future<absl::Status> result) {
+  while (result.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+    if (stopped_) return errors::Stopped();
+  }
+  return result.get();
+}
+
+absl::Status LocalCluster::AwaitRevision(Revision revision, absl::Time deadline) {
+  const absl::MutexLock lock(&mu_);
+  const auto reached = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return stopped_ || revision_ >= revision; };
+  if (!mu_.AwaitWithDeadline(absl::Condition(&reached), deadline)) return errors::Timeout();
+  return revision_ >= revision ? absl::OkStatus() : errors::Stopped();
+}
+
+absl::Status LocalCluster::CheckLeads(std::optional<std::uint64_t> version) const {
+  if (stopped_ || !group_.status().is_leader() || (version && state().version != *version))
+    return errors::FollowConflict();
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::CheckWritable() const {
+  const std::shared_ptr<const Alarms> alarms = database_.alarms();
+  if (alarms->Has(AlarmType::kCorrupt)) return errors::Corrupt();
+  return alarms->Has(AlarmType::kNoSpace) || alarms->DisksAreLow(database_.members()->config)
+             ? errors::NoSpace()
+             : absl::OkStatus();
+}
+
+absl::Status LocalCluster::CheckNoOwnData() const {
+  const bool used =
+      revision() != kFirstRevision || database_.auth()->revision > 1 || database_.leases().leases->size() > 0;
+  return used && state().phase == FollowPhase::kNone ? errors::FollowerNotEmpty() : absl::OkStatus();
+}
+
+bool LocalCluster::Sleep(absl::Duration time) {
+  const absl::MutexLock lock(&mu_);
+  return !mu_.AwaitWithTimeout(absl::Condition(this, &LocalCluster::stopped), time);
+}
+
+void LocalCluster::Stop() {
+  const absl::MutexLock lock(&mu_);
+  stopped_ = true;
+}
+
+void LocalCluster::OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) {
+  next_.OnRevisions(revisions);
+  const absl::MutexLock lock(&mu_);
+  CAIRN_ASSERT(revisions.back()->revision >= revision_, "revision {} after {}", revisions.back()->revision,
+               revision_);
+  revision_ = revisions.back()->revision;
+}
+
+void LocalCluster::OnStateReplaced(Revision current, Revision compacted) {
+  next_.OnStateReplaced(current, compacted);
+  const absl::MutexLock lock(&mu_);
+  revision_ = current;
+}
+
+absl::Status ProposalWindow::Add(CommandKind kind, std::string_view body) {
+  Payload command = EncodeCommand(kind, body);
+  if (command.size() <= kEntryBytes) return AddEntry(std::move(command));
+  v1::SourcePart part;
+  part.set_checksum(Checksum(command.bytes()));
+  for (std::size_t offset = 0; offset < command.size(); offset += kEntryBytes) {
+    part.set_number(static_cast<std::uint32_t>(offset / kEntryBytes));
+    part.set_last(offset + kEntryBytes >= command.size());
+    part.set_data(std::string(command.bytes().substr(offset, kEntryBytes)));
+    CAIRN_RETURN_IF_ERROR(AddEntry(EncodeCommand(CommandKind::kSourcePart, part.SerializeAsString())));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ProposalWindow::AddEntry(Payload command) {
+  while (!in_flight_.empty() &&
+         (in_flight_.size() >= kWindowEntries || bytes_ >= kWindowBytes ||
+          in_flight_.front().first.wait_for(std::chrono::seconds(0)) == std::future_status::ready)) {
+    CAIRN_RETURN_IF_ERROR(AwaitOldest());
+  }
+  const std::size_t size = command.size();
+  bytes_ += size;
+  in_flight_.emplace_back(StartProposal(local_.group(), std::move(command)), size);
+  return absl::OkStatus();
+}
+
+absl::Status ProposalWindow::Drain() {
+  while (!in_flight_.empty()) CAIRN_RETURN_IF_ERROR(AwaitOldest());
+  return absl::OkStatus();
+}
+
+absl::Status ProposalWindow::AwaitOldest() {
+  auto [result, size] = std::move(in_flight_.front());
+  in_flight_.pop_front();
+  CAIRN_ASSERT(bytes_ >= size, "bytes={} size={}", bytes_, size);
+  bytes_ -= size;
+  return local_.Await(std::move(result));
+}
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <string_view>
+
+#include "kv/etcd/takeover/forwarder.h"
+
+namespace cairn::kv::follow {
+
+// What only this member knows. Either may be empty.
+struct MemberNotes {
+  std::string trouble;  // The latest error of its background jobs.
+  std::string warning;
+};
+
+// Serves a method of cairn.v1.Migration until cairn has taken over.
+Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes);
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,202 @@
+#include "kv/etcd/takeover/source.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "kv/client/failure.h"
+#include "kv/model/errors.h"
+
+namespace cairn::kv::follow {
+namespace {
+
+constexpr std::size_t kConcurrentCalls = 16;
+constexpr std::size_t kRenewalsInFlight = 256;  // Their responses fit HTTP/2's smallest window.
+
+pb::RangeRequest CountOfOneKey() {
+  pb::RangeRequest request;
+  request.set_key("health");
+  request.set_count_only(true);
+  return request;
+}
+
+// A proxy responds in any order.
+grpc::Status RenewOnStream(pb::Lease::Stub& stub, grpc::ClientContext& context,
+                           std::vector<std::int64_t> leases, TtlByLease& ttls, pb::ResponseHeader& header) {
+  std::erase_if(leases, [&](std::int64_t id) { return ttls.contains(id); });
+  const auto stream = stub.LeaseKeepAlive(&context);
+  absl::flat_hash_set<std::int64_t> in_flight;
+  pb::LeaseKeepAliveRequest request;
+  pb::LeaseKeepAliveResponse response;
+  for (std::size_t sent = 0; sent < leases.size() || !in_flight.empty();) {
+    for (; sent < leases.size() && in_flight.size() < kRenewalsInFlight; ++sent) {
+      request.set_id(leases[sent]);
+      if (in_flight.insert(request.id()).second && !stream->Write(request)) break;
+    }
+    if (!stream->Read(&response)) break;
+    if (in_flight.erase(response.id()) == 0) {
+      context.TryCancel();
+      stream->Finish().IgnoreError();
+      return {grpc::StatusCode::UNAVAILABLE, "the response is not for this lease"};
+    }
+    ttls[response.id()] = std::max<std::int64_t>(0, response.ttl());
+    header = response.header();
+  }
+  stream->WritesDone();
+  const grpc::Status status = stream->Finish();
+  // etcd's proxy ends every stream with an error. etcd may notice the deadline first, and reports that in
+  // several ways.
+  return in_flight.empty() || std::chrono::system_clock::now() >= context.deadline() ? grpc::Status::OK
+                                                                                     : status;
+}
+
+}  // namespace
+
+std::unique_ptr<client::Client> Source::NewClient(std::size_t first) const {
+  std::unique_ptr<client::Client> made = connection_.NewClient(first);
+  made->endpoints().login().Get(first, kLoginTimeout);  // Its first call reports a failure.
+  return made;
+}
+
+absl::StatusOr<Source::LoggedIn> Source::LogIn() {
+  LoggedIn login{.client = connection_.shared_client()};
+  if (user().empty()) return login;
+  client::Endpoints& endpoints = login.client->endpoints();
+  login.endpoint = endpoints.Order().front();
+  const client::Login::Result result = endpoints.login().Get(login.endpoint, kLoginTimeout);
+  if (!result.status.ok() && client::IsFinalLoginFailure(result.status))
+    return client::ToStatus(result.status, endpoints.name(login.endpoint));
+  login.token = result.token;
+  const absl::MutexLock lock(&mu_);
+  if (stopped_) return errors::Stopped();
+  return login;
+}
+
+absl::StatusOr<pb::ResponseHeader> Source::Header(std::optional<std::size_t> only) {
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response, Read(&pb::KV::Stub::Range, CountOfOneKey(), only));
+  return response.header();
+}
+
+absl::StatusOr<Revision> Source::CurrentRevision() {
+  CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader header, Header());
+  return Revision{header.revision()};
+}
+
+absl::StatusOr<std::size_t> Source::CurrentEndpoint() {
+  CAIRN_RETURN_IF_ERROR(Header().status());  // Puts a working endpoint first.
+  const std::size_t endpoint = connection_.shared_client()->endpoints().Order().front();
+  CAIRN_RETURN_IF_ERROR(Header(endpoint).status());
+  return endpoint;
+}
+
+// A watch would name the revision, but scans the history if it is not compacted.
+absl::StatusOr<Revision> Source::CompactRevision(Revision low, Revision high) {
+  pb::RangeRequest request = CountOfOneKey();
+  for (Revision probe = low; low < high; probe = Revision{low.value() + (high.value() - low.value()) / 2}) {
+    request.set_revision(probe.value());
+    const absl::Status read = Read(&pb::KV::Stub::Range, request).status();
+    if (IsError(read, errors::Compacted())) {
+      low = Next(probe);
+    } else {
+      CAIRN_RETURN_IF_ERROR(read);
+      high = probe;
+    }
+  }
+  return low;
+}
+
+absl::StatusOr<TtlByLease> Source::Renew(const std::vector<std::int64_t>& leases,
+                                         std::chrono::milliseconds timeout) {
+  TtlByLease ttls;
+  pb::ResponseHeader header;
+  const auto attempt = [&](pb::Lease::Stub& stub, grpc::ClientContext& context) {
+    context.set_deadline(std::chrono::system_clock::now() + timeout);
+    return RenewOnStream(stub, context, leases, ttls, header);
+  };
+  CAIRN_RETURN_IF_ERROR(
+      Converse<pb::Lease::Stub>(client::CallKind::kRead, kAttemptTimeout, std::nullopt, attempt));
+  CAIRN_RETURN_IF_ERROR(CheckHeader(header));
+  return ttls;
+}
+
+absl::StatusOr<std::uint64_t> Source::CheckEndpoints() {
+  CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader first, Header());
+  const std::vector<std::string>& urls = connection_.settings().endpoints;
+  const auto check = [&](std::size_t endpoint) {
+    const absl::StatusOr<pb::ResponseHeader> header = Header(endpoint);
+    if (!header.ok() || header->cluster_id() == first.cluster_id()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("--follow-etcd names two clusters: {} belongs to {:x}, not to {:x}", urls[endpoint],
+                    header->cluster_id(), first.cluster_id()));
+  };
+  CAIRN_RETURN_IF_ERROR(CallConcurrently(urls.size(), check));
+  return first.cluster_id();
+}
+
+absl::Status Source::CheckHeader(const pb::ResponseHeader& header) {
+  const std::uint64_t expected = cluster_id_();
+  if (header.cluster_id() == 0) return absl::OkStatus();
+  cluster_matched_ = header.cluster_id() == expected;
+  if (expected != 0 && header.cluster_id() != expected) {
+    return absl::FailedPreconditionError(
+        fmt::format("--follow-etcd leads to cluster {:x}, but the data here is that of {:x}",
+                    header.cluster_id(), expected));
+  }
+  if (header.revision() > highest_seen_) highest_seen_ = header.revision();
+  return absl::OkStatus();
+}
+
+grpc::Status Source::RunAttempt(const LoggedIn& login, grpc::ClientContext& context,
+                                absl::FunctionRef<grpc::Status()> call) {
+  client::RequireLeader(context);
+  {
+    const absl::MutexLock lock(&mu_);
+    if (stopped_) return grpc::Status::CANCELLED;
+    calls_.insert(&context);
+  }
+  grpc::Status status = call();
+  if (login.token != nullptr && client::IsStaleToken(status.error_message())) {
+    login.client->endpoints().login().Invalidate(login.token);
+    login.client->endpoints().login().Get(login.endpoint, kLoginTimeout);  // For the client's retry.
+  }
+  const absl::MutexLock lock(&mu_);
+  calls_.erase(&context);
+  return status;
+}
+
+void Source::Stop() {
+  const absl::MutexLock lock(&mu_);
+  stopped_ = true;
+  for (grpc::ClientContext* const context : calls_) context->TryCancel();
+}
+
+std::string DescribeError(const absl::Status& status) {
+  const std::string endpoint = client::EndpointOf(status);
+  const std::string_view message = MessageOf(status);
+  if (endpoint.empty()) return std::string(message);
+  const bool denied =
+      client::IsAuthRefusal(message) || message.find("authentication failed") != std::string_view::npos;
+  return fmt::format(
+      "etcd at {}: {}{}", endpoint, message,
+      denied ? " (--follow-etcd-user or --follow-etcd-cert must log in with the root role)" : "");
+}
+
+absl::Status CallConcurrently(std::size_t count, absl::FunctionRef<absl::Status(std::size_t)> call) {
+  std::vector<absl::Status> results(std::min(count, kConcurrentCalls));
+  std::atomic<std::size_t> next = 0;
+  std::vector<std::thread> threads;
+  threads.reserve(results.size());
+  for (absl::Status& result : results) {
+    threads.emplace_back([&] {
+      for (std::size_t i = next++; i < count && result.ok(); i = next++) result = call(i);
+      next = count;
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  for (const absl::Status& result : results) CAIRN_RETURN_IF_ERROR(result);
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::kv::follow

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include "kv/recovery/archive/format.h"
+#include "kv/recovery/objects/object_store.h"
+
+namespace cairn::kv::archive {
+
+// Moves the end of an outdated manifest over the intact uploads that its run made afterwards.
+absl::Status ExtendManifest(ObjectStore& objects, pb::Manifest& manifest);
+
+// Makes a manifest in which each base is a span of its own, without a time. NotFound if there is no base.
+absl::StatusOr<pb::Manifest> ManifestOfBases(ObjectStore& objects, std::uint64_t history);
+
+// DataLoss if the manifest is from ManifestOfBases(), and the history has changes after its last base.
+absl::Status CheckEndIsNewest(ObjectStore& objects, const pb::Manifest& manifest);
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,193 @@
+#include "kv/recovery/archive/restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "kv/recovery/archive/base_backup.h"
+#include "kv/recovery/archive/rows.h"
+#include "kv/store/index/index_writer.h"
+#include "raft/base/assert.h"
+#include "raft/base/checksum.h"
+#include "raft/base/files.h"
+
+namespace cairn::kv::archive {
+namespace {
+
+constexpr std::size_t kReplayIndexBytes = 16 << 20;
+
+// Writes archived records to a store, as the applier would. Each revision counts as one log entry.
+class Replayer {
+ public:
+  Replayer(const std::shared_ptr<Generation>& generation, Rows rows)
+      : generation_(*generation),
+        rows_(std::move(rows)),
+        writer_(generation, {.feed_bytes = 0, .between_batches = [this] { AfterBatch(); }}) {}
+
+  absl::Status Apply(const pb::Record& record) {
+    if (IsRow(record)) {
+      ApplyRow(record, rows_);
+      return absl::OkStatus();
+    }
+    if (record.revision() > writer_.visible_revision().value()) {
+      CAIRN_RETURN_IF_ERROR(EndEntry());
+      writer_.SetStamp(StampOf(record));
+    }
+    ++changes_;
+    bytes_ += record.key_value().size();
+    const KeyValueView kv = KeyValueOf(record);
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> previous,
+                           writer_.view().Lookup(kv.key, writer_.including_request()));
+    if (record.replaces() != (previous ? previous->id.main.value() : 0))
+      return absl::DataLossError(fmt::format("revision {} follows a change that the archive lacks", kv.mod));
+    CAIRN_RETURN_IF_ERROR(kv.version == 0 && previous ? writer_.Delete(kv.key, *previous)
+                                                      : writer_.PutRecord(kv, previous));
+    CAIRN_RETURN_IF_ERROR(writer_.SplitIfLarge());
+    return index_status_;
+  }
+
+  absl::Status Finish() {
+    CAIRN_RETURN_IF_ERROR(EndEntry());
+    CAIRN_RETURN_IF_ERROR(Commit());
+    CAIRN_RETURN_IF_ERROR(InstallRows(std::move(rows_), writer_, [this] { return EndEntry(); }));
+    return Commit();
+  }
+
+  // The cluster compacted as it went, so all these versions together could exceed its quota.
+  absl::Status RemoveHistory(const Progress& progress) {
+    if (writer_.revision() > writer_.compacted()) writer_.SetCompacted(writer_.revision());
+    CAIRN_RETURN_IF_ERROR(Commit());
+    WriteIndex();
+    CAIRN_RETURN_IF_ERROR(index_status_);
+    const StoreOptions& options = generation_.options();
+    const std::uint64_t steps =
+        1 + (changes_ + static_cast<std::uint64_t>(writer_.state().live_keys)) / options.compaction_step +
+        generation_.kv().bytes_on_disk() / options.compaction_step_bytes;
+    bool more = true;
+    for (std::uint64_t step = 0; more; ++step) {
+      CAIRN_RETURN_IF_ERROR(progress("removing history", step, steps));
+      CAIRN_ASSIGN_OR_RETURN(more, generation_.compactor().Step());
+    }
+    CAIRN_RETURN_IF_ERROR(generation_.kv().FlushAll());
+    std::atomic<bool> cancelled = false;
+    return generation_.kv().CompactAll(cancelled);
+  }
+
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  absl::Status EndEntry() {
+    const schema::State& state = writer_.state();
+    writer_.EndEntry({.term = state.applied.term, .index = Next(state.applied.index)}, state.time);
+    return writer_.full() ? Commit() : absl::OkStatus();
+  }
+
+  absl::Status Commit() {
+    CAIRN_RETURN_IF_ERROR(writer_.Commit());
+    AfterBatch();
+    writer_.RefreshView();
+    return index_status_;
+  }
+
+  void AfterBatch() {
+    writer_.TakeVisible();
+    const bool full = generation_.index().active_bytes() >= kReplayIndexBytes ||
+                      generation_.tail_bytes() >= generation_.options().key_index_tail_bytes;
+    if (full) WriteIndex();
+  }
+
+  void WriteIndex() {
+    KeyIndex& index = generation_.index();
+    if (index.active_empty()) return;
+    index.Freeze(generation_.current());
+    generation_.ResetTail();
+    index_status_.Update(WriteOldestFrozenTable(index, generation_.kv()));
+  }
+
+  Generation& generation_;
+  Rows rows_;
+  Writer writer_;
+  absl::Status index_status_;
+  std::uint64_t changes_ = 0;
+  std::uint64_t bytes_ = 0;
+};
+
+std::uint64_t RestoreChecksum(const Target& target, const pb::Base& base, std::int64_t bump) {
+  // The newest state of a running cluster can change without a revision.
+  const std::uint64_t end = target.time == kMaxWallTime ? target.span->end().segment() : 0;
+  return Checksum(fmt::format("{} {} {} {}", target.revision, target.time, end, bump), base.id());
+}
+
+// Rounding keeps the result equal on all hosts while a cluster still writes to the archive.
+std::int64_t BumpAbove(const pb::Manifest& history, Revision restored) {
+  const std::int64_t ahead = std::max<std::int64_t>(EndOf(history).revision() - restored.value(), 0);
+  return ((ahead + kRevisionBump / 2) / kRevisionBump + 1) * kRevisionBump;
+}
+
+std::int64_t ChooseBump(const Catalog& catalog, const Target& target, const pb::Base& base,
+                        const ArchiveRestoreOptions& options) {
+  if (options.revision_bump) return *options.revision_bump;
+  std::int64_t bump = kRevisionBump;
+  for (const pb::Manifest& history : catalog.histories) {
+    const std::int64_t above = BumpAbove(history, target.revision);
+    const bool awaits_this_member =
+        options.cluster_id &&
+        options.cluster_id(RestoreChecksum(target, base, above - kRevisionBump)).value() ==
+            history.cluster() &&
+        std::ranges::count(history.members(), options.self.value(), &pb::Manifest::Member::id) == 0;
+    bump = std::max(bump, awaits_this_member ? above - kRevisionBump : above);
+  }
+  return bump;
+}
+
+absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectStore& objects,
+                        const Target& target, const pb::Base& base, std::int64_t bump,
+                        const Progress& progress) {
+  CAIRN_ASSIGN_OR_RETURN(Rows rows, ReadRows(generation->kv(), nullptr));
+  Replayer replayer(generation, std::move(rows));
+  CAIRN_RETURN_IF_ERROR(ForEachRecord(objects, target, base, progress,
+                                      [&](const pb::Record& record) { return replayer.Apply(record); }));
+  CAIRN_RETURN_IF_ERROR(replayer.Finish());
+  if (generation->state().revision != target.revision) {
+    return absl::DataLossError(fmt::format("the archived changes lead to revision {}, not to {}",
+                                           generation->state().revision, target.revision));
+  }
+  // A few changes do not justify rewriting the store.
+  return bump > 0 && replayer.bytes() > base.bytes() / 20 ? replayer.RemoveHistory(progress)
+                                                          : absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog,
+                                               const Target& target, const std::string& directory,
+                                               const ArchiveRestoreOptions& options) {
+  absl::Status damage;
+  std::optional<std::uint64_t> replay_failed_from;  // An earlier base would need the same segments.
+  for (const pb::Base* base : BasesFor(target)) {
+    if (replay_failed_from && base->position().segment() <= *replay_failed_from) continue;
+    if (!damage.ok() && options.on_retry) options.on_retry(damage);
+    const std::int64_t bump = ChooseBump(catalog, target, *base, options);
+    const auto replay = [&](const std::shared_ptr<Generation>& generation) {
+      replay_failed_from = base->position().segment();
+      return ReplayOnto(generation, objects, target, *base, bump, options.progress);
+    };
+    const auto backup = OpenBase(objects, target.manifest->history(), *base, options.progress);
+    const absl::StatusOr<RestoredStore> store =
+        backup.ok() ? RestoreStore(**backup, directory,
+                                   {.members = options.members, .revision_bump = bump, .replay = replay})
+                    : backup.status();
+    if (store.ok())
+      return RestoredContents{.store = *store, .checksum = RestoreChecksum(target, *base, bump)};
+    if (!absl::IsDataLoss(store.status())) return store.status();
+    damage = store.status();
+    files::RemoveTree(directory);
+  }
+  CAIRN_ASSERT(!damage.ok(), "no base was tried for revision {}", target.revision);
+  if (replay_failed_from) return damage;
+  return Annotate(
+      damage,
+      "no intact base backup precedes this moment (`cairnctl archive verify` shows what can be restored)");
+}
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "kv/recovery/archive/target.h"
+#include "kv/recovery/backup/restore_store.h"
+
+namespace cairn::kv::archive {
+
+struct ArchiveRestoreOptions {
+  Members members = {};
+  // Unset: the multiple of kRevisionBump that leads above every history in the catalog.
+  std::optional<std::int64_t> revision_bump = {};
+  // The member that is restored, and the ID that its cluster gets for a RestoredContents::checksum. They
+  // identify a history that the other members of the same restore have already begun.
+  raft::NodeId self = {};
+  std::function<raft::ClusterId(std::uint64_t checksum)> cluster_id = {};
+  Progress progress = IgnoreProgress;
+  // Called with the damage before another base is tried.
+  std::function<void(const absl::Status&)> on_retry = {};
+};
+
+// RestoreStore() for a state in an archive. Equal targets give equal stores and checksums.
+absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog,
+                                               const Target& target, const std::string& directory,
+                                               const ArchiveRestoreOptions& options);
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <vector>
+
+#include "kv/recovery/archive/format.h"
+#include "kv/recovery/objects/object_store.h"
+#include "kv/recovery/objects/read_ahead.h"
+
+namespace cairn::kv::archive {
+
+struct ChangesObject {
+  SegmentRange range;
+  std::uint64_t bytes = 0;
+};
+
+// The objects that hold a history's segments.
+struct ChangesListing {
+  std::vector<ChangesObject> objects;    // Ordered by run and segment.
+  std::vector<ChangesObject> redundant;  // Contained in one of `objects`.
+
+  // Null if the segment is missing.
+  [[nodiscard]] const ChangesObject* Find(const pb::Manifest& manifest, std::uint64_t number) const;
+};
+absl::StatusOr<ChangesListing> ListChanges(ObjectStore& objects, std::uint64_t history);
+
+// Reads and checks one object. NotFound if it is missing.
+absl::StatusOr<std::vector<pb::Segment>> ReadSegments(ObjectStore& objects, std::uint64_t history,
+                                                      const SegmentRange& range);
+
+// Reads segments by number, also while the leader merges them. It decodes one object at a time.
+class SegmentReader {
+ public:
+  // Both must outlive the reader.
+  SegmentReader(ObjectStore& objects, const pb::Manifest& manifest)
+      : objects_(objects), manifest_(manifest) {}
+
+  // The result is valid until the next call. DataLoss names the missing or damaged object.
+  absl::StatusOr<const pb::Segment*> Read(std::uint64_t number);
+  // After Read(number) failed: the first later segment that is in another object, or `end`.
+  [[nodiscard]] std::uint64_t Skip(std::uint64_t number, std::uint64_t end) const;
+
+ private:
+  absl::Status Load(std::uint64_t number);
+  void RequestFollowing();
+
+  ObjectStore& objects_;
+  const pb::Manifest& manifest_;
+  ReadAhead ahead_{objects_, kMaxObjectBytes};
+  ChangesListing listing_;
+  SegmentRange range_;
+  std::vector<pb::Segment> segments_;  // Those of `range_`, or none.
+};
+
+}  // namespace cairn::kv::archive

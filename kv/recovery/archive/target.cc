@@ -1,0 +1,102 @@
+#include "kv/recovery/archive/target.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "kv/recovery/archive/change_counter.h"
+#include "kv/recovery/archive/segment_reader.h"
+#include "raft/base/assert.h"
+
+namespace cairn::kv::archive {
+namespace {
+
+struct Scan {
+  // Returns false at the first record that is not wanted.
+  std::function<absl::StatusOr<bool>(const pb::Record&)> visit;
+  // Whether nothing after this position is wanted.
+  std::function<bool(const pb::Position&)> is_last;
+};
+
+// Returns whether the scan continues.
+absl::StatusOr<bool> ScanSegment(const pb::Segment& segment, const Scan& scan, ChangeCounter& counter) {
+  for (const pb::Record& record : segment.records()) {
+    if (!counter.IsNew(record)) continue;
+    CAIRN_RETURN_IF_ERROR(counter.Add(record));
+    CAIRN_ASSIGN_OR_RETURN(const bool wanted, scan.visit(record));
+    if (!wanted) return false;
+  }
+  if (!segment.has_end()) return true;
+  CAIRN_RETURN_IF_ERROR(counter.Reach(segment.end()));
+  return !scan.is_last(segment.end());
+}
+
+absl::Status ScanSpan(ObjectStore& objects, const Target& target, const Scan& scan, const Progress& progress,
+                      ChangeCounter& counter) {
+  const pb::Position start = counter.complete();
+  if (scan.is_last(start)) return absl::OkStatus();
+  SegmentReader reader(objects, *target.manifest);
+  for (std::uint64_t number = start.segment(); number < target.span->end().segment(); ++number) {
+    CAIRN_RETURN_IF_ERROR(progress(
+        "reading changes", static_cast<std::uint64_t>(counter.complete().revision() - start.revision()),
+        static_cast<std::uint64_t>(target.revision.value() - start.revision())));
+    CAIRN_ASSIGN_OR_RETURN(const pb::Segment* segment, reader.Read(number));
+    CAIRN_ASSIGN_OR_RETURN(const bool more, ScanSegment(*segment, scan, counter));
+    if (!more) return absl::OkStatus();
+  }
+  return counter.Reach(target.span->end());
+}
+
+absl::Status ScanFrom(ObjectStore& objects, const Target& target, const pb::Base& base, const Scan& scan,
+                      const Progress& progress) {
+  ChangeCounter counter(base.position());
+  absl::Status status = ScanSpan(objects, target, scan, progress, counter);
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(fmt::format("{}; the archive can be restored up to {} with --to {}",
+                                         MessageOf(status), Describe(counter.complete()),
+                                         counter.complete().revision()));
+}
+
+}  // namespace
+
+std::vector<const pb::Base*> BasesFor(const Target& target) {
+  const auto precedes = [&](const pb::Position& at) {
+    return std::pair(at.revision(), at.time()) <= std::pair(target.revision.value(), target.time.value());
+  };
+  std::vector<const pb::Base*> bases;
+  for (const pb::Base& base : std::views::reverse(target.span->bases())) {
+    if (precedes(base.listed())) bases.push_back(&base);
+  }
+  for (const pb::Base& base : target.span->bases()) {
+    if (!precedes(base.listed())) bases.push_back(&base);
+  }
+  // Times give only the preference. A revision alone does not say which later rows are too late.
+  const std::pair limit(target.revision.value(), target.time == kUnknownTime ? UINT64_MAX : target.index);
+  std::erase_if(bases, [&](const pb::Base* base) {
+    return std::pair(base->position().revision(), base->position().index()) > limit;
+  });
+  return bases;
+}
+
+absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
+                           const Progress& progress,
+                           absl::FunctionRef<absl::Status(const pb::Record&)> visit) {
+  CAIRN_ASSERT(base.position().revision() <= target.revision.value(), "base {} for revision {}",
+               base.position().revision(), target.revision);
+  const std::pair limit(target.revision.value(), target.index);
+  const auto take = [&](const pb::Record& record) -> absl::StatusOr<bool> {
+    const bool follows_revision = IsRow(record) && record.time() != 0;
+    if (std::pair(record.revision(), follows_revision ? record.index() : 0) > limit) return false;
+    CAIRN_RETURN_IF_ERROR(visit(record));
+    return true;
+  };
+  const auto is_last = [&](const pb::Position& at) { return std::pair(at.revision(), at.index()) >= limit; };
+  return ScanFrom(objects, target, base, {.visit = take, .is_last = is_last}, progress);
+}
+
+Stamp StampOf(const pb::Record& record) {
+  return {.time = WallTime{record.time()}, .user = record.user(), .lease_expiry = record.lease_expiry()};
+}
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <vector>
+
+#include "kv/etcd/format/progress.h"
+#include "kv/model/moment.h"
+#include "kv/recovery/archive/catalog.h"
+
+namespace cairn::kv::archive {
+
+// A state that an archive holds. It points into a manifest.
+struct Target {
+  const pb::Manifest* manifest = nullptr;
+  const pb::Span* span = nullptr;
+  Revision revision;
+  WallTime time = kUnknownTime;  // As asked for: unknown for a revision, kMaxWallTime for the newest state.
+  std::uint64_t index = 0;       // Rows that changed after the revision are included up to this log entry.
+};
+
+// The bases from which the target can be reached, the preferred one first. The preference does not change as
+// the archive grows, so hosts that restore at different times agree. Not empty for a result of FindTarget().
+std::vector<const pb::Base*> BasesFor(const Target& target);
+
+// Visits the records from `base` to the target, and checks that no revision is missing. DataLoss names the
+// object and the last revision before it.
+absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
+                           const Progress& progress,
+                           absl::FunctionRef<absl::Status(const pb::Record&)> visit);
+
+Stamp StampOf(const pb::Record& record);
+
+}  // namespace cairn::kv::archive

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <vector>
+
+#include "kv/etcd/format/progress.h"
+#include "kv/recovery/archive/inventory.h"
+#include "kv/recovery/objects/object_store.h"
+
+namespace cairn::kv::archive {
+
+// What can be restored from one history.
+struct Coverage {
+  struct Interval {
+    pb::Position first;
+    pb::Position last;
+  };
+  std::vector<Interval> intervals;     // Oldest first.
+  std::vector<absl::Status> problems;  // Each names a missing or damaged object.
+
+  // Whether the manifest's newest state can be restored.
+  [[nodiscard]] bool ReachesEndOf(const pb::Manifest& manifest) const;
+};
+
+// Takes the inventory's objects to be intact, and reads only those before a missing one.
+absl::StatusOr<Coverage> ListedCoverage(ObjectStore& objects, const pb::Manifest& manifest,
+                                        const Inventory& inventory);
+
+enum class VerifyDepth : std::uint8_t { kListing, kContents };
+
+// Fails only if the destination does, or `progress`.
+absl::StatusOr<Coverage> VerifyHistory(ObjectStore& objects, const pb::Manifest& manifest,
+                                       const Progress& progress, VerifyDepth depth = VerifyDepth::kContents);
+
+}  // namespace cairn::kv::archive

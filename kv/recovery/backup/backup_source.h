@@ -1,0 +1,58 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "kv/recovery/backup/backup_format.h"
+#include "kv/recovery/backup/backup_stream.h"
+#include "kv/recovery/backup/sha256.h"
+#include "kv/store/directory/store_directory.h"
+#include "kv/store/schema/schema.h"
+
+namespace cairn::kv {
+
+// Identifies the program version and the member that take a backup.
+struct BackupOrigin {
+  std::string program;
+  std::uint64_t cluster_id = 0;
+  std::uint64_t member_id = 0;
+  std::string warning = {};  // See BackupInfo.
+};
+
+// Streams a store image in the backup format.
+class BackupSource final : public BackupStream {
+ public:
+  static absl::StatusOr<std::unique_ptr<BackupSource>> Open(std::unique_ptr<StoreImage> image,
+                                                            const BackupOrigin& origin);
+
+  [[nodiscard]] std::uint64_t bytes() const override { return bytes_; }
+  // Only the first piece, the header, may exceed 1 MiB.
+  absl::StatusOr<std::string> Next() override;
+  [[nodiscard]] std::string Digest() override { return digest_.Finish(); }
+
+  [[nodiscard]] const schema::State& state() const { return state_; }
+  [[nodiscard]] std::uint64_t file_bytes() const { return bytes_ + Sha256::kBytes; }
+  // Passes the whole file to `append`, instead of Next() and Digest().
+  absl::Status CopyTo(absl::FunctionRef<absl::Status(std::string piece)> append);
+
+ private:
+  BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::State& state);
+
+  absl::StatusOr<std::string> ReadBlock(const BackupBlock& block);
+
+  const std::unique_ptr<StoreImage> image_;
+  const BackupInfo info_;
+  const schema::State state_;
+  BackupBlocks blocks_{info_.image.files};
+  std::string head_;  // Empty once Next() has returned it.
+  const std::uint64_t bytes_;
+  std::uint64_t emitted_ = 0;
+  std::uint64_t chain_ = 0;  // The last checksum: the seed of the next one.
+  Sha256 digest_;
+};
+
+}  // namespace cairn::kv

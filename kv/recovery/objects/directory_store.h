@@ -1,0 +1,11 @@
+#pragma once
+
+#include "kv/recovery/objects/object_store.h"
+
+namespace cairn::kv {
+
+// Stores each object as a file below `root`, which the first write creates. REQUIRES: callers pass valid
+// names.
+std::unique_ptr<ObjectStore> MakeDirectoryStore(const std::string& root, const ObjectStoreOptions& options);
+
+}  // namespace cairn::kv

@@ -1,0 +1,21 @@
+#include "kv/recovery/objects/open_store.h"
+
+#include "kv/recovery/objects/directory_store.h"
+#include "kv/recovery/objects/encrypted_store.h"
+#include "kv/recovery/objects/object_url.h"
+#include "kv/recovery/objects/s3/s3_store.h"
+
+namespace cairn::kv {
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options) {
+  CAIRN_ASSIGN_OR_RETURN(const ObjectUrl url, ParseObjectUrl(options.url));
+  std::optional<ObjectKey> key;
+  if (!options.key_file.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(key, ReadObjectKey(options.key_file));
+  }
+  return WithEncryption(
+      url.bucket.empty() ? MakeDirectoryStore(url.path, options) : s3::MakeStore(url, options.timeout),
+      std::move(key));
+}
+
+}  // namespace cairn::kv

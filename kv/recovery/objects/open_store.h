@@ -1,0 +1,10 @@
+#pragma once
+
+#include "kv/recovery/objects/object_store.h"
+
+namespace cairn::kv {
+
+// Fails only for a bad URL or key file. It does not touch the destination.
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options);
+
+}  // namespace cairn::kv

@@ -1,0 +1,175 @@
+#include "kv/recovery/objects/s3/http_client.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/time/clock.h>
+#include <curl/curl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "kv/recovery/objects/text.h"
+
+namespace cairn::kv::s3 {
+namespace {
+
+constexpr std::size_t kLargestResponseBytes = 16 << 20;
+
+void SetTrust(CURL* curl, const std::string& ca_file) {
+  if (!ca_file.empty()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
+    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+    return;
+  }
+  // The tarball takes Debian's libcurl to systems that keep their certificates elsewhere.
+  for (const char* path : {curl_version_info(CURLVERSION_NOW)->cainfo, "/etc/pki/tls/certs/ca-bundle.crt",
+                           "/etc/ssl/ca-bundle.pem"}) {
+    if (path == nullptr || ::access(path, R_OK) != 0) continue;
+    curl_easy_setopt(curl, CURLOPT_CAINFO, path);
+    return;
+  }
+}
+
+// One request on a borrowed handle.
+class Transfer {
+ public:
+  Transfer(HttpClient& client, CURL* curl, absl::Duration timeout)
+      : client_(client), curl_(curl), timeout_(timeout) {
+    Set(CURLOPT_PROTOCOLS_STR, "http,https");
+    Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+    Set(CURLOPT_USERAGENT, "cairn");
+    Set(CURLOPT_NOSIGNAL, 1L);
+    Set(CURLOPT_QUICK_EXIT, 1L);  // Does not wait for a hung name lookup.
+    Set(CURLOPT_TIMEOUT_MS, long{absl::ToInt64Milliseconds(20 * timeout)});
+    Set(CURLOPT_ERRORBUFFER, error_.data());
+    Set(CURLOPT_WRITEFUNCTION, &OnBody);
+    Set(CURLOPT_WRITEDATA, this);
+    Set(CURLOPT_XFERINFOFUNCTION, &OnProgress);
+    Set(CURLOPT_XFERINFODATA, this);
+    Set(CURLOPT_NOPROGRESS, 0L);
+  }
+  Transfer(const Transfer&) = delete;
+  ~Transfer() {
+    curl_easy_reset(curl_);
+    curl_slist_free_all(headers_);
+  }
+
+  absl::StatusOr<HttpResponse> Run(const HttpRequest& request) {
+    for (const auto& [name, value] : request.headers) {
+      if (HasControlCharacter(value))
+        return absl::InvalidArgumentError("the value for " + name + " has a line break or control character");
+      headers_ = curl_slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
+    }
+    Describe(request);
+    if (const CURLcode code = curl_easy_perform(curl_); code != CURLE_OK) return Failure(code);
+    curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &response_.status);
+    for (curl_header* each = nullptr;
+         (each = curl_easy_nextheader(curl_, CURLH_HEADER, -1, each)) != nullptr;)
+      response_.headers[absl::AsciiStrToLower(each->name)] = each->value;
+    return std::move(response_);
+  }
+
+ private:
+  void Set(CURLoption option, auto value) { curl_easy_setopt(curl_, option, value); }
+
+  void Describe(const HttpRequest& request) {
+    Set(CURLOPT_URL, request.url.c_str());
+    Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+    Set(CURLOPT_HTTPHEADER, headers_);
+    SetTrust(curl_, request.ca_file);
+    if (!request.cert_file.empty()) {
+      Set(CURLOPT_SSLCERT, request.cert_file.c_str());
+      Set(CURLOPT_SSLKEY, request.key_file.c_str());
+    }
+    if (!request.use_proxy) Set(CURLOPT_PROXY, "");
+    if (request.method == "PUT" || request.method == "POST") {
+      Set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+      Set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
+    }
+  }
+
+  absl::Status Failure(CURLcode code) const {
+    const std::string text = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
+    switch (code) {
+      case CURLE_ABORTED_BY_CALLBACK:
+        if (client_.PastFinalDeadline()) return absl::CancelledError("cancelled");
+        return absl::DeadlineExceededError("the server has not responded for " +
+                                           absl::FormatDuration(timeout_));
+      case CURLE_WRITE_ERROR:
+        return absl::UnknownError("the response is larger than 16 MiB");
+      case CURLE_PEER_FAILED_VERIFICATION:
+      case CURLE_SSL_CACERT_BADFILE:
+        return absl::UnauthenticatedError(text + "; check AWS_CA_BUNDLE or the system's ca-certificates");
+      default:
+        return absl::UnavailableError(text);
+    }
+  }
+
+  static std::size_t OnBody(char* data, std::size_t, std::size_t bytes, void* self) {
+    std::string& body = static_cast<Transfer*>(self)->response_.body;
+    if (body.size() + bytes > kLargestResponseBytes) return 0;
+    body.append(data, bytes);
+    return bytes;
+  }
+
+  // libcurl calls it at least once a second.
+  static int OnProgress(void* self, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
+    Transfer& transfer = *static_cast<Transfer*>(self);
+    const auto now = std::chrono::steady_clock::now();
+    if (std::exchange(transfer.bytes_, received + sent) != received + sent) transfer.progressed_ = now;
+    return absl::FromChrono(now - transfer.progressed_) > transfer.timeout_ ||
+           transfer.client_.PastFinalDeadline();
+  }
+
+  HttpClient& client_;
+  CURL* const curl_;
+  const absl::Duration timeout_;
+  curl_slist* headers_ = nullptr;
+  std::array<char, CURL_ERROR_SIZE> error_ = {};
+  HttpResponse response_;
+  curl_off_t bytes_ = 0;
+  std::chrono::steady_clock::time_point progressed_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace
+
+HttpClient::HttpClient(absl::Duration timeout) : timeout_(timeout) {
+  [[maybe_unused]] static const CURLcode kStarted =
+      curl_global_init(CURL_GLOBAL_DEFAULT);  // Send() reports a failure.
+}
+
+HttpClient::Handle HttpClient::TakeHandle() {
+  const absl::MutexLock lock(&mu_);
+  if (idle_.empty()) return {curl_easy_init(), curl_easy_cleanup};
+  Handle handle = std::move(idle_.back());
+  idle_.pop_back();
+  return handle;
+}
+
+absl::StatusOr<HttpResponse> HttpClient::Send(const HttpRequest& request) {
+  if (PastFinalDeadline()) return absl::CancelledError("cancelled");
+  Handle handle = TakeHandle();
+  if (handle == nullptr) return absl::InternalError("libcurl could not start");
+  absl::StatusOr<HttpResponse> response =
+      Transfer(*this, handle.get(), request.short_timeout ? timeout_ / 6 : timeout_).Run(request);
+  const absl::MutexLock lock(&mu_);
+  // A retry gets a new connection and a new name lookup.
+  if (response.ok() && response->status < 500) idle_.push_back(std::move(handle));
+  return response;
+}
+
+void HttpClient::Cancel() {
+  const absl::MutexLock lock(&mu_);
+  if (cancelled_.HasBeenNotified()) return;
+  final_deadline_ = absl::Now() + absl::Seconds(1);
+  cancelled_.Notify();
+}
+
+bool HttpClient::PastFinalDeadline() {
+  const absl::MutexLock lock(&mu_);
+  return absl::Now() >= final_deadline_;
+}
+
+}  // namespace cairn::kv::s3

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+#include <absl/synchronization/notification.h>
+#include <absl/time/time.h>
+
+#include <memory>
+#include <vector>
+
+#include "kv/recovery/objects/s3/aws_config.h"
+
+namespace cairn::kv::s3 {
+
+struct HttpRequest {
+  std::string method = "GET";
+  std::string url;
+  Strings headers = {};
+  std::string_view body = {};
+  std::string ca_file = {};
+  std::string cert_file = {};  // A client certificate, and its key.
+  std::string key_file = {};
+  bool use_proxy = true;       // That of https_proxy and the like.
+  bool short_timeout = false;  // A sixth of the usual one.
+};
+
+struct HttpResponse {
+  long status = 0;
+  Strings headers = {};  // By their names in lower case.
+  std::string body = {};
+};
+
+// Sends requests with libcurl, and keeps connections open between them. Follows no redirect. Thread-safe.
+class HttpClient {
+ public:
+  // A request fails after `timeout` without progress, or 20 times that in all.
+  explicit HttpClient(absl::Duration timeout);
+
+  // Unavailable and DeadlineExceeded may pass on a retry.
+  absl::StatusOr<HttpResponse> Send(const HttpRequest& request);
+  // Returns false as soon as it is cancelled.
+  bool Sleep(absl::Duration duration) { return !cancelled_.WaitForNotificationWithTimeout(duration); }
+  // See ObjectStore::Cancel().
+  void Cancel();
+  bool PastFinalDeadline();
+
+ private:
+  using Handle = std::unique_ptr<void, void (*)(void*)>;
+
+  Handle TakeHandle();
+
+  const absl::Duration timeout_;
+  absl::Notification cancelled_;
+  absl::Mutex mu_;
+  absl::Time final_deadline_ ABSL_GUARDED_BY(mu_) = absl::InfiniteFuture();
+  std::vector<Handle> idle_ ABSL_GUARDED_BY(mu_);  // At most one for each calling thread.
+};
+
+}  // namespace cairn::kv::s3

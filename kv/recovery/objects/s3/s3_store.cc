@@ -1,0 +1,233 @@
+#include "kv/recovery/objects/s3/s3_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "kv/recovery/objects/s3/aws_responses.h"
+#include "kv/recovery/objects/s3/s3_client.h"
+
+namespace cairn::kv::s3 {
+namespace {
+
+constexpr std::uint64_t kPartBytes = 8 << 20;
+constexpr std::uint64_t kMostParts = 10'000;
+constexpr std::size_t kMostKeysPerDelete = 1000;
+constexpr std::size_t kBucketReadAhead = 32;
+
+absl::Status AbortUpload(S3Client& client, const std::string& key, const std::string& id) {
+  const absl::Status status =
+      client.Send({.method = "DELETE", .key = key, .query = {{"uploadId", id}}}).status();
+  return absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
+// Holds one part in memory. An object that fits in it takes a single request.
+class Upload final : public ObjectWriter {
+ public:
+  // Some servers require parts of one size, so it allows for twice the estimate from the start.
+  Upload(S3Client& client, std::string key, std::uint64_t expected_bytes)
+      : client_(client),
+        key_(std::move(key)),
+        part_bytes_(std::max(kPartBytes, expected_bytes / (kMostParts / 2))) {}
+
+  ~Upload() override {
+    if (!id_.empty())
+      AbortUpload(client_, key_, id_).IgnoreError();  // DiscardUnfinished() removes what stays.
+  }
+
+  absl::Status Append(std::string_view bytes) override {
+    while (!bytes.empty()) {
+      if (part_.size() == part_bytes_) CAIRN_RETURN_IF_ERROR(SendPart());
+      const std::string_view piece = bytes.substr(0, part_bytes_ - part_.size());
+      part_ += piece;
+      bytes.remove_prefix(piece.size());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Commit() override {
+    if (id_.empty())
+      return client_.Send({.method = "PUT", .key = key_, .body = part_, .creates_object = true}).status();
+    CAIRN_RETURN_IF_ERROR(SendPart());
+    const std::string document = CompleteUploadDocument(etags_);
+    const auto response = client_.Send({.method = "POST",
+                                        .key = key_,
+                                        .query = {{"uploadId", id_}},
+                                        .headers = {{"content-type", "application/xml"}},
+                                        .body = document,
+                                        .root = "CompleteMultipartUploadResult"});
+    if (response.ok()) id_.clear();
+    return response.status();
+  }
+
+ private:
+  absl::Status SendPart() {
+    if (id_.empty()) {
+      const Request start{.method = "POST",
+                          .key = key_,
+                          .query = {{"uploads", ""}},
+                          .root = "InitiateMultipartUploadResult",
+                          .creates_object = true};
+      CAIRN_ASSIGN_OR_RETURN(const HttpResponse started, client_.Send(start));
+      CAIRN_ASSIGN_OR_RETURN(id_, ParseUploadId(started.body));
+    }
+    const Request request{.method = "PUT",
+                          .key = key_,
+                          .query = {{"partNumber", std::to_string(etags_.size() + 1)}, {"uploadId", id_}},
+                          .body = part_};
+    CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, client_.Send(request));
+    etags_.push_back(ValueOf(response.headers, "etag"));
+    part_.clear();
+    return absl::OkStatus();
+  }
+
+  S3Client& client_;
+  const std::string key_;
+  const std::uint64_t part_bytes_;
+  std::string id_;  // Set while a multipart upload is open.
+  std::string part_;
+  std::vector<std::string> etags_;
+};
+
+// The pages of one listing. Any of them may be empty.
+class Pages {
+ public:
+  Pages(S3Client& client, Strings query, std::string_view root)
+      : client_(client), request_{.query = std::move(query), .root = root} {}
+
+  [[nodiscard]] bool more() const { return more_; }
+
+  absl::StatusOr<Listing> Next() {
+    if (!sent_.insert(request_.query).second || sent_.size() > 10'000)
+      return absl::UnknownError("the server's listing does not end");
+    CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, client_.Send(request_));
+    CAIRN_ASSIGN_OR_RETURN(Listing listing, ParseListing(response.body));
+    more_ = !listing.next.empty();
+    request_.query.erase("start-after");
+    for (const auto& [name, value] : listing.next) request_.query[name] = value;
+    return listing;
+  }
+
+ private:
+  S3Client& client_;
+  Request request_;
+  std::set<Strings> sent_;
+  bool more_ = true;
+};
+
+class BucketStore final : public ObjectStore {
+ public:
+  BucketStore(const ObjectUrl& url, absl::Duration timeout) : root_(url.path), client_(url.bucket, timeout) {}
+
+  absl::StatusOr<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
+                                                      std::uint64_t expected_bytes) override {
+    return std::make_unique<Upload>(client_, root_ + name, expected_bytes);
+  }
+
+  absl::StatusOr<std::unique_ptr<ObjectReader>> Read(const std::string& name) override {
+    return ReadInRanges(name, [this, name](std::uint64_t offset) -> absl::StatusOr<ObjectRange> {
+      auto response =
+          client_.Send({.key = root_ + name,
+                        .headers = {{"range", fmt::format("bytes={}-{}", offset, offset + kPartBytes - 1)}}});
+      if (absl::IsOutOfRange(response.status())) return ObjectRange();  // An empty object has no range.
+      return response.ok() ? ParseRange(*std::move(response), offset) : response.status();
+    });
+  }
+
+  absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) override {
+    Strings query = {{"list-type", "2"}, {"prefix", root_ + prefix}};
+    if (after > prefix) query["start-after"] = root_ + after;
+    ObjectPage page;
+    for (Pages pages(client_, query, "ListBucketResult"); pages.more() && page.objects.empty();
+         page.more = pages.more()) {
+      CAIRN_ASSIGN_OR_RETURN(Listing listing, pages.Next());
+      for (ObjectInfo& each : listing.objects) {
+        if (!each.name.starts_with(root_ + prefix)) continue;
+        each.name.erase(0, root_.size());
+        if (each.name > after && IsObjectName(each.name)) page.objects.push_back(std::move(each));
+      }
+    }
+    std::ranges::sort(page.objects, {}, &ObjectInfo::name);
+    return page;
+  }
+
+  absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) override {
+    const std::string prefix = root_ + folder;
+    std::set<std::string> names;
+    for (Pages pages(client_, {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}},
+                     "ListBucketResult");
+         pages.more();) {
+      CAIRN_ASSIGN_OR_RETURN(const Listing listing, pages.Next());
+      for (const std::string& each : listing.folders) {
+        if (each.starts_with(prefix))
+          names.insert(each.substr(prefix.size(), each.find('/', prefix.size()) - prefix.size()));
+      }
+    }
+    std::erase_if(names, std::not_fn(IsObjectName));
+    return std::vector(names.begin(), names.end());
+  }
+
+  absl::Status Delete(const std::string& name) override { return DeleteKey(root_ + name); }
+
+  absl::Status DeleteAll(const std::vector<std::string>& names) override {
+    std::vector<std::string> keys;
+    for (const std::string& name : names) {
+      keys.push_back(root_ + name);
+      if (keys.size() < kMostKeysPerDelete && &name != &names.back()) continue;
+      CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> left, DeleteBatch(std::exchange(keys, {})));
+      // A single request is retried, and its error names the key.
+      for (const std::string& key : left) CAIRN_RETURN_IF_ERROR(DeleteKey(key));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status DiscardUnfinished(const std::string& folder, absl::Time before) override {
+    for (Pages pages(client_, {{"prefix", root_ + folder}, {"uploads", ""}}, "ListMultipartUploadsResult");
+         pages.more();) {
+      CAIRN_ASSIGN_OR_RETURN(const Listing listing, pages.Next());
+      for (const UnfinishedUpload& each : listing.uploads) {
+        // Without an ID, the request could delete the object.
+        if (each.started < before && each.key.starts_with(root_ + folder) && !each.id.empty())
+          CAIRN_RETURN_IF_ERROR(AbortUpload(client_, each.key, each.id));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void Cancel() override { client_.Cancel(); }
+  [[nodiscard]] std::size_t read_ahead() const override { return kBucketReadAhead; }
+
+ private:
+  absl::Status DeleteKey(const std::string& key) {
+    const absl::Status status = client_.Send({.method = "DELETE", .key = key}).status();
+    return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  }
+
+  // Returns the keys that are left: all of them, if the server lacks DeleteObjects.
+  absl::StatusOr<std::vector<std::string>> DeleteBatch(std::vector<std::string> keys) {
+    if (keys.size() == 1) return keys;
+    const std::string document = DeleteDocument(keys);
+    const auto response = client_.Send({.method = "POST",
+                                        .query = {{"delete", ""}},
+                                        .headers = {{"content-type", "application/xml"}},
+                                        .body = document,
+                                        .root = "DeleteResult"});
+    if (absl::IsDeadlineExceeded(response.status())) return response.status();
+    if (!response.ok()) return keys;
+    const std::set<std::string> deleted = ParseDeletedKeys(response->body);
+    std::erase_if(keys, [&](const std::string& key) { return deleted.contains(key); });
+    return keys;
+  }
+
+  const std::string root_;
+  S3Client client_;
+};
+
+}  // namespace
+
+std::unique_ptr<ObjectStore> MakeStore(const ObjectUrl& url, absl::Duration timeout) {
+  return std::make_unique<BucketStore>(url, timeout);
+}
+
+}  // namespace cairn::kv::s3

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "kv/recovery/objects/object_store.h"
+#include "kv/recovery/objects/object_url.h"
+
+namespace cairn::kv::s3 {
+
+// Stores objects in an existing bucket. REQUIRES: callers pass valid names.
+std::unique_ptr<ObjectStore> MakeStore(const ObjectUrl& url, absl::Duration timeout);
+
+}  // namespace cairn::kv::s3

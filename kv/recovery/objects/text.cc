@@ -1,0 +1,63 @@
+#include "kv/recovery/objects/text.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
+#include <absl/strings/str_split.h>
+#include <fcntl.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+
+#include "raft/base/unique_fd.h"
+#include "raft/base/utf8.h"
+
+namespace cairn::kv {
+
+absl::StatusOr<std::string> ReadSettingsFile(const std::string& path) {
+  const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.valid()) return absl::ErrnoToStatus(errno, "cannot open " + path);
+  std::array<char, 4096> buffer;
+  for (std::string bytes; bytes.size() <= 4 << 20;) {
+    const ssize_t got = ::read(file.get(), buffer.data(), buffer.size());
+    if (got == 0) return bytes;
+    if (got < 0 && errno != EINTR) return absl::ErrnoToStatus(errno, "cannot read " + path);
+    if (got > 0) bytes.append(buffer.data(), static_cast<std::size_t>(got));
+  }
+  return absl::InvalidArgumentError(path + " is larger than 4 MiB");
+}
+
+std::vector<std::string> TextLines(std::string_view bytes) {
+  std::string text;
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
+    const std::size_t high = bytes[0] == '\xff' ? 1 : 0;
+    const auto byte = [&](std::size_t i) { return char32_t{static_cast<unsigned char>(bytes[i])}; };
+    for (std::size_t i = 0; i + 1 < bytes.size(); i += 2)
+      AppendUtf8(text, byte(i + high) << 8 | byte(i + 1 - high));
+  } else {
+    text = bytes;
+  }
+  absl::StrReplaceAll({{"\ufeff", ""}, {"\u00a0", " "}, {"\r\n", "\n"}}, &text);
+  return absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+}
+
+std::string_view TrimSpace(std::string_view text) {
+  const absl::string_view trimmed = absl::StripAsciiWhitespace({text.data(), text.size()});
+  return {trimmed.data(), trimmed.size()};
+}
+
+std::string_view TrimQuotes(std::string_view text) {
+  text = TrimSpace(text);
+  const bool quoted = text.size() >= 2 && text.front() == text.back() && (text[0] == '"' || text[0] == '\'');
+  return quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+bool IsAlphanumericOr(std::string_view text, std::string_view others) {
+  return std::ranges::all_of(text, [&](char each) {
+    return absl::ascii_isalnum(each) || others.find(each) != std::string_view::npos;
+  });
+}
+
+bool HasControlCharacter(std::string_view text) { return std::ranges::any_of(text, absl::ascii_iscntrl); }
+
+}  // namespace cairn::kv

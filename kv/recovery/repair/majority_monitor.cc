@@ -1,0 +1,44 @@
+#include "kv/recovery/repair/majority_monitor.h"
+
+#include <absl/time/clock.h>
+
+#include <condition_variable>
+#include <mutex>
+
+#include "kv/integrity/repair/source_search.h"
+#include "kv/recovery/repair/peer_client.h"
+#include "kv/recovery/repair/report.h"
+
+namespace cairn::node {
+namespace {
+
+bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+                     const raft::TlsCredentialsFor& tls, const raft::LineageTracker& lineage,
+                     const std::stop_token& stop) {
+  const raft::NodeId self = identity.member;
+  RepairWaitLog log;
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  for (std::condition_variable_any timer; !stop.stop_requested();
+       timer.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; })) {
+    const std::shared_ptr<const kv::Members> members = database.members();
+    if (!kv::repair::HasQuorumWithout(members->config, self)) continue;
+    kv::repair::SourceSearch search(self, kv::repair::PeerUrlsWithout(*members, self));
+    absl::Status status = CheckBackoff(history);
+    if (status.ok()) status = RunOnPeers(search, identity, tls, lineage.known(), stop);
+    if (status.ok()) return true;
+    if (!stop.stop_requested()) log.Log(status);
+  }
+  return false;
+}
+
+}  // namespace
+
+MajorityMonitor::MajorityMonitor(const kv::KvDatabase& database, const Identity& identity,
+                                 const RepairHistory& history, const raft::TlsCredentialsFor& tls,
+                                 const raft::LineageTracker& lineage)
+    : thread_([this, &database, &identity, &history, tls, &lineage](const std::stop_token& stop) {
+        can_repair_ = WaitForMajority(database, identity, history, tls, lineage, stop);
+      }) {}
+
+}  // namespace cairn::node

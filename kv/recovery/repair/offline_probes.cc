@@ -1,0 +1,68 @@
+#include "kv/recovery/repair/offline_probes.h"
+
+#include <fmt/format.h>
+
+#include "kv/recovery/repair/report.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+// Closing a TLS connection silently looks like a rejected certificate. No SETTINGS frame comes first, so that
+// a client never counts the connection as ready and sends no call on it.
+constexpr std::string_view kGoaway{"\0\0\x08\x07\0\0\0\0\0\0\0\0\0\0\0\0\0", 17};
+
+}  // namespace
+
+OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
+    : handler_(std::move(handler)),
+      http_({.max_connections = 256},
+            [this](const kv::api::HttpRequest& request, const kv::api::HttpBody& /*body*/,
+                   const kv::api::HttpServer::Exchange& exchange) { exchange.Respond(Respond(request)); }) {
+  std::vector<kv::ListenAddress> addresses = options.listen;
+  addresses.insert(addresses.end(), options.listen_probes.begin(), options.listen_probes.end());
+  auto acceptor = kv::api::Acceptor::Bind({.listen = std::move(addresses)});
+  if (!acceptor.ok()) {
+    LogWarning("cannot serve probes while the member is offline",
+               {{"reason", std::string(MessageOf(acceptor.status()))}});
+    return;
+  }
+  acceptor_ = *std::move(acceptor);
+  acceptor_->Start([this](auto connection) { http_.Refuse(std::move(connection), std::string(kGoaway)); },
+                   std::bind_front(&kv::api::HttpServer::Add, &http_));
+}
+
+kv::api::HttpResponse OfflineProbes::Health(std::string_view problem) {
+  kv::api::HttpResponse response;
+  response.status = problem.empty() ? 200 : 503;
+  response.content_type = "application/json";
+  response.body = fmt::format(R"({{"health":"{}","reason":"{}"}})", problem.empty(), problem);
+  return response;
+}
+
+kv::api::HttpResponse OfflineProbes::Respond(const kv::api::HttpRequest& request) const {
+  if (request.path != "/livez" && !request.path.starts_with("/livez/")) return handler_(request);
+  kv::api::HttpResponse response;
+  response.body = "ok\n";
+  return response;
+}
+
+void RepairProbes::Update(const RepairHistory& history) {
+  const absl::MutexLock lock(&mu_);
+  history_ = history;
+}
+
+kv::api::HttpResponse RepairProbes::Respond(const kv::api::HttpRequest& request) {
+  if (request.path != "/metrics") return OfflineProbes::Health("self-repair in progress");
+  kv::api::HttpResponse response;
+  kv::api::MetricFamilies metrics;
+  metrics.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
+  const absl::MutexLock lock(&mu_);
+  AddRepairMetrics(history_, /*in_progress=*/true, metrics);
+  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+  response.body = metrics.Serialize();
+  return response;
+}
+
+}  // namespace cairn::node

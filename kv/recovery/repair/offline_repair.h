@@ -1,0 +1,35 @@
+#pragma once
+
+#include <functional>
+
+#include "kv/api/backend/options.h"
+#include "kv/apply/database.h"
+#include "kv/config/settings.h"
+#include "kv/datadir/repair_files.h"
+#include "kv/recovery/repair/damage.h"
+#include "raft/transport/peer_url.h"
+
+namespace cairn::node {
+
+enum class IfRepairFails : std::uint8_t {
+  kRetry,       // The member cannot run.
+  kQuarantine,  // It can run in quarantine, where it votes.
+};
+
+// The parts of a member's configuration that an offline repair uses.
+struct RepairEnvironment {
+  kv::ApiOptions api;  // For its listen addresses.
+  kv::DatabaseOptions database;
+  raft::TlsCredentialsFor peer_credentials;
+  std::function<void()> reload_tls;
+};
+
+// Called with the data directory locked, because it may write self-signed certificates there.
+using OpenRepairEnvironment = std::function<absl::StatusOr<RepairEnvironment>()>;
+
+// Repairs the data directory of a stopped member. On OK, start the member; an error names the operator's next
+// step. May wait indefinitely for a majority. The process may be killed at any point.
+absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
+                           Damage damage, IfRepairFails if_fails, RepairHistory& history);
+
+}  // namespace cairn::node

@@ -1,0 +1,26 @@
+#include "kv/api/port/http2/output_queue.h"
+
+#include <gtest/gtest.h>
+
+namespace cairn::kv::api {
+namespace {
+
+TEST(OutputQueue, LargeMessageOfSmallPiecesIsNotCopied) {
+  OutputQueue queue;
+  std::string expected;
+  std::weak_ptr<const void> last;
+  for (std::size_t size = 0; size < 1000; ++size) {
+    Bytes piece = Bytes::Own(std::string(size % 500, static_cast<char>(size)));
+    expected += piece.view;
+    last = piece.owner;
+    queue.Append(std::move(piece));
+  }
+  EXPECT_FALSE(last.expired());
+  std::string sent;
+  while (queue.size() > 0) queue.MoveTo(sent, std::min<std::size_t>(queue.size(), 777));
+  EXPECT_TRUE(sent == expected);
+  EXPECT_TRUE(last.expired());
+}
+
+}  // namespace
+}  // namespace cairn::kv::api

@@ -1,4 +1,0 @@
-cairn_test(kv_convert_test
-  SOURCES agreement_test.cc comparison_test.cc etcd_log_test.cc etcd_members_test.cc replay_test.cc
-  DEPS cairn_convert_core
-  PCH grpc)

@@ -1,4 +1,0 @@
-cairn_test(kv_follow_test
-  SOURCES follow_commands_test.cc load_keys_test.cc phase_table_test.cc watch_events_test.cc
-  DEPS cairn_follow cairn_memory_store
-  PCH grpc)

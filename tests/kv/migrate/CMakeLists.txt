@@ -1,5 +1,0 @@
-cairn_test(kv_migrate_test
-  SOURCES etcd_snapshot_test.cc etcd_wal_test.cc import_store_test.cc
-  DEPS cairn_apply cairn_migrate
-  PCH grpc)
-cairn_binary(make_etcd_snapshot SOURCES make_etcd_snapshot.cc DEPS cairn_migrate PCH grpc)

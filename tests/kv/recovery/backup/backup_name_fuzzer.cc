@@ -1,0 +1,10 @@
+// No file name without this member's prefix is taken for one of its backups.
+
+#include "kv/recovery/backup/backup_name.h"
+#include "raft/base/assert.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string text(data, data + size);
+  if (cairn::kv::BackupName::Parse("a-", text)) CAIRN_ASSERT(text.starts_with("a-"), "accepted {}", text);
+  return 0;
+}

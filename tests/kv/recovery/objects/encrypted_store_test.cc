@@ -1,0 +1,75 @@
+#include "kv/recovery/objects/encrypted_store.h"
+
+#include <gmock/gmock.h>
+
+#include "kv/recovery/objects/open_store.h"
+#include "tests/kv/recovery/objects/memory_objects.h"
+
+namespace cairn::kv {
+namespace {
+
+using ::testing::HasSubstr;
+
+ObjectKey KeyOf(char digit) { return ParseObjectKey(std::string(64, digit)).value(); }
+
+std::string Encrypt(const std::string& plain) {
+  auto owned = std::make_unique<MemoryObjects>();
+  MemoryObjects& raw = *owned;
+  const auto store = WithEncryption(std::move(owned), KeyOf('1'));
+  EXPECT_TRUE(store->Put("o", plain).ok());
+  return raw.Contents()["o"];
+}
+
+// Returns the content or the error.
+std::string Decrypt(const std::string& stored, const std::optional<ObjectKey>& key = KeyOf('1'),
+                    const std::string& name = "o") {
+  auto raw = std::make_unique<MemoryObjects>();
+  EXPECT_TRUE(raw->Put(name, stored).ok());
+  const auto plain = WithEncryption(std::move(raw), key)->Get(name, 1 << 20);
+  return plain.value_or(plain.status().ToString());
+}
+
+TEST(EncryptedObjects, RoundTripsAroundChunkBoundaries) {
+  for (const std::size_t size : {0, 1, 65535, 65536, 65537, 200000}) {
+    const std::string plain(size, 'p');
+    const std::string stored = Encrypt(plain);
+    EXPECT_EQ(Decrypt(stored), plain);
+    EXPECT_EQ(Decrypt(plain, std::nullopt), plain);
+    EXPECT_EQ(stored.find("pppppppp"), std::string::npos);
+    EXPECT_NE(stored, Encrypt(plain));
+    EXPECT_THAT(Decrypt(stored + "x"), HasSubstr("DATA_LOSS"));
+  }
+}
+
+TEST(EncryptedObjects, ReportsEveryChangedByteAndEveryTruncation) {
+  const std::string stored = Encrypt("some text");
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    std::string changed = stored;
+    changed[i] ^= 1;
+    EXPECT_THAT(Decrypt(changed), HasSubstr("DATA_LOSS")) << i;
+    EXPECT_THAT(Decrypt(stored.substr(0, i)), HasSubstr("truncated")) << i;
+  }
+}
+
+TEST(EncryptedObjects, ReportsMissingChunksAndRenames) {
+  std::string stored = Encrypt(std::string(200000, 'p'));
+  EXPECT_THAT(Decrypt(stored, KeyOf('1'), "other"), HasSubstr("renamed"));
+  EXPECT_EQ(Decrypt(stored.substr(0, 65601)), "DATA_LOSS: o is truncated at byte 65601");
+  EXPECT_THAT(Decrypt(stored.erase(65601, 65553)), HasSubstr("byte 65601 fails authentication"));
+}
+
+TEST(EncryptedObjects, NamesAWrongMissingOrUnexpectedKey) {
+  EXPECT_THAT(Decrypt(Encrypt("v"), KeyOf('2')), HasSubstr("FAILED_PRECONDITION: wrong key"));
+  EXPECT_THAT(Decrypt(Encrypt("v"), std::nullopt), HasSubstr("FAILED_PRECONDITION: o is encrypted"));
+  EXPECT_THAT(Decrypt("plain"), HasSubstr("FAILED_PRECONDITION: o is not encrypted"));
+}
+
+TEST(EncryptedObjects, ReadsTheGoldenFile) {
+  const std::string golden = CAIRN_SOURCE_DIR "/tests/kv/recovery/objects/golden";
+  const auto store = OpenObjectStore({.url = golden, .key_file = golden + "/key.txt"}).value();
+  EXPECT_EQ(store->Get("encrypted.bin", 1 << 20).value(), std::string(65536, 'g').append("olden"));
+}
+
+}  // namespace
+
+}  // namespace cairn::kv
