@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "kv/apply/auth_effects.h"
+#include "kv/apply/divergence_detector.h"
 #include "kv/apply/kv_result.h"
-#include "kv/integrity/divergence_detector.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/auth/options.h"
+#include "kv/config/auth_options.h"
 
 namespace cairn::kv::auth {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "kv/auth/jwt_key.h"
-#include "kv/auth/options.h"
+#include "kv/config/auth_options.h"
 #include "kv/model/user_command.h"
 
 namespace cairn::kv::auth {

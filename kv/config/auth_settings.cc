@@ -41,7 +41,7 @@ absl::Status ApplyJwtOptions(std::span<const std::string> pairs, Settings& setti
 }  // namespace
 
 absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings) {
-  kv::auth::Options& auth = settings.auth;
+  kv::AuthOptions& auth = settings.auth;
   auth.identify_by_certificate = flags.Switch("client-cert-auth");
   auth.anonymous_member_list = flags.Switch("anonymous-member-list");
   auth.audit_log_file = flags.Text("audit-log", "");

@@ -14,9 +14,9 @@
 #include "kv/config/discovery.h"
 #include "kv/config/follow_settings.h"
 #include "kv/config/log_settings.h"
+#include "kv/config/object_url.h"
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
-#include "kv/recovery/objects/object_url.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "kv/auth/options.h"
+#include "kv/config/auth_options.h"
+#include "kv/config/trace_options.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
-#include "kv/telemetry/trace/options.h"
 #include "kv/tls/policy.h"
 
 namespace cairn::node {
@@ -79,7 +79,7 @@ struct Settings {
   std::optional<tls::Policy> client_tls;  // Also applies to the metrics URLs.
   std::optional<tls::Policy> peer_tls;
   int self_signed_days = 365;
-  kv::auth::Options auth;
+  kv::AuthOptions auth;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; includes this member. Empty on a restart.
   std::string cluster_token;
@@ -109,7 +109,7 @@ struct Settings {
   std::optional<ArchiveSettings> archive;
   std::optional<FollowSettings> follow;
 
-  kv::trace::Options trace;
+  kv::TraceOptions trace;
   bool pprof = false;
 
   LogSettings log;

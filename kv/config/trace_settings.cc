@@ -17,7 +17,7 @@ void ApplyThreshold(const FlagValues& flags, std::string_view flag, std::chrono:
 }  // namespace
 
 void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
-  kv::trace::Options& trace = settings.trace;
+  kv::TraceOptions& trace = settings.trace;
   settings.pprof = flags.Switch("enable-pprof");
   ApplyThreshold(flags, "warning-unary-request-duration", trace.slow_request);
   ApplyThreshold(flags, "warning-apply-duration", trace.slow_execution);
@@ -25,7 +25,7 @@ void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
   // Warnings only: earlier releases ignored these flags, and started with any value.
 
   const std::int64_t rate = flags.Number("distributed-tracing-sampling-rate", 0);
-  if (rate < 0 || rate > kv::trace::kSampleAll) {
+  if (rate < 0 || rate > kv::kSampleAll) {
     return settings.warnings.push_back(
         fmt::format("tracing is off: --distributed-tracing-sampling-rate is {}; it counts requests per "
                     "million, from 0 to 1000000",

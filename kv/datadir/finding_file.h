@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "kv/integrity/corruption_state.h"
+#include "kv/model/corruption_state.h"
 
 namespace cairn::node {
 

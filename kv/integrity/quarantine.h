@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/integrity/corruption_state.h"
+#include "kv/model/corruption_state.h"
 #include "raft/replica/group.h"
 
 namespace cairn::node {

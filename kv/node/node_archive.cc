@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "kv/config/object_url.h"
 #include "kv/model/text.h"
-#include "kv/recovery/objects/object_url.h"
 #include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 

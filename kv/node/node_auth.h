@@ -26,7 +26,7 @@ class NodeAuth {
   void RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root);
 
  private:
-  kv::auth::Options options_;
+  kv::AuthOptions options_;
   bool peers_are_verified_ = false;
   std::unique_ptr<kv::auth::Tokens> tokens_;
   std::unique_ptr<kv::api::AuditLog> audit_log_;

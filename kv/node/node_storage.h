@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "kv/apply/database.h"
+#include "kv/apply/divergence_detector.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/seen_peers.h"
-#include "kv/integrity/corruption_state.h"
-#include "kv/integrity/divergence_detector.h"
 #include "kv/integrity/scrub.h"
+#include "kv/model/corruption_state.h"
 #include "kv/space/disk_monitor.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/lineage/lineage_tracker.h"

@@ -1,10 +1,10 @@
 // What kv/recovery/objects reads: its settings, the responses of AWS's services, and encrypted objects.
 
+#include "kv/config/object_url.h"
+#include "kv/config/settings_text.h"
 #include "kv/recovery/objects/encrypted_store.h"
-#include "kv/recovery/objects/object_url.h"
 #include "kv/recovery/objects/s3/aws_endpoint.h"
 #include "kv/recovery/objects/s3/aws_responses.h"
-#include "kv/recovery/objects/text.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 #include "tests/kv/recovery/objects/memory_objects.h"

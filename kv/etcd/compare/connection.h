@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kv/client/client.h"
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::compare {

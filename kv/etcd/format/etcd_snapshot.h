@@ -13,7 +13,7 @@
 #include "kv/etcd/format/backup_label.h"
 #include "kv/etcd/format/bolt_reader.h"
 #include "kv/etcd/format/etcd_schema.h"
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/recovery/backup/backup_reader.h"
 
 namespace cairn::kv::etcd {

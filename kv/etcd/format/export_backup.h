@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/model/revision.h"
 
 namespace cairn::kv {

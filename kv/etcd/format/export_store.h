@@ -9,7 +9,7 @@
 
 #include "kv/etcd/format/bolt_writer.h"
 #include "kv/etcd/format/etcd_schema.h"
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/store/ordered_kv.h"
 #include "kv/store/schema/schema.h"
 #include "kv/store/view.h"

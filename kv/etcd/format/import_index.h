@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/store/ordered_kv.h"
 #include "kv/store/range/sorted_runs.h"
 #include "kv/store/schema/schema.h"

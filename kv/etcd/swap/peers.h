@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/etcd/format/progress.h"
 #include "kv/etcd/swap/peer_server.h"
+#include "kv/model/progress.h"
 
 namespace cairn::node::convert {
 

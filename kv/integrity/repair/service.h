@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "kv/apply/database.h"
-#include "kv/integrity/corruption_state.h"
 #include "kv/integrity/repair/open_snapshots.h"
+#include "kv/model/corruption_state.h"
 #include "raft/lineage/lineage_tracker.h"
 #include "raft/replica/group.h"
 

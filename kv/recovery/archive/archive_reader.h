@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "kv/etcd/format/progress.h"
 #include "kv/model/key_value.h"
 #include "kv/model/moment.h"
+#include "kv/model/progress.h"
 #include "kv/model/range.h"
 #include "kv/recovery/objects/object_store.h"
 

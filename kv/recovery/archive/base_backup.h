@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/model/stamp.h"
 #include "kv/recovery/archive/format.h"
 #include "kv/recovery/backup/backup_reader.h"

@@ -5,8 +5,8 @@
 
 #include <vector>
 
-#include "kv/etcd/format/progress.h"
 #include "kv/model/moment.h"
+#include "kv/model/progress.h"
 #include "kv/recovery/archive/catalog.h"
 
 namespace cairn::kv::archive {

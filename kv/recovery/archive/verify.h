@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 #include "kv/recovery/archive/inventory.h"
 #include "kv/recovery/objects/object_store.h"
 

@@ -1,7 +1,7 @@
-# What flags and --backup-dir need, without libcurl and libsodium.
+# What --backup-dir needs, without libcurl and libsodium.
 cairn_library(cairn_object_files
-  SOURCES object_url.cc staged_file.cc text.cc timed_calls.cc
-  DEPS cairn_base absl::strings absl::synchronization absl::time)
+  SOURCES staged_file.cc timed_calls.cc
+  DEPS cairn_config absl::strings absl::synchronization absl::time)
 
 find_package(CURL 7.88 REQUIRED)
 find_package(pugixml CONFIG REQUIRED)

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "kv/recovery/objects/object_url.h"
+#include "kv/config/object_url.h"
 
 namespace cairn::kv {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 #include "raft/base/status.h"
 #include "raft/base/utf8.h"
 

@@ -3,9 +3,9 @@
 #include <chrono>
 #include <deque>
 
+#include "kv/config/trace_options.h"
 #include "kv/telemetry/trace/batch_sender.h"
 #include "kv/telemetry/trace/member.h"
-#include "kv/telemetry/trace/options.h"
 #include "kv/telemetry/trace/span.h"
 
 namespace cairn::kv::trace {
@@ -17,7 +17,7 @@ class OtlpExporter {
   static constexpr std::size_t kMaxBatch = 8192;  // Well below the 4 MiB that a collector accepts.
 
   // The arguments must outlive it.
-  OtlpExporter(const Options& options, const Member& member, SpanCounts& counts);
+  OtlpExporter(const TraceOptions& options, const Member& member, SpanCounts& counts);
 
   void Add(const Span& span);
   [[nodiscard]] std::size_t queued() const { return queued_.size(); }
@@ -28,7 +28,7 @@ class OtlpExporter {
   void CollectResult(std::chrono::milliseconds wait);
   void SendBatch();
 
-  const Options& options_;
+  const TraceOptions& options_;
   const Member& member_;
   SpanCounts& counts_;
   BatchSender sender_;

@@ -18,7 +18,7 @@ constexpr std::chrono::seconds kEntryTimeout{10};
 
 }  // namespace
 
-SpanPipeline::SpanPipeline(const Options& options, const Member& member, SpanCounts& counts)
+SpanPipeline::SpanPipeline(const TraceOptions& options, const Member& member, SpanCounts& counts)
     : member_(member), counts_(counts), exporter_(options, member, counts), peers_(member), thread_([this] {
         Loop();
       }) {

@@ -16,7 +16,7 @@ namespace cairn::kv::trace {
 class SpanPipeline {
  public:
   // The arguments must outlive it.
-  SpanPipeline(const Options& options, const Member& member, SpanCounts& counts);
+  SpanPipeline(const TraceOptions& options, const Member& member, SpanCounts& counts);
   ~SpanPipeline();  // Waits briefly for queued spans to be exported.
 
   void AddRequest(std::span<const Span> spans);  // From RequestSpans().

@@ -36,7 +36,8 @@ SlowLog::Record DescribeSlow(const Request& request, const Breakdown& parts) {
 
 }  // namespace
 
-Tracer::Tracer(Options options, Member member) : options_(std::move(options)), member_(std::move(member)) {
+Tracer::Tracer(TraceOptions options, Member member)
+    : options_(std::move(options)), member_(std::move(member)) {
   if (!options_.collector.empty()) pipeline_ = std::make_unique<SpanPipeline>(options_, member_, counts_);
 }
 

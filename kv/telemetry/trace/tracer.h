@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/config/trace_options.h"
 #include "kv/telemetry/trace/member.h"
-#include "kv/telemetry/trace/options.h"
 #include "kv/telemetry/trace/slow_log.h"
 #include "kv/telemetry/trace/span.h"
 
@@ -25,7 +25,7 @@ class Tracer {
  public:
   static constexpr std::size_t kMaxCapturedSpans = 30'000;
 
-  Tracer(Options options, Member member);
+  Tracer(TraceOptions options, Member member);
   ~Tracer();
 
   // False if Record() would do nothing with a request of this duration.
@@ -46,7 +46,7 @@ class Tracer {
  private:
   void AddToCapture(const Request& request, const Context& parent);
 
-  const Options options_;
+  const TraceOptions options_;
   const Member member_;
   const Clock::duration lower_threshold_ = std::min(options_.slow_request, options_.slow_execution);
   SlowLog slow_log_;

@@ -5,7 +5,7 @@
 
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
-#include "kv/datadir/restored_directory.h"
+#include "kv/recovery/backup/restored_directory.h"
 
 namespace cairn::ctl {
 

@@ -8,7 +8,7 @@
 
 #include "kv/client/client.h"
 #include "kv/etcd/compare/members.h"
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 
 namespace cairn::ctl {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command_context.h"
-#include "kv/etcd/format/progress.h"
+#include "kv/model/progress.h"
 
 namespace cairn::ctl {
 

@@ -8,10 +8,10 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
-#include "kv/datadir/restored_directory.h"
 #include "kv/etcd/format/backup_label.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/import_store.h"
+#include "kv/recovery/backup/restored_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <array>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::s3 {

@@ -5,10 +5,10 @@
 
 #include <algorithm>
 
+#include "kv/config/settings_text.h"
 #include "kv/recovery/objects/s3/aws_endpoint.h"
 #include "kv/recovery/objects/s3/aws_responses.h"
 #include "kv/recovery/objects/s3/credential_process.h"
-#include "kv/recovery/objects/text.h"
 
 namespace cairn::kv::s3 {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 #include "raft/base/status.h"
 #include "raft/base/url.h"
 

@@ -9,7 +9,7 @@
 #include <pugixml.hpp>
 #include <sstream>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 
 namespace cairn::kv::s3 {
 namespace {

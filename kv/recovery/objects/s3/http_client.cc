@@ -10,7 +10,7 @@
 #include <chrono>
 #include <utility>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 
 namespace cairn::kv::s3 {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "kv/config/object_url.h"
 #include "kv/recovery/objects/object_store.h"
-#include "kv/recovery/objects/object_url.h"
 
 namespace cairn::kv::s3 {
 

@@ -1,5 +1,5 @@
 cairn_test(kv_objects_test
-  SOURCES directory_store_test.cc encrypted_store_test.cc object_key_test.cc object_url_test.cc read_ahead_test.cc
+  SOURCES directory_store_test.cc encrypted_store_test.cc object_key_test.cc read_ahead_test.cc
           s3/aws_config_test.cc s3/aws_endpoint_test.cc
   DEPS cairn_objects)
 cairn_reads_source_tree(encrypted_store_test.cc)

@@ -140,7 +140,7 @@ TEST_F(TracerTest, ACaptureEndsWhenItIsFull) {
 }
 
 TEST_F(TracerTest, TheExportQueueIsBounded) {
-  const Options options{.collector = "unix:" + ::testing::TempDir() + "never-dialled"};
+  const TraceOptions options{.collector = "unix:" + ::testing::TempDir() + "never-dialled"};
   SpanCounts counts;
   OtlpExporter exporter(options, member_, counts);
   for (std::size_t i = 0; i < OtlpExporter::kMaxQueued + 5; ++i) exporter.Add({});

@@ -1,4 +1,4 @@
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>

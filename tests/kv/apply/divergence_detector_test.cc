@@ -1,4 +1,4 @@
-#include "kv/integrity/divergence_detector.h"
+#include "kv/apply/divergence_detector.h"
 
 #include <gtest/gtest.h>
 

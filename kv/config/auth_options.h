@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-namespace cairn::kv::auth {
+namespace cairn::kv {
 
 struct JwtOptions {
   std::string sign_method;            // HS, RS, PS or ES with 256, 384 or 512, or EdDSA.
@@ -13,7 +13,7 @@ struct JwtOptions {
 };
 
 // The auth settings of one member, from its flags.
-struct Options {
+struct AuthOptions {
   std::optional<JwtOptions> jwt = std::nullopt;  // Unset: simple tokens.
   std::chrono::seconds token_ttl{300};
   int bcrypt_cost = 10;
@@ -22,4 +22,4 @@ struct Options {
   std::string audit_log_file = {};  // Empty: none.
 };
 
-}  // namespace cairn::kv::auth
+}  // namespace cairn::kv

@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string>
 
-namespace cairn::kv::trace {
+namespace cairn::kv {
 
 inline constexpr std::uint32_t kSampleAll = 1'000'000;
 
 // Settings for span export and the slow request log.
-struct Options {
+struct TraceOptions {
   std::string collector = {};  // A gRPC target. Empty: no spans are exported.
   std::string service_name = {};
   std::string instance_id = {};
@@ -20,4 +20,4 @@ struct Options {
   std::chrono::milliseconds slow_execution{100};
 };
 
-}  // namespace cairn::kv::trace
+}  // namespace cairn::kv

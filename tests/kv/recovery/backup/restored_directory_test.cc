@@ -1,4 +1,4 @@
-#include "kv/datadir/restored_directory.h"
+#include "kv/recovery/backup/restored_directory.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "kv/recovery/objects/object_url.h"
+#include "kv/config/object_url.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "kv/recovery/objects/text.h"
+#include "kv/config/settings_text.h"
 #include "raft/base/url.h"
 
 namespace cairn::kv {

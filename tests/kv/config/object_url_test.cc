@@ -1,4 +1,4 @@
-#include "kv/recovery/objects/object_url.h"
+#include "kv/config/object_url.h"
 
 #include <gmock/gmock.h>
 
