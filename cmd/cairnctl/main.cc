@@ -145,7 +145,7 @@ int RunCommand(Command& command, const std::vector<std::string>& arguments, Glob
   const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(arguments);
   if (!parsed.ok()) {
     return Fail(MessageOf(parsed.status()),
-                fmt::format("Run '{} {} --help' for usage.", node::ClientName(options.program), path));
+                fmt::format("Run '{} {} --help' for usage.", kv::ClientName(options.program), path));
   }
   if (options.has_etcd_name()) flags.JoinRepeated("endpoints");
   CommandContext context(options);
@@ -154,17 +154,17 @@ int RunCommand(Command& command, const std::vector<std::string>& arguments, Glob
   return command.Run(context, *parsed);
 }
 
-int Run(node::ProgramName program, const std::vector<std::string>& arguments) {
-  if (program == node::ProgramName::kEtcdctl && Getenv("ETCDCTL_API") == "2")
+int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
+  if (program == kv::ProgramName::kEtcdctl && Getenv("ETCDCTL_API") == "2")
     return Fail("cairn does not support etcd's v2 API", "Unset ETCDCTL_API, or set it to 3.");
-  const std::string name(node::ClientName(program));
+  const std::string name(kv::ClientName(program));
   const Commands commands = AllCommands(program);
   GlobalOptions options;
   options.program = program;
   BoltFlags bolt;
   FlagSet flags;
   options.AddTo(flags);
-  if (program == node::ProgramName::kEtcdutl) bolt.AddTo(flags);
+  if (program == kv::ProgramName::kEtcdutl) bolt.AddTo(flags);
   const Invocation invocation = SplitInvocation(commands, flags, options.has_etcd_name(), arguments);
   if (invocation.help) return Help(name, commands, invocation);
   if (invocation.version) return Print(VersionText());
@@ -186,5 +186,5 @@ int Run(node::ProgramName program, const std::vector<std::string>& arguments) {
 
 int main(int argc, char** argv) {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
-  return cairn::ctl::Run(cairn::node::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
+  return cairn::ctl::Run(cairn::kv::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
 }

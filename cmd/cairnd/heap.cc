@@ -6,7 +6,7 @@
 
 #include <cstddef>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 void TrimHeap([[maybe_unused]] std::optional<std::uint64_t> memory_limit) {
 #ifdef CAIRN_WITH_TCMALLOC
@@ -33,4 +33,4 @@ void ReleaseFreeHeap() {
 #endif
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -34,10 +34,10 @@
 #include <google/protobuf/stubs/logging.h>
 #endif
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
-void PrintError(std::string_view text) { fmt::print(stderr, "cairnd: {}\n", kv::EscapeUnprintable(text)); }
+void PrintError(std::string_view text) { fmt::print(stderr, "cairnd: {}\n", EscapeUnprintable(text)); }
 
 int Usage(const absl::Status& status) {
   PrintError(MessageOf(status));
@@ -153,10 +153,10 @@ int Main(bool as_etcd, const std::vector<std::string>& arguments) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv::node
 
 int main(int argc, char** argv) {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
-  namespace node = cairn::node;
-  return node::Main(node::ProgramNameOf(argv[0]) == node::ProgramName::kEtcd, {argv + 1, argv + argc});
+  namespace kv = cairn::kv;
+  return kv::node::Main(kv::ProgramNameOf(argv[0]) == kv::ProgramName::kEtcd, {argv + 1, argv + argc});
 }

@@ -21,7 +21,7 @@
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 constexpr std::chrono::milliseconds kStep{100};
@@ -84,7 +84,7 @@ class MemberRunner {
   void OnFatal(const absl::Status& status);
   absl::Status TakeFatal();
   int Shutdown(Node& node, const absl::Status& reason);
-  std::optional<int> Repair(const Damage& damage, IfRepairFails if_fails);
+  std::optional<int> Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails);
 
   Settings settings_;
   StopSignal& stop_;
@@ -102,14 +102,16 @@ std::optional<int> MemberRunner::RunOnce() {
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(
       settings_, resources_, clock_, repairs_, [this](const absl::Status& status) { OnFatal(status); });
   if (!node.ok()) {
-    const std::optional<Damage> damage = DamageOf(node.status());
+    const std::optional<recovery::Damage> damage = recovery::DamageOf(node.status());
     if (!damage) return FailToStart(node.status());
-    if (settings_.self_repair && !settings_.force_new_cluster) return Repair(*damage, IfRepairFails::kRetry);
-    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, kDamageAdvice)));
+    if (settings_.self_repair && !settings_.force_new_cluster)
+      return Repair(*damage, recovery::IfRepairFails::kRetry);
+    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, recovery::kDamageAdvice)));
   }
   const absl::Status ended = Serve(**node);
   if (ended.ok()) UpdateMemberFolder();
-  const std::optional<Damage> damage = ended.ok() ? (*node)->RepairableDamage() : DamageOf(ended);
+  const std::optional<recovery::Damage> damage =
+      ended.ok() ? (*node)->RepairableDamage() : recovery::DamageOf(ended);
   if (!damage || !settings_.self_repair) return Shutdown(**node, ended);
 
   (*node)
@@ -121,7 +123,8 @@ std::optional<int> MemberRunner::RunOnce() {
   // Quarantine turns off compactions, which may avoid the failure. A second one shows that it does not.
   const bool failed_again =
       !ended.ok() && std::exchange(repairs_at_last_failure_, repairs_.completed) == repairs_.completed;
-  return Repair(*damage, failed_again ? IfRepairFails::kRetry : IfRepairFails::kQuarantine);
+  return Repair(*damage,
+                failed_again ? recovery::IfRepairFails::kRetry : recovery::IfRepairFails::kQuarantine);
 }
 
 absl::Status MemberRunner::Serve(Node& node) {
@@ -150,7 +153,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       NotifySystemd("READY=1");
     }
   }
-  return MarkDamage(TakeFatal(), /*in_store=*/true);
+  return recovery::MarkDamage(TakeFatal(), /*in_store=*/true);
 }
 
 // Not fatal: a member must also start on a full disk.
@@ -192,7 +195,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
   return reason.ok() && closed.ok() && TakeFatal().ok() ? kExitOk : kExitFailed;
 }
 
-std::optional<int> MemberRunner::Repair(const Damage& damage, IfRepairFails if_fails) {
+std::optional<int> MemberRunner::Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails) {
   const absl::Status status = RepairMember(settings_, resources_, damage, if_fails, repairs_);
   if (!status.ok()) return FailToStart(status);
   settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
@@ -209,4 +212,4 @@ int RunMember(const Settings& settings, StopSignal& stop) {
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

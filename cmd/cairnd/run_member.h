@@ -3,7 +3,7 @@
 #include "cmd/cairnd/stop_signal.h"
 #include "kv/config/settings.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 constexpr int kExitOk = 0;
 constexpr int kExitFailed = 1;
@@ -14,4 +14,4 @@ constexpr int kExitRemoved = 3;
 // Runs the member, and starts it again after each self-repair. Returns the exit code.
 int RunMember(const Settings& settings, StopSignal& stop);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

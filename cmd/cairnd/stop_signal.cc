@@ -13,7 +13,7 @@
 
 #include "raft/base/assert.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 // `catching` holds the eventfd that the handler writes to, or one of these values, which make it exit.
@@ -92,4 +92,4 @@ bool StopSignal::Reset() {
   return !signalled.load();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

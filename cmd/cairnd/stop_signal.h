@@ -8,7 +8,7 @@
 
 #include "raft/base/unique_fd.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Handles SIGTERM and SIGINT. At most one instance per process.
 // - Before CatchNext(), a signal exits with status 0: no work can be left unfinished yet.
@@ -43,4 +43,4 @@ class StopSignal {
   const UniqueFd raised_;  // An eventfd.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -7,7 +7,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -58,4 +58,4 @@ std::shared_ptr<const raft::NodeClock> ClockFromEnvironment() {
   return std::make_shared<TestClock>(path, std::move(machine));
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -9,7 +9,7 @@
 
 #include "raft/replica/runtime/node_clock.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // FOR TESTS ONLY: a clock whose jumps and rate are controlled by a file. Using it logs a warning at start.
 //
@@ -47,4 +47,4 @@ class TestClock final : public raft::NodeClock {
 // Returns the machine's clock, or a TestClock if the environment variable CAIRN_TEST_CLOCK names a file.
 std::shared_ptr<const raft::NodeClock> ClockFromEnvironment();
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

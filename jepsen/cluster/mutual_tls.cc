@@ -8,7 +8,7 @@
 namespace cairn::jepsen {
 
 absl::StatusOr<MutualTls> PrepareMutualTls(const std::string& directory, const std::string& host) {
-  CAIRN_RETURN_IF_ERROR(tls::WriteClusterCertificates(directory, {host}, /*days=*/365).status());
+  CAIRN_RETURN_IF_ERROR(kv::tls::WriteClusterCertificates(directory, {host}, /*days=*/365).status());
   const kv::client::TlsOptions client{.ca_file = directory + "/ca.crt",
                                       .cert_file = directory + "/client.crt",
                                       .key_file = directory + "/client.key"};

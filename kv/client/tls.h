@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 struct Identity;
 }
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 struct Identity;
 }
 

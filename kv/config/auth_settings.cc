@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::int64_t kLongestTokenTtlSeconds = std::int64_t{100} * 365 * 24 * 3600;
@@ -41,7 +41,7 @@ absl::Status ApplyJwtOptions(std::span<const std::string> pairs, Settings& setti
 }  // namespace
 
 absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings) {
-  kv::AuthOptions& auth = settings.auth;
+  AuthOptions& auth = settings.auth;
   auth.identify_by_certificate = flags.Switch("client-cert-auth");
   auth.anonymous_member_list = flags.Switch("anonymous-member-list");
   auth.audit_log_file = flags.Text("audit-log", "");
@@ -61,4 +61,4 @@ absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -5,9 +5,9 @@
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Fills in `settings.auth` from the authentication flags.
 absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -6,7 +6,7 @@
 #include <cmath>
 #include <string>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
   const absl::string_view size = absl::StripAsciiWhitespace({text.data(), text.size()});
@@ -26,4 +26,4 @@ std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
   return static_cast<std::uint64_t>(std::ceil(bytes));  // Rounds up, because 0 means no limit.
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -18,7 +18,7 @@
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // Also bounds the depth of merges, and the number of warnings.
@@ -172,4 +172,4 @@ absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path) {
   return ParseConfigFile(text);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // etcd's YAML configuration file, translated to flags.
 struct ConfigFile {
@@ -23,4 +23,4 @@ struct ConfigFile {
 absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text);
 absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

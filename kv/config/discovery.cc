@@ -8,7 +8,7 @@
 #include "kv/config/srv_records.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 bool IsAdvertised(const Settings& settings, Url url, bool tls) {
@@ -53,4 +53,4 @@ absl::StatusOr<std::vector<ClusterEntry>> DiscoverMembers(const FlagValues& flag
   return members;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

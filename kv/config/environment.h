@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The variables of this process, for ParseFlags().
 inline std::vector<std::pair<std::string, std::string>> ReadEnvironment() {
@@ -21,4 +21,4 @@ inline std::vector<std::pair<std::string, std::string>> ReadEnvironment() {
   return variables;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

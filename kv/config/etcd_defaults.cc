@@ -1,6 +1,6 @@
 #include "kv/config/etcd_defaults.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 void UseEtcdDefaults(FlagValues& flags) {
   flags.SetDefault("data-dir", flags.Text("name", "default") + ".etcd");
@@ -13,4 +13,4 @@ void UseEtcdDefaults(FlagValues& flags) {
     flags.SetDefault("initial-advertise-peer-urls", "http://localhost:2380");
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

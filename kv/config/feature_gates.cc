@@ -12,7 +12,7 @@
 #include "kv/config/flag_syntax.h"
 #include "kv/config/urls.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 struct FeatureGate {
@@ -64,4 +64,4 @@ void ExplainFeatureGates(std::string_view list, std::vector<std::string>& notice
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

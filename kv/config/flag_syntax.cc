@@ -8,7 +8,7 @@
 #include <cmath>
 #include <limits>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 bool FlagScanner::Next() {
   if (rest_.empty()) return false;
@@ -96,4 +96,4 @@ std::optional<std::int64_t> ParseMilliseconds(std::string_view text, FlagDialect
   return total > 0 ? std::max<std::int64_t>(std::llround(total), 1) : 0;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

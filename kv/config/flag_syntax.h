@@ -8,7 +8,7 @@
 
 // The command-line syntax that cairnd and cairnctl share. Each program looks up flags and words errors
 // itself.
-namespace cairn::node {
+namespace cairn::kv {
 
 enum class FlagDialect : std::uint8_t {
   kServer,  // As etcd (Go's flag package): -name means --name.
@@ -51,4 +51,4 @@ std::optional<std::int64_t> ParseNumber(std::string_view text);
 std::optional<std::int64_t> ParseMilliseconds(std::string_view text,
                                               FlagDialect dialect = FlagDialect::kServer);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

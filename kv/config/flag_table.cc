@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::string_view kNoDiscovery = "members are named by --initial-cluster or --discovery-srv only";
@@ -292,4 +292,4 @@ const FlagSpec* FindFlag(std::string_view name) {
   return found == table.end() ? nullptr : &*found;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

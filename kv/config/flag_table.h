@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 enum class FlagKind : std::uint8_t {
   kText,
@@ -37,4 +37,4 @@ std::span<const FlagSpec> FlagTable();
 // Returns null for an unknown name.
 const FlagSpec* FindFlag(std::string_view name);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

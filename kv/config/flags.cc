@@ -13,7 +13,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::string_view kEnvironmentPrefix = "ETCD_";
@@ -288,4 +288,4 @@ absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, En
   return std::move(parser).Finish();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -13,7 +13,7 @@
 #include "kv/config/flag_syntax.h"
 #include "kv/config/flag_table.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 std::string EnvironmentName(std::string_view flag);
 
@@ -55,4 +55,4 @@ using Environment = std::span<const std::pair<std::string, std::string>>;
 // empty value counts as unset. A --config-file replaces both. Errors are InvalidArgument, with advice.
 absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, Environment environment);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 absl::Status CheckFollowCombination(const FlagValues& flags) {
@@ -66,4 +66,4 @@ absl::Status ApplyFollowFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 
 #include "kv/config/yaml_document.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 std::vector<std::string> LogOutputsOf(const std::string& list) {
@@ -101,4 +101,4 @@ absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings) {
   return ApplyLogRotation(flags.Text("log-rotation-config-json", "{}"), settings);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -19,7 +19,7 @@
 #include "kv/config/trace_settings.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using std::chrono::milliseconds;
@@ -288,7 +288,7 @@ absl::Status ApplyArchiveFlags(const FlagValues& flags, Settings& settings) {
     return absl::OkStatus();
   }
   ArchiveSettings archive{.url = flags.Text("archive", ""), .key_file = flags.Text("archive-key-file", "")};
-  const absl::StatusOr<kv::ObjectUrl> url = kv::ParseObjectUrl(archive.url);
+  const absl::StatusOr<ObjectUrl> url = ParseObjectUrl(archive.url);
   if (!url.ok()) return Annotate(url.status(), "--archive");
   if (url->bucket.empty()) CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive", url->path, settings));
   if (!archive.key_file.empty())
@@ -334,7 +334,7 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   if (!flags.Has("auto-compaction-retention")) {
     // The default of one hour does not apply in revision mode, where etcd also keeps all history.
     // Nor does it apply to etcd's data, whose clients may read old revisions.
-    if (!periodic || CameFromEtcd(settings.data_directory)) settings.retention = kv::KeepAll();
+    if (!periodic || CameFromEtcd(settings.data_directory)) settings.retention = KeepAll();
     return absl::OkStatus();
   }
   constexpr std::int64_t kHourMs = 3'600'000;
@@ -356,11 +356,11 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
                                    : "with --auto-compaction-mode revision it is a number of revisions");
   }
   if (*retention == 0) {
-    settings.retention = kv::KeepAll();
+    settings.retention = KeepAll();
   } else if (periodic) {
-    settings.retention = kv::KeepFor{milliseconds(std::min(*retention, kLongestMs))};
+    settings.retention = KeepFor{milliseconds(std::min(*retention, kLongestMs))};
   } else {
-    settings.retention = kv::KeepRevisions{*retention};
+    settings.retention = KeepRevisions{*retention};
   }
   return absl::OkStatus();
 }
@@ -401,4 +401,4 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   return settings;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The etcd release that the programs report as theirs.
 inline constexpr std::string_view kEtcdApiVersion = "3.6";
@@ -24,4 +24,4 @@ constexpr std::string_view ClientName(ProgramName program) {
   return program == ProgramName::kCairn ? "cairnctl" : "etcdctl";
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -14,7 +14,7 @@
 #include "kv/model/retention.h"
 #include "kv/tls/policy.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError, kFatal };
 enum class LogFormat : std::uint8_t { kText, kJson };
@@ -72,14 +72,14 @@ struct Settings {
 
   std::vector<Url> listen_metrics_urls;
   std::vector<Url> listen_client_http_urls;  // If there are any, the client URLs serve only gRPC.
-  std::vector<std::string> http_hosts;       // For this and the next, see kv::ApiOptions.
+  std::vector<std::string> http_hosts;       // For this and the next, see ApiOptions.
   std::vector<std::string> http_origins;
   bool gateway = true;
 
   std::optional<tls::Policy> client_tls;  // Also applies to the metrics URLs.
   std::optional<tls::Policy> peer_tls;
   int self_signed_days = 365;
-  kv::AuthOptions auth;
+  AuthOptions auth;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; includes this member. Empty on a restart.
   std::string cluster_token;
@@ -100,7 +100,7 @@ struct Settings {
   std::int64_t quota_bytes = 0;                 // 0: none.
   std::optional<std::uint64_t> disk_low_bytes;  // For this and the next, see DiskMonitorOptions.
   std::optional<std::uint64_t> disk_reserve_bytes;
-  kv::Retention retention = kv::KeepFor{std::chrono::hours(1)};
+  Retention retention = KeepFor{std::chrono::hours(1)};
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
 
   std::optional<std::uint64_t> memory_limit;  // In bytes. Unset: the cgroup's limit. 0: unlimited.
@@ -109,11 +109,11 @@ struct Settings {
   std::optional<ArchiveSettings> archive;
   std::optional<FollowSettings> follow;
 
-  kv::TraceOptions trace;
+  TraceOptions trace;
   bool pprof = false;
 
   LogSettings log;
   std::vector<std::string> warnings;  // To be logged at start.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

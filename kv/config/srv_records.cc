@@ -12,7 +12,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // An SRV record holds priority, weight and port, of two bytes each, and then the target (RFC 2782).
@@ -85,4 +85,4 @@ absl::StatusOr<std::vector<Url>> LookUpSrvUrls(std::string_view service, std::st
   return ParseUrls(urls);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

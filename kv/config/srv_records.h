@@ -9,7 +9,7 @@
 
 #include "kv/config/urls.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Looks up _SERVICE-ssl[-SUFFIX]._tcp.DOMAIN for https:// URLs, then _SERVICE[-SUFFIX]._tcp.DOMAIN for
 // http:// URLs. Fails only if neither has a record. Blocks within the timeouts of resolv.conf.
@@ -19,4 +19,4 @@ absl::StatusOr<std::vector<Url>> LookUpSrvUrls(std::string_view service, std::st
 // Returns the SRV records of a DNS response as host:port, by priority. Exposed for testing.
 absl::StatusOr<std::vector<std::string>> ParseSrvResponse(std::span<const unsigned char> response);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // The names of one port's flags; empty where it has no such flag.
@@ -179,4 +179,4 @@ absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -5,10 +5,10 @@
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Fills in both TLS policies. Returns InvalidArgument for a security flag that cannot be enforced.
 // REQUIRES: `settings` has its data directory and all URLs.
 absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

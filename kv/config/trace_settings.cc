@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // Zero keeps the default: etcd's generated configuration files have it for "not set".
@@ -17,7 +17,7 @@ void ApplyThreshold(const FlagValues& flags, std::string_view flag, std::chrono:
 }  // namespace
 
 void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
-  kv::TraceOptions& trace = settings.trace;
+  TraceOptions& trace = settings.trace;
   settings.pprof = flags.Switch("enable-pprof");
   ApplyThreshold(flags, "warning-unary-request-duration", trace.slow_request);
   ApplyThreshold(flags, "warning-apply-duration", trace.slow_execution);
@@ -25,7 +25,7 @@ void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
   // Warnings only: earlier releases ignored these flags, and started with any value.
 
   const std::int64_t rate = flags.Number("distributed-tracing-sampling-rate", 0);
-  if (rate < 0 || rate > kv::kSampleAll) {
+  if (rate < 0 || rate > kSampleAll) {
     return settings.warnings.push_back(
         fmt::format("tracing is off: --distributed-tracing-sampling-rate is {}; it counts requests per "
                     "million, from 0 to 1000000",
@@ -43,4 +43,4 @@ void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
   trace.instance_id = flags.Text("distributed-tracing-instance-id", settings.name);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

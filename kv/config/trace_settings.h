@@ -3,9 +3,9 @@
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Applies the flags for traces, slow requests and profiles.
 void ApplyTracingFlags(const FlagValues& flags, Settings& settings);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

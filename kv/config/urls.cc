@@ -14,7 +14,7 @@
 #include "raft/base/status.h"
 #include "raft/base/url.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // Returns each address as the bytes of a sockaddr.
@@ -114,4 +114,4 @@ absl::StatusOr<std::vector<ClusterEntry>> ParseInitialCluster(std::string_view t
   return entries;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // A listen or advertise URL: http://host:port, https://host:port, unix://path or unixs://path.
 struct Url {
@@ -51,4 +51,4 @@ struct ClusterEntry {
 // member that has never started has an empty name, as 'member add' prints it.
 absl::StatusOr<std::vector<ClusterEntry>> ParseInitialCluster(std::string_view text);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -17,7 +17,7 @@
 #include "raft/base/status.h"
 #include "raft/base/utf8.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // The encoding follows from the first character, a byte order mark or ASCII (YAML 1.2, section 5.2).
@@ -246,4 +246,4 @@ absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_vi
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

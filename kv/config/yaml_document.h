@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Limits the size of a file and, separately, of its alias expansions.
 inline constexpr std::size_t kMaxYamlBytes = 1 << 20;
@@ -32,4 +32,4 @@ absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_vi
 
 absl::Status ErrorInLine(int line, std::string_view cause);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -13,7 +13,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // Far more than any member needs. Reads stop here, so a longer file would fail its checksum.
@@ -100,4 +100,4 @@ absl::StatusOr<std::string> ReadFields(const std::string& directory, const char*
   return std::string(fields.substr(0, fields.rfind("\nchecksum ")));
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

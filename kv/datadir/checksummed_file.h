@@ -9,7 +9,7 @@
 
 #include "raft/log/disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Small checksummed text files in the data directory. The first line is "format N"; the last line, "checksum
 // ...", covers all preceding bytes.
@@ -34,4 +34,4 @@ absl::StatusOr<std::string> ReadFields(const std::string& directory, const char*
 // Consumes the line "name number" from the front of `text`. Returns false if the line does not match.
 bool TakeField(std::string_view& text, std::string_view name, int base, std::uint64_t& number);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 namespace fs = std::filesystem;
@@ -173,4 +173,4 @@ absl::Status DataDirectory::MarkComplete() {
   return data_->WriteOwner({.identity = identity_, .complete = true, .log = log_incarnation_});
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 #include "kv/datadir/identity.h"
 #include "kv/datadir/locked_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // A member's data directory: its lock, its identity, and the paths of its log and store. The layout is in
 // docs/formats/data-directory.md.
@@ -68,4 +68,4 @@ class DataDirectory {
   bool is_new_ = false;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -15,7 +15,7 @@
 #include "raft/log/posix_disk.h"
 #include "raft/log/recovery.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // Skips duplicates: a damaged segment is found both by its own check and by the recovery of the whole log.
@@ -66,7 +66,7 @@ absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory,
     check.notes.push_back("the member had quarantined itself: " + finding->text);
   }
   CAIRN_RETURN_IF_ERROR(CheckLog(log, check));
-  const absl::StatusOr<kv::StoreCheck> store = kv::CheckStore(directory + "/store");
+  const absl::StatusOr<StoreCheck> store = CheckStore(directory + "/store");
   if (absl::IsDataLoss(store.status())) {
     check.damage.emplace_back(MessageOf(store.status()));
   } else if (!store.ok()) {
@@ -78,4 +78,4 @@ absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory,
   return check;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -9,7 +9,7 @@
 
 #include "raft/core/entry.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 struct DirectoryCheck {
   std::size_t segments = 0;
@@ -23,4 +23,4 @@ struct DirectoryCheck {
 // the default. FailedPrecondition: the directory is in use; NotFound: it holds no member's data.
 absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory, const std::string& log_directory);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -10,7 +10,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kFindingFormat = 1;
@@ -26,7 +26,7 @@ absl::Status RecordFinding(const std::string& directory, const Finding& finding)
   std::ranges::replace(line, '\n', ' ');
   return ReplaceChecksummed(*disk, kFindingFile,
                             fmt::format("format {}\n{}\n{}\n", kFindingFormat, line,
-                                        finding.kind == kv::CorruptionKind::kDamage ? kDamage : kDivergence));
+                                        finding.kind == CorruptionKind::kDamage ? kDamage : kDivergence));
 }
 
 absl::StatusOr<Finding> ReadFinding(const std::string& directory) {
@@ -38,7 +38,7 @@ absl::StatusOr<Finding> ReadFinding(const std::string& directory) {
                          FieldsOf(*text, kFindingFormat, directory + "/" + kFindingFile));
   const std::size_t end = std::min(rest.find('\n'), rest.size());
   const bool is_damage = rest.substr(end).starts_with(fmt::format("\n{}\n", kDamage));
-  return Finding{.kind = is_damage ? kv::CorruptionKind::kDamage : kv::CorruptionKind::kDivergence,
+  return Finding{.kind = is_damage ? CorruptionKind::kDamage : CorruptionKind::kDivergence,
                  .text = std::string(rest.substr(0, end))};
 }
 
@@ -48,4 +48,4 @@ absl::Status ClearFinding(const std::string& directory) {
   return removed.ok() || absl::IsNotFound(removed) ? disk->SyncDirectory() : removed;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

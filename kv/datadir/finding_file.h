@@ -7,13 +7,13 @@
 
 #include "kv/model/corruption_state.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The `damaged` file of a data directory. It records detected corruption, so that the member stays
 // quarantined after a restart.
 
 struct Finding {
-  kv::CorruptionKind kind = kv::CorruptionKind::kDivergence;
+  CorruptionKind kind = CorruptionKind::kDivergence;
   std::string text = {};  // Empty if nothing was found.
 };
 
@@ -23,4 +23,4 @@ absl::StatusOr<Finding> ReadFinding(const std::string& directory);
 
 absl::Status ClearFinding(const std::string& directory);  // Durable when OK is returned.
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // The first eight bytes of the SHA-1, big-endian. Used as an identifier, not for security.
@@ -42,7 +42,7 @@ Bootstrap MakeBootstrap(const Settings& settings) {
   Bootstrap bootstrap;
   bootstrap.self = MemberIdOf(settings.advertise_peer_urls, settings.cluster_token);
   for (const ClusterEntry& entry : settings.initial_cluster) {
-    kv::MemberInfo member;
+    MemberInfo member;
     member.id = MemberIdOf(entry.urls, settings.cluster_token);
     member.peer_urls = entry.urls;  // Each member publishes its own name once it has started.
     bootstrap.members.config.voters.push_back(member.id);
@@ -50,9 +50,9 @@ Bootstrap MakeBootstrap(const Settings& settings) {
   }
   std::sort(bootstrap.members.config.voters.begin(), bootstrap.members.config.voters.end());
   std::sort(bootstrap.members.members.begin(), bootstrap.members.members.end(),
-            [](const kv::MemberInfo& a, const kv::MemberInfo& b) { return a.id < b.id; });
+            [](const MemberInfo& a, const MemberInfo& b) { return a.id < b.id; });
   bootstrap.cluster = ClusterIdOf(bootstrap.members.config.voters);
   return bootstrap;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

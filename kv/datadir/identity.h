@@ -10,7 +10,7 @@
 #include "kv/model/member.h"
 #include "raft/base/types.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Identifies the member that owns a data directory.
 struct Identity {
@@ -30,8 +30,8 @@ raft::ClusterId ClusterIdOf(std::vector<raft::NodeId> members);
 struct Bootstrap {
   raft::ClusterId cluster;
   raft::NodeId self;
-  kv::Members members;
+  Members members;
 };
 Bootstrap MakeBootstrap(const Settings& settings);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

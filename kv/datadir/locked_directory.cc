@@ -15,7 +15,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 namespace fs = std::filesystem;
@@ -126,4 +126,4 @@ bool LockedDirectory::HasContent(const std::string& path) {
   return false;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 #include "kv/datadir/identity.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The contents of a directory's `identity` file.
 struct OwnerRecord {
@@ -55,4 +55,4 @@ class LockedDirectory {
   const UniqueFd lock_;  // The LOCK file.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -14,7 +14,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr char kEtcdDatabase[] = "member/snap/db";
@@ -134,4 +134,4 @@ absl::Status MemberFolder::WritePlaceholder(raft::Incarnation incarnation) const
   return WriteFields(data_, kConversionRecord, fmt::format("database {:016x}", Checksum(written)));
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

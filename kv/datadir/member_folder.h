@@ -7,7 +7,7 @@
 
 #include "raft/base/types.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // etcd exits if its data directory has both `member` and `proxy`, or a `proxy` that is no directory.
 inline constexpr char kEtcdGuardFile[] = "proxy";
@@ -44,4 +44,4 @@ class MemberFolder {
   const std::string data_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

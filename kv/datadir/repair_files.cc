@@ -10,7 +10,7 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr const char* kMembersFile = "members";
@@ -20,19 +20,19 @@ constexpr std::size_t kMaxCauseBytes = 2000;
 
 }  // namespace
 
-absl::Status RecordMembers(const std::string& directory, kv::Members members) {
+absl::Status RecordMembers(const std::string& directory, Members members) {
   members.removed.clear();
-  for (kv::MemberInfo& member : members.members) member = {.id = member.id, .peer_urls = member.peer_urls};
-  const std::string encoded = absl::Base64Escape(kv::schema::EncodeMembers(members));
+  for (MemberInfo& member : members.members) member = {.id = member.id, .peer_urls = member.peer_urls};
+  const std::string encoded = absl::Base64Escape(schema::EncodeMembers(members));
   if (ReadFields(directory, kMembersFile).value_or("") == encoded) return absl::OkStatus();
   return WriteFields(directory, kMembersFile, encoded);
 }
 
-std::optional<kv::Members> ReadRecordedMembers(const std::string& directory) {
+std::optional<Members> ReadRecordedMembers(const std::string& directory) {
   const absl::StatusOr<std::string> encoded = ReadFields(directory, kMembersFile);
   std::string bytes;
   if (!encoded.ok() || !absl::Base64Unescape(*encoded, &bytes)) return std::nullopt;
-  absl::StatusOr<kv::Members> members = kv::schema::DecodeMembers(bytes);
+  absl::StatusOr<Members> members = schema::DecodeMembers(bytes);
   if (!members.ok()) return std::nullopt;
   return *std::move(members);
 }
@@ -79,4 +79,4 @@ RepairHistory ReadRepairHistory(const std::string& directory) {
   return history;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -9,14 +9,14 @@
 
 #include "kv/model/member.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The two files of a data directory that self-repair keeps. No safety rule depends on them, so one that is
 // missing or damaged reads as empty.
 
 // The file `members`: voters and peer URLs, for when the store does not open. Skips an unchanged list.
-absl::Status RecordMembers(const std::string& directory, kv::Members members);
-std::optional<kv::Members> ReadRecordedMembers(const std::string& directory);
+absl::Status RecordMembers(const std::string& directory, Members members);
+std::optional<Members> ReadRecordedMembers(const std::string& directory);
 
 // The file `repairs`. An attempt begins when a healthy majority has been found.
 struct RepairHistory {
@@ -36,4 +36,4 @@ struct RepairHistory {
 absl::Status RecordRepairHistory(const std::string& directory, const RepairHistory& history);
 RepairHistory ReadRepairHistory(const std::string& directory);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -8,7 +8,7 @@
 #include "kv/datadir/checksummed_file.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kPeersFormat = 1;
@@ -98,4 +98,4 @@ absl::StatusOr<SeenPeers::Seen> SeenPeers::Decode(std::string_view text, const s
   return seen;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

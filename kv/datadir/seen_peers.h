@@ -13,7 +13,7 @@
 #include "raft/base/types.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The `peers` file of the data directory: the incarnation from each peer's first handshake. It covers the
 // time until the peer's published incarnation is applied and flushed here. Without it, a restart could let a
@@ -54,4 +54,4 @@ class SeenPeers {
   Seen seen_ ABSL_GUARDED_BY(mu_);  // Mirrors the file.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -13,7 +13,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 // The content of both the marker and the conversion record.
@@ -85,4 +85,4 @@ absl::Status SwapMarker::Renew() const {
   return WriteFields(data_, kConversionRecord, fields);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

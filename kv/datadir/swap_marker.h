@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 inline constexpr char kSwapMarkerFile[] = "outdated";  // In `member`.
 
@@ -34,4 +34,4 @@ class SwapMarker {
   const std::string data_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

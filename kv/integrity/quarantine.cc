@@ -10,7 +10,7 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 bool Quarantine::CheckIntact(std::chrono::steady_clock::time_point now) {
   if (!corruption_state_.is_corrupt()) return true;
@@ -47,4 +47,4 @@ void Quarantine::PersistFinding() {
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

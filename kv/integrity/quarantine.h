@@ -8,7 +8,7 @@
 #include "kv/model/corruption_state.h"
 #include "raft/replica/group.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Quarantines a member with corrupt data: logs the finding once, persists it across restarts, and transfers
 // leadership away. Not thread-safe.
@@ -40,4 +40,4 @@ class Quarantine {
   std::chrono::steady_clock::time_point next_transfer_{};
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

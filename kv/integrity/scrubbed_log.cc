@@ -8,7 +8,7 @@
 #include "raft/base/status.h"
 #include "raft/log/recovery.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using Paths = std::vector<std::string>;
@@ -40,4 +40,4 @@ kv::ScrubbedFiles OpenSegmentOf(raft::Disk& disk, const std::string& directory) 
   return {.list = std::move(list), .check = ByPath(raft::CheckOpenSegment, disk, directory)};
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -6,7 +6,7 @@
 #include "kv/integrity/scrub.h"
 #include "raft/log/disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 kv::ScrubbedFiles SealedSegmentsOf(raft::Disk& disk, const std::string& directory);
 
@@ -14,4 +14,4 @@ kv::ScrubbedFiles SealedSegmentsOf(raft::Disk& disk, const std::string& director
 // recovery has just read it.
 kv::ScrubbedFiles OpenSegmentOf(raft::Disk& disk, const std::string& directory);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

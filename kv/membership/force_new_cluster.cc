@@ -15,7 +15,7 @@
 #include "raft/replica/reconcile.h"
 #include "raft/replica/replay.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::string>& peer_urls) {
   const raft::NodeId self = directory.identity().member;
@@ -24,7 +24,7 @@ absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::st
     return absl::FailedPreconditionError(
         fmt::format("this member is quarantined ({}); use another one, or restore a backup", finding.text));
   }
-  CAIRN_ASSIGN_OR_RETURN(const auto database, kv::KvDatabase::Open(directory.store_path(), {}, {}));
+  CAIRN_ASSIGN_OR_RETURN(const auto database, KvDatabase::Open(directory.store_path(), {}, {}));
   CAIRN_RETURN_IF_ERROR(CheckStoreHasMembers(*database->members(), directory.store_path()));
   raft::StateMachine& machine = database->state_machine();
   CAIRN_ASSIGN_OR_RETURN(const auto disk, raft::PosixDisk::Open(directory.log_path()));
@@ -50,7 +50,7 @@ absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::st
   // Change the ID first: once uncommitted entries are applied, no member of the old cluster may connect
   // again, including those unknown to this member.
   CAIRN_RETURN_IF_ERROR(directory.ChangeCluster(raft::ClusterId{RandomNonZero()}));
-  const std::shared_ptr<const kv::Members> before = database->members();
+  const std::shared_ptr<const Members> before = database->members();
   CAIRN_RETURN_IF_ERROR(MakeSoleMember(self, peer_urls, log, *database));
   LogWarning("forced a new cluster of this member alone; remove --force-new-cluster before the next start",
              {{"cluster", fmt::format("{:x}", directory.identity().cluster)},
@@ -58,4 +58,4 @@ absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::st
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

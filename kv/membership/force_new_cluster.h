@@ -7,7 +7,7 @@
 
 #include "kv/datadir/data_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Makes the member of `directory` the only one of a new cluster, with every entry of its log applied.
 // `peer_urls` are used if it has none recorded. Durable when OK is returned; after a crash it can be
@@ -15,4 +15,4 @@ namespace cairn::node {
 // !directory.is_new(); its log and store are not open.
 absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::string>& peer_urls);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -18,7 +18,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using std::chrono::steady_clock;
@@ -38,20 +38,20 @@ std::vector<std::string> OtherPeerUrls(const Settings& settings) {
 
 absl::StatusOr<Bootstrap> RequestJoin(const std::string& peer_url, const Settings& settings,
                                       const raft::TlsCredentialsFor& tls) {
-  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, kv::DialMember(peer_url, tls));
+  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, DialMember(peer_url, tls));
   const auto stub = kv::v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kJoinCallTimeout);
   kv::v1::JoinRequest request;
   for (const std::string& own : settings.advertise_peer_urls) request.add_peer_urls(own);
-  request.set_supported_cluster_version(kv::kSupportedClusterVersion);
+  request.set_supported_cluster_version(kSupportedClusterVersion);
   kv::v1::JoinReply reply;
   const grpc::Status status = stub->Join(&context, request, &reply);
   if (!status.ok()) {
     return absl::Status(static_cast<absl::StatusCode>(status.error_code()),
                         fmt::format("{} responded: {}", peer_url, status.error_message()));
   }
-  absl::StatusOr<kv::Members> genesis = kv::schema::DecodeMembers(reply.genesis());
+  absl::StatusOr<Members> genesis = schema::DecodeMembers(reply.genesis());
   if (!genesis.ok()) return Annotate(genesis.status(), fmt::format("the response of {}", peer_url));
   return Bootstrap{.cluster = raft::ClusterId{reply.cluster()},
                    .self = raft::NodeId{reply.member()},
@@ -83,4 +83,4 @@ absl::StatusOr<Bootstrap> JoinCluster(const Settings& settings, const raft::TlsC
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

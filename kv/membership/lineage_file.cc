@@ -6,7 +6,7 @@
 #include "kv/datadir/checksummed_file.h"
 #include "raft/transport/wire_convert.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr const char* kLineageFile = "lineage";
@@ -36,4 +36,4 @@ raft::Lineage ReadLineage(const DataDirectory& directory) {
   return raft::FromWire(message);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -4,7 +4,7 @@
 #include "raft/lineage/lineage.h"
 
 // The file `lineage` of the data directory (docs/formats/data-directory.md).
-namespace cairn::node {
+namespace cairn::kv {
 
 // Atomic, and durable when OK is returned.
 absl::Status RecordLineage(const DataDirectory& directory, const raft::Lineage& lineage);
@@ -12,4 +12,4 @@ absl::Status RecordLineage(const DataDirectory& directory, const raft::Lineage& 
 // Empty if the file is missing, damaged, or was written under another cluster ID or incarnation.
 raft::Lineage ReadLineage(const DataDirectory& directory);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

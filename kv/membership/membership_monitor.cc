@@ -6,7 +6,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr char kRemoval[] = "cairn/removal";  // Status payload key of a RemovalError().
@@ -23,7 +23,7 @@ absl::Status RemovalError(const std::string& reason) {
 
 absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
-  std::shared_ptr<const kv::Members> members = database_.members();
+  std::shared_ptr<const Members> members = database_.members();
   if (members == seen_members_) return absl::OkStatus();
   seen_members_ = std::move(members);
   is_learner_ = IsLearnerIn(*seen_members_);
@@ -39,8 +39,8 @@ absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
 
 // A joining member starts from the initial membership, which does not list it. Until it applies its own
 // addition it counts as a learner, and rejects requests that need current state, above all MemberList.
-bool MembershipMonitor::IsLearnerIn(const kv::Members& members) const {
-  const kv::MemberInfo* const self = members.Find(directory_.identity().member);
+bool MembershipMonitor::IsLearnerIn(const Members& members) const {
+  const MemberInfo* const self = members.Find(directory_.identity().member);
   return self == nullptr || self->learner;
 }
 
@@ -63,7 +63,7 @@ absl::Status MembershipMonitor::CheckNotRemoved() {
 
 // A crash loses applied state that is not flushed, and a peer without its data could connect before replay.
 absl::Status MembershipMonitor::RecordIncarnations() {
-  for (const kv::MemberInfo& member : seen_members_->members) {
+  for (const MemberInfo& member : seen_members_->members) {
     if (!member.incarnation || member.id == directory_.identity().member) continue;
     CAIRN_RETURN_IF_ERROR(Annotate(seen_peers_.Replace(member.id, *member.incarnation),
                                    "cannot record the incarnation of a member"));
@@ -82,4 +82,4 @@ bool MembershipMonitor::IsLearner() const {
   return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

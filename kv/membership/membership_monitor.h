@@ -12,7 +12,7 @@
 #include "kv/datadir/seen_peers.h"
 #include "raft/replica/runtime/runtime.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // The error that stops a member after its removal from the cluster.
 absl::Status RemovalError(const std::string& reason);
@@ -22,7 +22,7 @@ bool IsRemovalError(const absl::Status& status);
 // Thread-safe, except for Step(). REQUIRES, for every call: the store is open.
 class MembershipMonitor {
  public:
-  MembershipMonitor(const kv::KvDatabase& database, const DataDirectory& directory, SeenPeers& seen_peers)
+  MembershipMonitor(const KvDatabase& database, const DataDirectory& directory, SeenPeers& seen_peers)
       : database_(database), directory_(directory), seen_peers_(seen_peers) {}
 
   absl::Status Step(raft::ReplicaRuntime& replica);  // An error is final.
@@ -31,16 +31,16 @@ class MembershipMonitor {
   [[nodiscard]] bool IsLearner() const;
 
  private:
-  [[nodiscard]] bool IsLearnerIn(const kv::Members& members) const;
+  [[nodiscard]] bool IsLearnerIn(const Members& members) const;
   absl::Status RecordIncarnations();
 
-  const kv::KvDatabase& database_;
+  const KvDatabase& database_;
   const DataDirectory& directory_;
   SeenPeers& seen_peers_;
-  std::shared_ptr<const kv::Members> seen_members_;  // As last passed to the replica.
-  std::atomic<bool> is_learner_{true};               // As last seen by Step().
+  std::shared_ptr<const Members> seen_members_;  // As last passed to the replica.
+  std::atomic<bool> is_learner_{true};           // As last seen by Step().
   absl::Mutex removal_mu_;
   std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // The reason that a peer reported, or empty.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -4,12 +4,12 @@
 
 #include "cairn/command.pb.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 std::vector<raft::PeerPort::Peer> PeersOf(raft::NodeId self, const raft::Membership& membership,
-                                          const kv::Members& applied, const SeenPeers& seen) {
+                                          const Members& applied, const SeenPeers& seen) {
   std::map<raft::NodeId, raft::PeerPort::Peer> known;
-  for (const kv::MemberInfo& member : applied.members) {
+  for (const MemberInfo& member : applied.members) {
     known[member.id] = {.id = member.id, .urls = member.peer_urls, .incarnation = member.incarnation};
   }
   kv::v1::MemberDirectory directory;
@@ -31,4 +31,4 @@ std::vector<raft::PeerPort::Peer> PeersOf(raft::NodeId self, const raft::Members
   return peers;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

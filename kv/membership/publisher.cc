@@ -8,7 +8,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::chrono::milliseconds kRetryPause{500};
@@ -33,9 +33,9 @@ absl::Status Publisher::Step(std::chrono::steady_clock::time_point now) {
 }
 
 bool Publisher::IsPublished() const {
-  const std::shared_ptr<const kv::Members> members = members_();
+  const std::shared_ptr<const Members> members = members_();
   const auto found = std::find_if(members->members.begin(), members->members.end(),
-                                  [&](const kv::MemberInfo& member) { return member.id == self_.id; });
+                                  [&](const MemberInfo& member) { return member.id == self_.id; });
   return found != members->members.end() && found->name == self_.name &&
          found->client_urls == self_.client_urls && found->incarnation == self_.incarnation;
 }
@@ -51,13 +51,13 @@ void Publisher::Propose() {
     absl::MutexLock lock(&progress_->mu);
     progress_->waiting = true;
   }
-  group_.Propose(kv::EncodeCommand(kv::CommandKind::kPublishMember, body.SerializeAsString()),
+  group_.Propose(EncodeCommand(CommandKind::kPublishMember, body.SerializeAsString()),
                  [progress = progress_](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
                    absl::MutexLock lock(&progress->mu);
                    progress->waiting = false;
                    // Raft errors (no leader, proposal lost) are transient: Step() retries.
-                   if (result.ok()) progress->rejected = static_cast<const kv::KvResult&>(**result).status;
+                   if (result.ok()) progress->rejected = static_cast<const KvResult&>(**result).status;
                  });
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

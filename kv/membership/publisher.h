@@ -12,7 +12,7 @@
 #include "kv/model/member.h"
 #include "raft/replica/group.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Publishes this member's name, client URLs and incarnation, by proposing a command until it is applied
 // locally. Step() is called from one thread; proposal callbacks run on others.
@@ -20,8 +20,7 @@ class Publisher {
  public:
   // `members` returns the applied membership. It and `group` must outlive all proposals
   // (ReplicaRuntime::Stop).
-  Publisher(raft::Group& group, std::function<std::shared_ptr<const kv::Members>()> members,
-            kv::MemberInfo self)
+  Publisher(raft::Group& group, std::function<std::shared_ptr<const Members>()> members, MemberInfo self)
       : group_(group),
         members_(std::move(members)),
         self_(std::move(self)),
@@ -43,11 +42,11 @@ class Publisher {
   void Propose();
 
   raft::Group& group_;
-  const std::function<std::shared_ptr<const kv::Members>()> members_;
-  const kv::MemberInfo self_;
+  const std::function<std::shared_ptr<const Members>()> members_;
+  const MemberInfo self_;
   const std::shared_ptr<Progress> progress_;
   std::optional<std::chrono::steady_clock::time_point> retry_at_;
   bool done_ = false;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -3,7 +3,7 @@
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 absl::Status ApplyRestOfLog(const raft::RestoredState& log, raft::NodeId self, raft::StateMachine& machine) {
@@ -19,8 +19,8 @@ absl::Status ApplyRestOfLog(const raft::RestoredState& log, raft::NodeId self, r
   return items.empty() ? absl::OkStatus() : machine.Apply(items);
 }
 
-absl::Status ApplySoleMembership(kv::MemberInfo self, raft::Term term, raft::StateMachine& machine) {
-  kv::Members alone;
+absl::Status ApplySoleMembership(MemberInfo self, raft::Term term, raft::StateMachine& machine) {
+  Members alone;
   alone.config.voters.push_back(self.id);
   alone.members.push_back(std::move(self));
   const raft::SnapshotMeta state = machine.recovered();
@@ -29,24 +29,24 @@ absl::Status ApplySoleMembership(kv::MemberInfo self, raft::Term term, raft::Sta
                 .kind = raft::EntryKind::kMembership,
                 .time = state.time,
                 .proposal = {},
-                .payload = Payload::FromString(kv::schema::EncodeMembers(alone))};
+                .payload = Payload::FromString(schema::EncodeMembers(alone))};
   return machine.Apply(std::span(&item, 1));
 }
 
 }  // namespace
 
 absl::Status MakeSoleMember(raft::NodeId self, const std::vector<std::string>& peer_urls,
-                            const raft::RestoredState& log, kv::KvDatabase& database) {
+                            const raft::RestoredState& log, KvDatabase& database) {
   raft::StateMachine& machine = database.state_machine();
   CAIRN_RETURN_IF_ERROR(ApplyRestOfLog(log, self, machine));
-  const std::shared_ptr<const kv::Members> before = database.members();
-  const kv::MemberInfo* const recorded = before->Find(self);
+  const std::shared_ptr<const Members> before = database.members();
+  const MemberInfo* const recorded = before->Find(self);
   // The change bypasses the log, where it would break Raft's rules for membership changes. The store is then
   // ahead of the log, as after a snapshot, and the next Reconcile() restarts the log there.
-  CAIRN_RETURN_IF_ERROR(ApplySoleMembership(
-      recorded != nullptr ? *recorded : kv::MemberInfo{.id = self, .peer_urls = peer_urls},
-      raft::Term{log.hard_state.term.value() + 1}, machine));
+  CAIRN_RETURN_IF_ERROR(
+      ApplySoleMembership(recorded != nullptr ? *recorded : MemberInfo{.id = self, .peer_urls = peer_urls},
+                          raft::Term{log.hard_state.term.value() + 1}, machine));
   return database.Close();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

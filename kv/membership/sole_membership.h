@@ -6,11 +6,11 @@
 #include "kv/apply/database.h"
 #include "raft/core/input.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Applies all of `log`, committed or not, makes `self` the only member, and closes the database.
 // REQUIRES: the member has a new cluster ID.
 absl::Status MakeSoleMember(raft::NodeId self, const std::vector<std::string>& peer_urls,
-                            const raft::RestoredState& log, kv::KvDatabase& database);
+                            const raft::RestoredState& log, KvDatabase& database);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

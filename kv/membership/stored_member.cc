@@ -7,19 +7,19 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
-absl::Status CheckStoreHasMembers(const kv::Members& stored, const std::string& store_path) {
+absl::Status CheckStoreHasMembers(const Members& stored, const std::string& store_path) {
   if (!stored.members.empty()) return absl::OkStatus();
   return absl::DataLossError(fmt::format("{} has lost its contents", store_path));
 }
 
-absl::Status CheckNotAnotherMember(const kv::Members& stored, raft::NodeId self, const Settings& settings) {
-  const auto is_advertised = [&settings](const kv::MemberInfo& member) {
+absl::Status CheckNotAnotherMember(const Members& stored, raft::NodeId self, const Settings& settings) {
+  const auto is_advertised = [&settings](const MemberInfo& member) {
     return std::ranges::find_first_of(member.peer_urls, settings.advertise_peer_urls) !=
            member.peer_urls.end();
   };
-  const kv::MemberInfo* const own = stored.Find(self);
+  const MemberInfo* const own = stored.Find(self);
   if (own == nullptr || is_advertised(*own)) return absl::OkStatus();
   const auto other = std::ranges::find_if(stored.members, is_advertised);
   if (other != stored.members.end() && own->name != settings.name &&
@@ -34,4 +34,4 @@ absl::Status CheckNotAnotherMember(const kv::Members& stored, raft::NodeId self,
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -6,7 +6,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 void EtcdLogLines::OnNotice(raft::NodeId self, std::string_view text) {
   if (text.find(fmt::format("member {:x} belongs to cluster ", self.value())) != std::string_view::npos)
@@ -31,4 +31,4 @@ void EtcdLogLines::Step(Status status, const raft::TransportStats& transport,
              {{"error", status.split_history ? "split history" : "cluster ID mismatch"}});
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -8,7 +8,7 @@
 
 #include "raft/transport/transport.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Logs etcd's lines for the events that start scripts and container wait rules look for.
 class EtcdLogLines {
@@ -29,4 +29,4 @@ class EtcdLogLines {
   bool ready_ = false;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -59,10 +59,10 @@
 #include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
-using kv::api::BackgroundJob;
+using api::BackgroundJob;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
@@ -73,11 +73,11 @@ absl::Status CannotListen(const absl::Status& status, std::string_view port, std
 }
 
 // The state keeps a quarantined member listed after its removal, and no `alarm disarm` clears that.
-std::shared_ptr<const kv::Alarms> AlarmsOfCurrentMembers(kv::KvDatabase& database) {
-  std::shared_ptr<const kv::Alarms> alarms = database.alarms();
+std::shared_ptr<const Alarms> AlarmsOfCurrentMembers(KvDatabase& database) {
+  std::shared_ptr<const Alarms> alarms = database.alarms();
   if (alarms->quarantined.empty()) return alarms;
   const auto members = database.members();
-  auto current = std::make_shared<kv::Alarms>(*alarms);
+  auto current = std::make_shared<Alarms>(*alarms);
   std::erase_if(current->quarantined, [&](raft::NodeId id) { return members->WasRemoved(id); });
   return current;
 }
@@ -102,22 +102,22 @@ class Member final : public Node {
   [[nodiscard]] bool IsReady() const override {
     return replica_->status().leader && (publisher_->done() || storage_.corruption_state().is_corrupt());
   }
-  [[nodiscard]] std::optional<Damage> RepairableDamage() const override {
+  [[nodiscard]] std::optional<recovery::Damage> RepairableDamage() const override {
     if (!majority_monitor_ || !majority_monitor_->can_repair()) return std::nullopt;
-    return DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
+    return recovery::DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
   }
 
  private:
-  [[nodiscard]] kv::KvDatabase& database() const { return storage_.database(); }
+  [[nodiscard]] KvDatabase& database() const { return storage_.database(); }
 
   [[nodiscard]] bool CanSelfRepair() const {
     return settings_.self_repair &&
-           kv::repair::HasQuorumWithout(database().members()->config, storage_.identity().member);
+           repair::HasQuorumWithout(database().members()->config, storage_.identity().member);
   }
-  [[nodiscard]] kv::api::MemberPhase phase() const {
-    return kv::follow::PhaseOfMember(database(), takeover_.get());
+  [[nodiscard]] api::MemberPhase phase() const {
+    return etcd::takeover::PhaseOfMember(database(), takeover_.get());
   }
-  [[nodiscard]] bool Runs(BackgroundJob job) const { return kv::api::Runs(job, phase()); }
+  [[nodiscard]] bool Runs(BackgroundJob job) const { return api::Runs(job, phase()); }
   [[nodiscard]] bool IsReadyForBackups() const { return IsReady() && Runs(BackgroundJob::kBackups); }
   absl::Status OpenStore();
   absl::Status CheckMembership();
@@ -128,8 +128,8 @@ class Member final : public Node {
   void CheckDiskSpace();
   void TransferLeadership(steady_clock::time_point deadline);
 
-  [[nodiscard]] kv::ApiDependencies MakeApiDependencies(raft::Group& group);
-  [[nodiscard]] kv::MemberIdentity MakeHeaderIdentity();
+  [[nodiscard]] ApiDependencies MakeApiDependencies(raft::Group& group);
+  [[nodiscard]] MemberIdentity MakeHeaderIdentity();
   void MakeTransport();
 
   const Settings settings_;
@@ -148,26 +148,26 @@ class Member final : public Node {
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::optional<NodeSurvey> survey_;
   std::unique_ptr<raft::Group> as_root_;
-  std::unique_ptr<kv::MemberChanges> member_changes_;
-  std::unique_ptr<kv::DiskReporter> disk_reporter_;
-  std::unique_ptr<kv::Quota> quota_;
-  std::unique_ptr<kv::StateComparison> state_comparison_;
-  std::unique_ptr<kv::Hub> hub_;
-  std::unique_ptr<kv::follow::Takeover>
+  std::unique_ptr<MemberChanges> member_changes_;
+  std::unique_ptr<DiskReporter> disk_reporter_;
+  std::unique_ptr<Quota> quota_;
+  std::unique_ptr<StateComparison> state_comparison_;
+  std::unique_ptr<Hub> hub_;
+  std::unique_ptr<etcd::takeover::Takeover>
       takeover_;  // Null without --follow-etcd, and if it was complete at start.
-  std::unique_ptr<kv::BackupSchedule> backups_;  // Null without --backup-dir.
+  std::unique_ptr<recovery::BackupSchedule> backups_;  // Null without --backup-dir.
   std::optional<NodeTracing> tracing_;
-  std::unique_ptr<kv::PeerServices> peer_services_;
-  std::optional<RepairServer> repair_server_;
+  std::unique_ptr<PeerServices> peer_services_;
+  std::optional<recovery::RepairServer> repair_server_;
   std::unique_ptr<raft::Transport> transport_;
-  std::unique_ptr<kv::ApiServer> api_;
-  std::unique_ptr<kv::api::Acceptor> peer_listener_;
+  std::unique_ptr<ApiServer> api_;
+  std::unique_ptr<api::Acceptor> peer_listener_;
   std::unique_ptr<Publisher> publisher_;
   std::optional<Quarantine> quarantine_;
-  std::optional<MajorityMonitor> majority_monitor_;
+  std::optional<recovery::MajorityMonitor> majority_monitor_;
   std::optional<EventLogger> event_logger_;
-  std::unique_ptr<kv::LeaseExpiry> lease_expiry_;
-  std::unique_ptr<kv::AutoCompaction> auto_compaction_;
+  std::unique_ptr<LeaseExpiry> lease_expiry_;
+  std::unique_ptr<AutoCompaction> auto_compaction_;
   steady_clock::time_point next_follow_warning_;
   bool disk_is_low_ = false;  // As last logged.
   bool stopped_ = false;
@@ -176,7 +176,7 @@ class Member final : public Node {
 // --- Start ---
 
 absl::Status Member::Start() {
-  if (settings_.pprof) kv::profile::StartHeapSampling();
+  if (settings_.pprof) profile::StartHeapSampling();
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
                                                        settings_.etcd_directory));
@@ -204,7 +204,7 @@ absl::Status Member::Start() {
 }
 
 absl::Status Member::OpenStore() {
-  kv::DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
+  DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
   options.store.observer = archive_.observer();
   options.on_login = auth_.login_listener();
   CAIRN_RETURN_IF_ERROR(storage_.OpenStore(std::move(options)));
@@ -228,41 +228,39 @@ void Member::MakeReplica(raft::RestoredState restored) {
       },
       [this](const absl::Status& status) {
         if (absl::IsDataLoss(status))
-          storage_.corruption_state().MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(status));
+          storage_.corruption_state().MarkCorrupt(CorruptionKind::kDamage, MessageOf(status));
         on_fatal_(status);
       },
       clock_);
   survey_.emplace(storage_, *replica_, tls_.outbound());
   as_root_ = ProposingAsRoot(*replica_, database());
-  member_changes_ = std::make_unique<kv::MemberChanges>(
+  member_changes_ = std::make_unique<MemberChanges>(
       *replica_, [this] { return database().members(); },
-      kv::MemberChanges::Options{.max_learners = settings_.max_learners,
-                                 .tls_credentials = tls_.outbound(),
-                                 .authorize = [this](const kv::Principal& principal) {
-                                   return RequireRoot(database(), principal);
-                                 }});
-  disk_reporter_ =
-      std::make_unique<kv::DiskReporter>(*replica_, self, [this] { return database().alarms(); });
-  state_comparison_ = std::make_unique<kv::StateComparison>(
+      MemberChanges::Options{
+          .max_learners = settings_.max_learners,
+          .tls_credentials = tls_.outbound(),
+          .authorize = [this](const Principal& principal) { return RequireRoot(database(), principal); }});
+  disk_reporter_ = std::make_unique<DiskReporter>(*replica_, self, [this] { return database().alarms(); });
+  state_comparison_ = std::make_unique<StateComparison>(
       *as_root_, storage_.divergence_detector(), storage_.corruption_state(),
-      kv::StateComparison::State{.digest = [this] { return database().digest(); },
-                                 .alarms = [this] { return database().alarms(); }},
-      kv::StateComparisonOptions{.self = self});
-  quota_ = std::make_unique<kv::Quota>(
-      *as_root_, kv::QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
+      StateComparison::State{.digest = [this] { return database().digest(); },
+                             .alarms = [this] { return database().alarms(); }},
+      StateComparisonOptions{.self = self});
+  quota_ = std::make_unique<Quota>(
+      *as_root_, QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
       [this] { return database().reader().sizes().allocated; }, [this] { return database().alarms(); });
-  kv::HubOptions watch_options = WatchOptionsOf(settings_, resources_);
+  HubOptions watch_options = WatchOptionsOf(settings_, resources_);
   watch_options.files = &storage_.response_memory().files();
-  hub_ = kv::Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
+  hub_ = Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
 
 absl::Status Member::MakeTakeover() {
-  if (!settings_.follow || database().follow_phase() == kv::FollowPhase::kComplete) return absl::OkStatus();
+  if (!settings_.follow || database().follow_phase() == FollowPhase::kComplete) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(tls_.OpenEtcd(settings_));
   CAIRN_ASSIGN_OR_RETURN(
       takeover_,
-      kv::follow::Takeover::Create(
+      etcd::takeover::Takeover::Create(
           settings_, tls_.etcd(), *replica_, database(), *hub_,
           {.path = storage_.directory().store_path() + "/outgoing-etcd",
            .reserve_bytes = DatabaseOptionsOf(settings_, resources_).store.scratch_reserve_bytes}));
@@ -270,14 +268,14 @@ absl::Status Member::MakeTakeover() {
   return absl::OkStatus();
 }
 
-kv::MemberIdentity Member::MakeHeaderIdentity() {
+MemberIdentity Member::MakeHeaderIdentity() {
   return {.cluster_id = storage_.identity().cluster.value(),
           .member_id = storage_.identity().member.value(),
           .raft_term = [replica = replica_.get()] { return replica->term().value(); }};
 }
 
 void Member::MakeTransport() {
-  repair_server_.emplace(kv::repair::Service::Dependencies{
+  repair_server_.emplace(repair::Service::Dependencies{
       .cluster = storage_.identity().cluster,
       .self = storage_.identity().member,
       .group = *replica_,
@@ -286,24 +284,23 @@ void Member::MakeTransport() {
       .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage_.seen_peers()),
       .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, replica_.get()),
       .lineage = &storage_.lineage()});
-  peer_services_ =
-      kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
+  peer_services_ = PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
   options.lineage = &storage_.lineage();
   options.handle_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
-    const absl::Status served = kv::api::CheckPhase(kv::api::Surface::kPeerRpc, request.method, phase());
-    if (!served.ok()) return request.respond(kv::api::ToGrpcStatus(served), {});
-    if (request.method == kv::api::kDiagnosePath) return api_->diagnostics().ServePeer(std::move(request));
-    if (request.method == kv::repair::kRepairPath) return repair_server_->Serve(std::move(request));
-    if (request.method == kv::kSurveyPath) return survey_->Serve(std::move(request));
+    const absl::Status served = api::CheckPhase(api::Surface::kPeerRpc, request.method, phase());
+    if (!served.ok()) return request.respond(api::ToGrpcStatus(served), {});
+    if (request.method == api::kDiagnosePath) return api_->diagnostics().ServePeer(std::move(request));
+    if (request.method == repair::kRepairPath) return repair_server_->Serve(std::move(request));
+    if (request.method == kSurveyPath) return survey_->Serve(std::move(request));
     services->Serve(std::move(request));
   };
   raft::StateMachine& machine = database().state_machine();
   raft::TransportHooks hooks;
   hooks.open_snapshot = [this, &machine]() -> absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> {
     if (storage_.corruption_state().is_corrupt())
-      return kv::errors::Quarantined();  // Corruption must not spread to peers.
+      return errors::Quarantined();  // Corruption must not spread to peers.
     return machine.OpenSnapshot();
   };
   hooks.receive_snapshot = [&machine](const raft::SnapshotMeta& meta, std::string_view manifest) {
@@ -323,7 +320,7 @@ void Member::MakeTransport() {
   transport_ = std::make_unique<raft::Transport>(std::move(options), std::move(hooks));
 }
 
-kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
+ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
   return {.group = group,
           .reader = database().reader(),
           .hub = *hub_,
@@ -331,18 +328,18 @@ kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
           .members = [this] { return database().members(); },
           .alarms = [this] { return AlarmsOfCurrentMembers(database()); },
           .when_compacted =
-              [this](kv::Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
+              [this](Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
                 database().WhenCompacted(revision, std::move(done));
               },
           .response_memory = &storage_.response_memory(),
           .member_changes = member_changes_.get(),
-          .genesis = [this] { return kv::schema::EncodeMembers(database().genesis()); },
+          .genesis = [this] { return schema::EncodeMembers(database().genesis()); },
           .is_learner = [this] { return membership_->IsLearner(); },
-          .digest = [this](raft::Index index) -> std::optional<kv::StateDigest> {
+          .digest = [this](raft::Index index) -> std::optional<StateDigest> {
             if (index == raft::Index{0}) return database().digest();
             const std::optional<std::uint64_t> value = database().DigestAt(index);
             if (!value) return std::nullopt;
-            return kv::StateDigest{.index = index, .value = *value};
+            return StateDigest{.index = index, .value = *value};
           },
           .corruption_state = &storage_.corruption_state(),
           .make_image = [this] { return database().MakeImage(); },
@@ -356,15 +353,15 @@ kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
           .tls_sources =
               [this, etcd = tls_.etcd()] {
                 return std::vector{tls_.client(), tls_.peer(),
-                                   kv::HasTakenOver(database().follow_phase()) ? nullptr : etcd};
+                                   HasTakenOver(database().follow_phase()) ? nullptr : etcd};
               },
           .tracer = &tracing_->tracer(),
           .auth = auth_.Dependencies(database()),
           .cluster_version = [this] { return database().cluster_version(); },
           .check_members_support =
-              [this](kv::ClusterVersion version) {
-                return kv::CheckMembersSupport(version, *database().members(), storage_.identity().member,
-                                               tls_.outbound());
+              [this](ClusterVersion version) {
+                return CheckMembersSupport(version, *database().members(), storage_.identity().member,
+                                           tls_.outbound());
               },
           .upstream = takeover_ ? &takeover_->upstream() : nullptr,
           .phase = [this] { return phase(); },
@@ -373,26 +370,26 @@ kv::ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
 
 // Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
 absl::Status Member::StartServers() {
-  kv::ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
+  ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_details = [this](auto& details) {
-    DescribeRepairs(repairs_, CanSelfRepair(), details);
+    recovery::DescribeRepairs(repairs_, CanSelfRepair(), details);
     if (takeover_) takeover_->Describe(details);
-    if (phase() == kv::api::MemberPhase::kNoFlag) details.mutable_takeover()->set_lacks_flag(true);
+    if (phase() == api::MemberPhase::kNoFlag) details.mutable_takeover()->set_lacks_flag(true);
     DescribeStorage(storage_, details);
     survey_->Describe(details);
     archive_.Describe(details);
     if (backups_ != nullptr) DescribeBackups(*settings_.backup, backups_->stats(), details);
   };
-  options.add_metrics = [this](kv::api::MetricFamilies& out) {
+  options.add_metrics = [this](api::MetricFamilies& out) {
     AddNodeMetrics(resources_, backups_.get(), out);
-    AddRepairMetrics(repairs_, /*in_progress=*/false, out);
+    recovery::AddRepairMetrics(repairs_, /*in_progress=*/false, out);
     tracing_->AddMetrics(out);
     survey_->AddMetrics(out);
     archive_.AddMetrics(out);
-    kv::follow::AddMigrationMetrics(database().follow_phase(), takeover_.get(), out);
+    etcd::takeover::AddMigrationMetrics(database().follow_phase(), takeover_.get(), out);
   };
-  absl::StatusOr<std::unique_ptr<kv::ApiServer>> api = kv::ApiServer::Start(
-      std::move(options), MakeApiDependencies(takeover_ ? takeover_->group() : *replica_));
+  absl::StatusOr<std::unique_ptr<ApiServer>> api =
+      ApiServer::Start(std::move(options), MakeApiDependencies(takeover_ ? takeover_->group() : *replica_));
   if (!api.ok()) {
     return CannotListen(api.status(), "client port",
                         settings_.listen_metrics_urls.empty()
@@ -400,8 +397,8 @@ absl::Status Member::StartServers() {
                             : "listen-client-urls or --listen-metrics-urls");
   }
   api_ = *std::move(api);
-  CAIRN_RETURN_IF_ERROR(CannotListen(transport_->Start(*replica_, kv::api::BatchScheduling()), "peer port",
-                                     "listen-peer-urls"));
+  CAIRN_RETURN_IF_ERROR(
+      CannotListen(transport_->Start(*replica_, api::BatchScheduling()), "peer port", "listen-peer-urls"));
   auto peer_listener = ListenForPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
   if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
   peer_listener_ = *std::move(peer_listener);
@@ -410,15 +407,14 @@ absl::Status Member::StartServers() {
   if (takeover_) takeover_->Start();
   storage_.StartScrub();
 
-  lease_expiry_ = std::make_unique<kv::LeaseExpiry>(
+  lease_expiry_ = std::make_unique<LeaseExpiry>(
       *replica_, [this] { return database().leases(); },
-      kv::LeaseExpiryOptions{.election_timeout = settings_.election_timeout,
-                             .wall_clock = RevisionClock::Read});
-  auto_compaction_ = std::make_unique<kv::AutoCompaction>(
+      LeaseExpiryOptions{.election_timeout = settings_.election_timeout, .wall_clock = RevisionClock::Read});
+  auto_compaction_ = std::make_unique<AutoCompaction>(
       *as_root_, [this] { return database().reader().current_revision(); }, settings_.retention,
       clock_->Now());
 
-  kv::MemberInfo self;
+  MemberInfo self;
   self.id = storage_.identity().member;
   self.name = settings_.name;
   self.client_urls = settings_.advertise_client_urls;
@@ -475,9 +471,9 @@ absl::Status Member::Step(steady_clock::time_point now) {
 }
 
 absl::Status Member::StepTakeover(steady_clock::time_point now) {
-  if (kv::HasTakenOver(database().follow_phase())) tls_.CloseEtcd();
+  if (HasTakenOver(database().follow_phase())) tls_.CloseEtcd();
   if (takeover_) return takeover_->CheckUsable();
-  if (kv::SuspendsExpiry(database().follow_phase()) && now >= next_follow_warning_) {
+  if (SuspendsExpiry(database().follow_phase()) && now >= next_follow_warning_) {
     // Not fatal: the cluster may have taken over in entries that this member has yet to apply.
     next_follow_warning_ = now + std::chrono::seconds(10);
     LogWarning("the takeover from etcd is not complete: restart this member with --follow-etcd");
@@ -525,7 +521,7 @@ absl::Status Member::Stop(milliseconds timeout) {
   if (replica_ != nullptr && graceful)
     TransferLeadership(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
-  if (storage_.has_database()) database().CancelWaiters(kv::errors::Stopped());
+  if (storage_.has_database()) database().CancelWaiters(errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
   if (graceful) archive_.Flush();  // A sole voter still leads.
   if (takeover_) takeover_->Stop();
@@ -576,17 +572,18 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, cons
   return node;
 }
 
-absl::Status RepairMember(const Settings& settings, const Resources& resources, Damage damage,
-                          IfRepairFails if_fails, RepairHistory& history) {
+absl::Status RepairMember(const Settings& settings, const Resources& resources, recovery::Damage damage,
+                          recovery::IfRepairFails if_fails, RepairHistory& history) {
   NodeTls tls;
-  const auto open_environment = [&]() -> absl::StatusOr<RepairEnvironment> {
+  const auto open_environment = [&]() -> absl::StatusOr<recovery::RepairEnvironment> {
     CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
-    return RepairEnvironment{.api = ListeningApiOptionsOf(settings, resources, tls),
-                             .database = DatabaseOptionsOf(settings, resources),
-                             .peer_credentials = tls.outbound(),
-                             .reload_tls = [&tls] { static_cast<void>(tls.Step(steady_clock::now())); }};
+    return recovery::RepairEnvironment{
+        .api = ListeningApiOptionsOf(settings, resources, tls),
+        .database = DatabaseOptionsOf(settings, resources),
+        .peer_credentials = tls.outbound(),
+        .reload_tls = [&tls] { static_cast<void>(tls.Step(steady_clock::now())); }};
   };
-  return RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
+  return recovery::RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -15,7 +15,7 @@
 #include "kv/recovery/repair/offline_repair.h"
 #include "raft/replica/runtime/node_clock.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // A running member. Owns all components, starts them in dependency order and stops them in reverse. Not
 // thread-safe.
@@ -39,7 +39,7 @@ class Node {
   [[nodiscard]] virtual bool IsReady() const = 0;
 
   // Set once this member is quarantined and the others can repair it. The owner then stops it.
-  [[nodiscard]] virtual std::optional<Damage> RepairableDamage() const = 0;
+  [[nodiscard]] virtual std::optional<recovery::Damage> RepairableDamage() const = 0;
 
   // Transfers leadership, stops accepting requests, drains those in flight for up to `timeout`, and flushes
   // the store. Returns the flush's status; a failed flush loses nothing, because the log has all entries.
@@ -47,7 +47,7 @@ class Node {
 };
 
 // Runs RepairOffline() with the ports, TLS files and store options of the member. REQUIRES: no Node exists.
-absl::Status RepairMember(const Settings& settings, const Resources& resources, Damage damage,
-                          IfRepairFails if_fails, RepairHistory& history);
+absl::Status RepairMember(const Settings& settings, const Resources& resources, recovery::Damage damage,
+                          recovery::IfRepairFails if_fails, RepairHistory& history);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

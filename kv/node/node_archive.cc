@@ -8,10 +8,10 @@
 #include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
-using kv::archive::Archiver;
+using recovery::archive::Archiver;
 
 constexpr std::chrono::seconds kHoldCompactedHistory{60};
 
@@ -20,10 +20,10 @@ void LogArchiveEvent(std::string_view event, const absl::Status& cause) {
 }
 
 // Corrects what the manifest says.
-void DescribeLosses(const kv::archive::Coverage& coverage, cairn::v1::MemberDetails::Archive& details) {
+void DescribeLosses(const recovery::archive::Coverage& coverage, cairn::v1::MemberDetails::Archive& details) {
   if (coverage.problems.empty()) return;
   details.set_lost_objects(static_cast<std::uint32_t>(coverage.problems.size()));
-  details.set_loss(kv::EscapeInvalidUtf8(MessageOf(coverage.problems.front())));
+  details.set_loss(EscapeInvalidUtf8(MessageOf(coverage.problems.front())));
   const auto& intervals = coverage.intervals;
   details.set_first_revision(intervals.empty() ? 0 : intervals.front().first.revision());
   details.set_first_time(intervals.empty() ? 0 : intervals.front().first.time());
@@ -33,13 +33,13 @@ void DescribeLosses(const kv::archive::Coverage& coverage, cairn::v1::MemberDeta
 cairn::v1::MemberDetails::Archive DetailsOf(const Archiver::Stats& stats) {
   cairn::v1::MemberDetails::Archive details;
   details.set_writing(stats.writing);
-  details.set_error(kv::EscapeInvalidUtf8(MessageOf(stats.error)));
-  details.set_base_error(kv::EscapeInvalidUtf8(MessageOf(stats.base_error)));
-  details.set_cleanup_error(kv::EscapeInvalidUtf8(MessageOf(stats.cleanup_error)));
+  details.set_error(EscapeInvalidUtf8(MessageOf(stats.error)));
+  details.set_base_error(EscapeInvalidUtf8(MessageOf(stats.base_error)));
+  details.set_cleanup_error(EscapeInvalidUtf8(MessageOf(stats.cleanup_error)));
   details.set_lag_seconds(absl::ToDoubleSeconds(stats.lag));
   details.set_needs_base(stats.needs_base);
   if (stats.manifest == nullptr) return details;
-  details.set_revision(kv::archive::EndOf(*stats.manifest).revision());
+  details.set_revision(recovery::archive::EndOf(*stats.manifest).revision());
   details.set_gaps(static_cast<std::uint32_t>(stats.manifest->spans_size() - 1));
   for (const auto& span : stats.manifest->spans()) {
     if (span.bases().empty()) continue;
@@ -61,12 +61,13 @@ absl::Status NodeArchive::Open(const Settings& settings) {
   // cairnctl reads it from another working directory.
   if (url_.find(':') == std::string::npos) url_ = std::filesystem::absolute(url_, error);
   CAIRN_ASSIGN_OR_RETURN(
-      objects_, kv::OpenObjectStore({.url = url_,
-                                     .key_file = settings.archive->key_file,
-                                     .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
-                                     // Retention frees space only after it has written a manifest.
-                                     .essential_folder = std::string(kv::archive::kManifestFolder)}));
-  source_ = std::make_unique<kv::archive::ChangeSource>(kv::archive::ChangeSource::Options());
+      objects_,
+      recovery::OpenObjectStore({.url = url_,
+                                 .key_file = settings.archive->key_file,
+                                 .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
+                                 // Retention frees space only after it has written a manifest.
+                                 .essential_folder = std::string(recovery::archive::kManifestFolder)}));
+  source_ = std::make_unique<recovery::archive::ChangeSource>(recovery::archive::ChangeSource::Options());
   return absl::OkStatus();
 }
 
@@ -75,15 +76,15 @@ void NodeArchive::Start(const Settings& settings, const NodeStorage& storage, ra
   Archiver::Options options;
   options.backups = BackupOptionsOf(storage, group, settings.archive->base_interval);
   options.retention = settings.archive->retention;
-  if (const auto url = kv::ParseObjectUrl(url_); url.ok() && !url->bucket.empty())
-    options.pace = kv::archive::kBucketPace;
+  if (const auto url = ParseObjectUrl(url_); url.ok() && !url->bucket.empty())
+    options.pace = recovery::archive::kBucketPace;
   options.members = [&storage] { return storage.database().members(); };
   options.is_quarantined = [&storage](raft::NodeId member) {
     return std::ranges::binary_search(storage.database().alarms()->quarantined, member);
   };
   options.leading_term = [this, &storage, &group]() -> std::uint64_t {
     if (!ready_ || storage.corruption_state().is_corrupt() ||
-        storage.database().follow_phase() == kv::FollowPhase::kLoading)
+        storage.database().follow_phase() == FollowPhase::kLoading)
       return 0;
     const raft::GroupStatus status = group.status();
     return status.is_leader() ? status.term.value() : 0;
@@ -114,15 +115,15 @@ void NodeArchive::Describe(cairn::v1::MemberDetails& details) const {
   if (!archiver_) return;
   const Archiver::Stats stats = archiver_->stats();
   *details.mutable_archive() = DetailsOf(stats);
-  details.mutable_archive()->set_url(kv::EscapeInvalidUtf8(url_));
+  details.mutable_archive()->set_url(EscapeInvalidUtf8(url_));
   if (!stats.view) return;
   auto& view = *details.mutable_archive()->mutable_view();
   view.mutable_histories()->Assign(stats.view->histories.begin(), stats.view->histories.end());
   view.set_age_seconds(static_cast<double>(source_->monotonic_ms() - stats.view->since_ms) / 1000);
-  view.set_error(kv::EscapeInvalidUtf8(MessageOf(stats.view->error)));
+  view.set_error(EscapeInvalidUtf8(MessageOf(stats.view->error)));
 }
 
-void NodeArchive::AddMetrics(kv::api::MetricFamilies& out) const {
+void NodeArchive::AddMetrics(api::MetricFamilies& out) const {
   const Archiver::Stats stats = archiver_ ? archiver_->stats() : Archiver::Stats();
   const cairn::v1::MemberDetails::Archive details = DetailsOf(stats);
   out.Gauge("cairn_archive_enabled", "1 if this member has --archive.", archiver_ ? 1 : 0);
@@ -142,4 +143,4 @@ void NodeArchive::AddMetrics(kv::api::MetricFamilies& out) const {
               stats.failures);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -7,14 +7,14 @@
 #include "kv/node/node_metrics.h"
 #include "kv/recovery/archive/archiver.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // A member's part in the archive. Without --archive it does nothing. It must outlive the store.
 class NodeArchive {
  public:
   // Fails only for a bad URL or key file.
   absl::Status Open(const Settings& settings);
-  [[nodiscard]] kv::StoreObserver* observer() const { return source_.get(); }
+  [[nodiscard]] StoreObserver* observer() const { return source_.get(); }
 
   // The storage and the group must stay usable until Stop() returns.
   void Start(const Settings& settings, const NodeStorage& storage, raft::Group& group);
@@ -29,14 +29,14 @@ class NodeArchive {
 
   // Thread-safe between Start() and Stop().
   void Describe(cairn::v1::MemberDetails& details) const;
-  void AddMetrics(kv::api::MetricFamilies& out) const;
+  void AddMetrics(api::MetricFamilies& out) const;
 
  private:
   std::string url_;
   std::atomic<bool> ready_ = false;
-  std::unique_ptr<kv::ObjectStore> objects_;
-  std::unique_ptr<kv::archive::ChangeSource> source_;
-  std::unique_ptr<kv::archive::Archiver> archiver_;
+  std::unique_ptr<recovery::ObjectStore> objects_;
+  std::unique_ptr<recovery::archive::ChangeSource> source_;
+  std::unique_ptr<recovery::archive::Archiver> archiver_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -6,16 +6,16 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 class RootGroup final : public raft::Group {
  public:
-  RootGroup(raft::Group& group, const kv::KvDatabase& database) : group_(group), database_(database) {}
+  RootGroup(raft::Group& group, const KvDatabase& database) : group_(group), database_(database) {}
 
   void Propose(Payload command, raft::ProposeDone done) override {
-    if (database_.cluster_version() >= kv::kClusterVersionWithAuth) {
-      command = kv::EncodeAsUser({.user = std::string(kv::auth::kRoot)}, command.bytes());
+    if (database_.cluster_version() >= kClusterVersionWithAuth) {
+      command = EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes());
     }
     group_.Propose(std::move(command), std::move(done));
   }
@@ -32,7 +32,7 @@ class RootGroup final : public raft::Group {
 
  private:
   raft::Group& group_;
-  const kv::KvDatabase& database_;
+  const KvDatabase& database_;
 };
 
 }  // namespace
@@ -41,42 +41,41 @@ absl::Status NodeAuth::Open(const Settings& settings) {
   options_ = settings.auth;
   peers_are_verified_ = settings.peer_tls && !settings.peer_tls->ca_file.empty() &&
                         std::ranges::all_of(settings.listen_peer_urls, &Url::tls);
-  std::optional<kv::auth::JwtSigner> jwt;
+  std::optional<auth::JwtSigner> jwt;
   if (options_.jwt) {
-    absl::StatusOr<kv::auth::JwtSigner> opened = kv::auth::JwtSigner::Open(*options_.jwt);
+    absl::StatusOr<auth::JwtSigner> opened = auth::JwtSigner::Open(*options_.jwt);
     if (!opened.ok()) return Annotate(opened.status(), "--auth-token");
     jwt = *std::move(opened);
   }
-  tokens_ = std::make_unique<kv::auth::Tokens>(options_.token_ttl, std::move(jwt));
+  tokens_ = std::make_unique<auth::Tokens>(options_.token_ttl, std::move(jwt));
   if (options_.audit_log_file.empty()) return absl::OkStatus();
-  absl::StatusOr<std::unique_ptr<kv::api::AuditLog>> log = kv::api::AuditLog::Open(options_.audit_log_file);
+  absl::StatusOr<std::unique_ptr<api::AuditLog>> log = api::AuditLog::Open(options_.audit_log_file);
   if (!log.ok()) return Annotate(log.status(), "--audit-log");
   audit_log_ = *std::move(log);
   return absl::OkStatus();
 }
 
-kv::LoginListener NodeAuth::login_listener() {
-  return [this](kv::AppliedLogin login) {
+LoginListener NodeAuth::login_listener() {
+  return [this](AppliedLogin login) {
     if (raft::AtLeastAsUpToDate(replayed_, login.entry) && !Sabotaged("auth-replay-revives-tokens")) return;
     tokens_->AddLogin(login.entry.index.value(), std::move(login.secret_digest), std::move(login.principal),
-                      kv::auth::Tokens::Time::Now());
+                      auth::Tokens::Time::Now());
   };
 }
 
-kv::api::AuthDependencies NodeAuth::Dependencies(kv::KvDatabase& database) const {
-  return {
-      .state = [&database] { return database.auth(); },
-      .first_leased_key = [&database](kv::LeaseId id,
-                                      std::string_view from) { return database.FirstLeasedKey(id, from); },
-      .tokens = tokens_.get(),
-      .audit_log = audit_log_.get(),
-      .identify_by_certificate = options_.identify_by_certificate,
-      .anonymous_member_list = options_.anonymous_member_list,
-      .bcrypt_cost = options_.bcrypt_cost};
+api::AuthDependencies NodeAuth::Dependencies(KvDatabase& database) const {
+  return {.state = [&database] { return database.auth(); },
+          .first_leased_key =
+              [&database](LeaseId id, std::string_view from) { return database.FirstLeasedKey(id, from); },
+          .tokens = tokens_.get(),
+          .audit_log = audit_log_.get(),
+          .identify_by_certificate = options_.identify_by_certificate,
+          .anonymous_member_list = options_.anonymous_member_list,
+          .bcrypt_cost = options_.bcrypt_cost};
 }
 
-void NodeAuth::Step(const kv::KvDatabase& database) {
-  if (const kv::ClusterVersion version = database.cluster_version();
+void NodeAuth::Step(const KvDatabase& database) {
+  if (const ClusterVersion version = database.cluster_version();
       std::exchange(version_, version) != version) {
     LogInfo("cluster version in force", {{"version", std::to_string(version)}});
   }
@@ -90,34 +89,34 @@ void NodeAuth::Step(const kv::KvDatabase& database) {
   }
 }
 
-void NodeAuth::RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root) {
+void NodeAuth::RevokeEmptyKeyPermissions(const KvDatabase& database, raft::Group& as_root) {
   const auto now = std::chrono::steady_clock::now();
   if (now < next_empty_key_check_ || !as_root.has_leader()) return;
   next_empty_key_check_ = now + std::chrono::seconds(5);
-  const std::shared_ptr<const kv::auth::State> state = database.auth();
+  const std::shared_ptr<const auth::State> state = database.auth();
   for (const auto& role : state->roles.all()) {
-    for (const kv::auth::Permission& permission : role->permissions) {
+    for (const auth::Permission& permission : role->permissions) {
       if (!permission.key.empty()) break;  // They are sorted by key.
       LogWarning("revoking an imported permission with an empty key, which allowed nothing in etcd",
                  {{"role", role->name}});
-      kv::v1::AuthChange change;
-      change.set_kind(kv::v1::AuthChange::REVOKE_PERMISSION);
+      v1::AuthChange change;
+      change.set_kind(v1::AuthChange::REVOKE_PERMISSION);
       change.set_role(role->name);
-      *change.mutable_permission() = kv::auth::ToProto(permission);
-      as_root.Propose(kv::EncodeCommand(kv::CommandKind::kAuthChange, change.SerializeAsString()),
+      *change.mutable_permission() = auth::ToProto(permission);
+      as_root.Propose(EncodeCommand(CommandKind::kAuthChange, change.SerializeAsString()),
                       [](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {});
     }
   }
 }
 
-absl::Status RequireRoot(const kv::KvDatabase& database, const kv::Principal& principal) {
-  const std::shared_ptr<const kv::auth::State> state = database.auth();
-  CAIRN_ASSIGN_OR_RETURN(const kv::auth::Rights rights, kv::auth::Rights::Of(*state, principal));
-  return rights.unrestricted() ? absl::OkStatus() : kv::auth::PermissionDenied();
+absl::Status RequireRoot(const KvDatabase& database, const Principal& principal) {
+  const std::shared_ptr<const auth::State> state = database.auth();
+  CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(*state, principal));
+  return rights.unrestricted() ? absl::OkStatus() : auth::PermissionDenied();
 }
 
-std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const kv::KvDatabase& database) {
+std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const KvDatabase& database) {
   return std::make_unique<RootGroup>(group, database);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -8,7 +8,7 @@
 #include "kv/config/settings.h"
 #include "raft/replica/group.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // The parts of auth that are not replicated: this member's tokens and audit log.
 class NodeAuth {
@@ -17,28 +17,28 @@ class NodeAuth {
 
   // Replaying the log, which ends with `last`, must not revive tokens that had expired before the restart.
   void IgnoreLoginsUpTo(raft::EntryId last) { replayed_ = last; }
-  [[nodiscard]] kv::LoginListener login_listener();
-  [[nodiscard]] kv::api::AuthDependencies Dependencies(kv::KvDatabase& database) const;
+  [[nodiscard]] LoginListener login_listener();
+  [[nodiscard]] api::AuthDependencies Dependencies(KvDatabase& database) const;
   // Logs changes of the cluster version, and of whether auth is enabled.
-  void Step(const kv::KvDatabase& database);
+  void Step(const KvDatabase& database);
   // An earlier release imported permissions with an empty key, which allow nothing in etcd and everything
   // from the lowest key here. Revoking them through the log keeps members of both versions equal.
-  void RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root);
+  void RevokeEmptyKeyPermissions(const KvDatabase& database, raft::Group& as_root);
 
  private:
-  kv::AuthOptions options_;
+  AuthOptions options_;
   bool peers_are_verified_ = false;
-  std::unique_ptr<kv::auth::Tokens> tokens_;
-  std::unique_ptr<kv::api::AuditLog> audit_log_;
+  std::unique_ptr<auth::Tokens> tokens_;
+  std::unique_ptr<api::AuditLog> audit_log_;
   raft::EntryId replayed_;
   bool enabled_ = false;
   std::chrono::steady_clock::time_point next_empty_key_check_;
-  kv::ClusterVersion version_ = kv::kFirstClusterVersion;
+  ClusterVersion version_ = kFirstClusterVersion;
 };
 
-absl::Status RequireRoot(const kv::KvDatabase& database, const kv::Principal& principal);
+absl::Status RequireRoot(const KvDatabase& database, const Principal& principal);
 
 // Wraps `group` to propose as root, for the compactions and alarms that the member itself initiates.
-std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const kv::KvDatabase& database);
+std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const KvDatabase& database);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -13,16 +13,16 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
-kv::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
-                                            std::chrono::milliseconds interval) {
+recovery::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
+                                                  std::chrono::milliseconds interval) {
   const Identity& identity = storage.identity();
-  kv::BackupSchedule::Options options;
+  recovery::BackupSchedule::Options options;
   options.origin = {
       .program = CAIRN_VERSION, .cluster_id = identity.cluster.value(), .member_id = identity.member.value()};
   options.interval = absl::FromChrono(interval);
-  options.make_image = [&storage, &group]() -> absl::StatusOr<std::unique_ptr<kv::StoreImage>> {
+  options.make_image = [&storage, &group]() -> absl::StatusOr<std::unique_ptr<StoreImage>> {
     if (storage.corruption_state().is_corrupt())
       return absl::FailedPreconditionError("this member's data is corrupt");
     if (!group.status().leader)
@@ -39,28 +39,28 @@ kv::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Gr
   return options;
 }
 
-std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
-                                                    raft::Group& group) {
+std::unique_ptr<recovery::BackupSchedule> ScheduleBackups(const Settings& settings,
+                                                          const NodeStorage& storage, raft::Group& group) {
   if (!settings.backup) return nullptr;
   const Identity& identity = storage.identity();
   // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
   // backups of the lost data.
-  const kv::BackupDirectory::Options directory = {
+  const recovery::BackupDirectory::Options directory = {
       .path = settings.backup->directory,
       .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
       .retention = settings.backup->retention,
       .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
-  return std::make_unique<kv::BackupSchedule>(BackupOptionsOf(storage, group, settings.backup->interval),
-                                              kv::MakeDirectoryTarget(directory));
+  return std::make_unique<recovery::BackupSchedule>(
+      BackupOptionsOf(storage, group, settings.backup->interval), recovery::MakeDirectoryTarget(directory));
 }
 
-void DescribeBackups(const BackupSettings& settings, const kv::BackupSchedule::Stats& stats,
+void DescribeBackups(const BackupSettings& settings, const recovery::BackupSchedule::Stats& stats,
                      cairn::v1::MemberDetails& details) {
   auto& backups = *details.mutable_backups();
   std::error_code error;
   backups.set_directory(std::filesystem::absolute(settings.directory, error).string());
   backups.set_uid(::geteuid());
-  backups.set_error(kv::EscapeInvalidUtf8(MessageOf(stats.last_error)));
+  backups.set_error(EscapeInvalidUtf8(MessageOf(stats.last_error)));
   const auto seconds = [](absl::Duration time) {
     return std::max<std::int64_t>(absl::ToInt64Seconds(time), 0);
   };
@@ -69,4 +69,4 @@ void DescribeBackups(const BackupSettings& settings, const kv::BackupSchedule::S
   backups.set_seconds_until_attempt(seconds(stats.next_attempt - absl::Now()));
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -5,18 +5,18 @@
 #include "kv/node/peer_listener.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
                                   const std::function<void()>& on_conversion) {
   NodeTls tls;
-  const auto listen = [&](convert::Environment::AddConnection add) {
+  const auto listen = [&](etcd::swap::Environment::AddConnection add) {
     return ListenForPeers(settings.listen_peer_urls, tls.peer(), std::move(add));
   };
-  const auto open_environment = [&]() -> absl::StatusOr<convert::Environment> {
+  const auto open_environment = [&]() -> absl::StatusOr<etcd::swap::Environment> {
     on_conversion();
     CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
-    return convert::Environment{
+    return etcd::swap::Environment{
         .api = ListeningApiOptionsOf(settings, resources, tls),
         .database = DatabaseOptionsOf(settings, resources),
         .peer_tls = tls.peer(),
@@ -24,8 +24,8 @@ absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources
         .reload_tls = [&tls] { static_cast<void>(tls.Step(std::chrono::steady_clock::now())); },
         .listen_for_peers = listen};
   };
-  CAIRN_ASSIGN_OR_RETURN(settings.log_directory, convert::PrepareDirectory(settings, open_environment));
+  CAIRN_ASSIGN_OR_RETURN(settings.log_directory, etcd::swap::PrepareDirectory(settings, open_environment));
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

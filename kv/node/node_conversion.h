@@ -7,7 +7,7 @@
 #include "kv/config/settings.h"
 #include "kv/node/resources/resources.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Runs before Node::Start(). If the data directory is etcd's, calls `on_conversion` and converts it
 // (kv/etcd/swap). In a converted directory, points `settings` to the Raft log, which cannot share etcd's
@@ -15,4 +15,4 @@ namespace cairn::node {
 absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
                                   const std::function<void()>& on_conversion);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

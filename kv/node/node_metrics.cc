@@ -1,15 +1,15 @@
 #include "kv/node/node_metrics.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
-void AddNodeMetrics(const Resources& resources, const kv::BackupSchedule* backups,
-                    kv::api::MetricFamilies& out) {
+void AddNodeMetrics(const Resources& resources, const recovery::BackupSchedule* backups,
+                    api::MetricFamilies& out) {
   out.Gauge("cairn_memory_limit_bytes", "Memory limit that caches and budgets are sized for; 0 without one.",
             static_cast<double>(resources.memory_bytes.value_or(0)));
   out.Gauge("cairn_cpu_cores",
             "Cores that thread counts are sized for, from --cores or CPU affinity and cgroup quota.",
             resources.cores);
-  const auto stats = backups != nullptr ? backups->stats() : kv::BackupSchedule::Stats();
+  const auto stats = backups != nullptr ? backups->stats() : recovery::BackupSchedule::Stats();
   out.Gauge("cairn_backup_interval_seconds", "Time between scheduled backups; 0 if they are off.",
             absl::ToDoubleSeconds(stats.interval));
   out.Gauge("cairn_backup_last_success_timestamp_seconds",
@@ -18,4 +18,4 @@ void AddNodeMetrics(const Resources& resources, const kv::BackupSchedule* backup
   out.Counter("cairn_backup_failures_total", "Scheduled backups that failed.", stats.failures);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

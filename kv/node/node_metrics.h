@@ -4,10 +4,10 @@
 #include "kv/node/resources/resources.h"
 #include "kv/recovery/backup/backup_schedule.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Adds the metrics of resource limits and scheduled backups. `backups` may be null.
-void AddNodeMetrics(const Resources& resources, const kv::BackupSchedule* backups,
-                    kv::api::MetricFamilies& out);
+void AddNodeMetrics(const Resources& resources, const recovery::BackupSchedule* backups,
+                    api::MetricFamilies& out);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -11,7 +11,7 @@
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 constexpr std::chrono::milliseconds kTick{10};
@@ -32,8 +32,8 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.origin = RandomNonZero();
   options.core.nonce = RandomNonZero();
   options.tick = kTick;
-  options.priority_of = kv::PriorityOfCommand;
-  options.keys_of = kv::KeysOfCommand;
+  options.priority_of = PriorityOfCommand;
+  options.keys_of = KeysOfCommand;
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
   options.max_pending_bytes = std::max(options.max_pending_bytes, 2 * options.max_payload_bytes);
   options.core.max_uncommitted_bytes =
@@ -56,7 +56,7 @@ raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resour
   return options;
 }
 
-kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls) {
+ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls) {
   if (url.tls) CAIRN_ASSERT(tls != nullptr, "{} has no credentials", url.text);
   // As in Go, 0.0.0.0 and :: both mean every address of both families.
   return {.host = url.IsWildcard() ? "" : url.host,
@@ -65,8 +65,8 @@ kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Sou
           .path = url.path};
 }
 
-kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
-  kv::ApiOptions options;
+ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
+  ApiOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   const auto cores = static_cast<std::size_t>(resources.cores);
   options.pollers = std::max<std::size_t>(1, cores / 2);
@@ -88,10 +88,9 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources
   return options;
 }
 
-kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources,
-                                     const NodeTls& tls) {
+ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources, const NodeTls& tls) {
   const auto address = [&tls](const Url& url) { return ListenAddressOf(url, tls.client()); };
-  kv::ApiOptions options = ApiOptionsOf(settings, resources);
+  ApiOptions options = ApiOptionsOf(settings, resources);
   for (const Url& url : settings.listen_client_urls) {
     options.listen.emplace_back(address(url)).serves_http = settings.listen_client_http_urls.empty();
   }
@@ -101,12 +100,12 @@ kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& 
   for (const Url& url : settings.listen_peer_urls)
     options.listen_peers.push_back(ListenAddressOf(url, tls.peer()));
   options.peer_credentials = tls.outbound();
-  if (settings.pprof) options.profiler = {.cpu = &kv::profile::CpuProfile, .heap = &kv::profile::HeapProfile};
+  if (settings.pprof) options.profiler = {.cpu = &profile::CpuProfile, .heap = &profile::HeapProfile};
   return options;
 }
 
-kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources) {
-  kv::DatabaseOptions options;
+DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources) {
+  DatabaseOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   if (settings.disk_low_bytes) {
     options.store.scratch_reserve_bytes =
@@ -115,8 +114,8 @@ kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources&
   return options;
 }
 
-kv::HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources) {
-  kv::HubOptions options;
+HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources) {
+  HubOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   options.fragment_bytes = ApiOptionsOf(settings, resources).receive_limit();
   options.seed = RandomNonZero();
@@ -125,4 +124,4 @@ kv::HubOptions WatchOptionsOf(const Settings& settings, const Resources& resourc
   return options;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

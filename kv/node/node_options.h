@@ -11,19 +11,18 @@
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Derives each component's options from the settings. Each call generates new random seeds and a new origin.
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
                                       const Identity& identity);
-kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources);  // Without listeners.
-kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources,
-                                     const NodeTls& tls);
-kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources);
-kv::HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
+ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources);  // Without listeners.
+ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources, const NodeTls& tls);
+DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources);
+HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
 raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,
                                           const Identity& identity);
 // REQUIRES: `tls` is not null if the URL has TLS.
-kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls);
+ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -20,7 +20,7 @@
 #include "raft/replica/reconcile.h"
 #include "raft/replica/replay.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials) {
   const auto new_identity = [this] {
@@ -52,9 +52,9 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
   const absl::StatusOr<Finding> finding = ReadFinding(directory_->path());
-  if (!finding.ok()) return MarkDamage(finding.status(), /*in_store=*/true);
+  if (!finding.ok()) return recovery::MarkDamage(finding.status(), /*in_store=*/true);
   if (!finding->text.empty()) corruption_state_.MarkCorrupt(finding->kind, finding->text);
-  divergence_detector_ = std::make_unique<kv::DivergenceDetector>(directory_->identity().member);
+  divergence_detector_ = std::make_unique<DivergenceDetector>(directory_->identity().member);
   const Identity& identity = directory_->identity();
   LogInfo("opened the data directory", {{"directory", settings_.data_directory},
                                         {"new", directory_->is_new() ? "true" : "false"},
@@ -64,13 +64,13 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   return absl::OkStatus();
 }
 
-absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
+absl::Status NodeStorage::OpenStore(DatabaseOptions options) {
   options.response_memory = &response_memory_;
   options.detector = divergence_detector_.get();
   // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
   if (corruption_state_.is_corrupt()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
-    corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(damage));
+    corruption_state_.MarkCorrupt(CorruptionKind::kDamage, MessageOf(damage));
   };
   options.store.on_warning = [](std::string_view warning) {
     LogWarning("RocksDB warning", {{"text", std::string(warning)}});
@@ -78,14 +78,15 @@ absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
   // Opening would put an empty store in the place of a missing one.
   const absl::Status present = directory_->is_new()
                                    ? absl::OkStatus()
-                                   : kv::DiskStoreDirectory::CurrentIn(directory_->store_path()).status();
-  absl::StatusOr<std::unique_ptr<kv::KvDatabase>> database =
-      present.ok() ? kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members) : present;
+                                   : DiskStoreDirectory::CurrentIn(directory_->store_path()).status();
+  absl::StatusOr<std::unique_ptr<KvDatabase>> database =
+      present.ok() ? KvDatabase::Open(directory_->store_path(), options, bootstrap_.members) : present;
   if (absl::IsDataLoss(database.status()))
-    return MarkDamage(Annotate(database.status(), "the store is damaged"), /*in_store=*/true);
+    return recovery::MarkDamage(Annotate(database.status(), "the store is damaged"), /*in_store=*/true);
   if (!database.ok()) return Annotate(database.status(), "cannot open the store");
   database_ = *std::move(database);
-  return MarkDamage(CheckStoreHasMembers(*database_->members(), directory_->store_path()), /*in_store=*/true);
+  return recovery::MarkDamage(CheckStoreHasMembers(*database_->members(), directory_->store_path()),
+                              /*in_store=*/true);
 }
 
 absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_bytes) {
@@ -101,7 +102,8 @@ absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_byt
                     "replace')",
                     directory_->log_path(), MessageOf(opened.status())));
   }
-  if (!opened.ok()) return MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
+  if (!opened.ok())
+    return recovery::MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
   if (opened->contents.torn_tail) {
     LogWarning("the end of the log was torn and was cut off, as after a power loss",
                {{"place", *opened->contents.torn_tail}});
@@ -117,12 +119,13 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   // A quarantined member serves no reads unless it is alone, and its damage must not keep it from voting.
   if (!corruption_state_.is_corrupt() || database_->members()->IsOnlyVoter(identity().member)) {
     const absl::Status replayed = raft::ReplayCommitted(identity().member, contents, machine, *log_);
-    CAIRN_RETURN_IF_ERROR(MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
+    CAIRN_RETURN_IF_ERROR(recovery::MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
   }
   absl::StatusOr<raft::RestoredState> restored =
       raft::Reconcile(std::move(contents), machine.recovered(), *log_);
   if (!restored.ok())
-    return MarkDamage(Annotate(restored.status(), "log and store are inconsistent"), /*in_store=*/false);
+    return recovery::MarkDamage(Annotate(restored.status(), "log and store are inconsistent"),
+                                /*in_store=*/false);
   lineage_ = std::make_unique<raft::LineageTracker>(identity().member, ReadLineage(*directory_), *restored);
   // A member that was rejected for its empty disk may have met peers that have since been emptied too. The
   // past that it knows of keeps it from founding a cluster until all of them are.
@@ -141,15 +144,15 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
 }
 
 void NodeStorage::StartScrub() {
-  kv::ScrubbedFiles tables{.list = [this] { return database_->Tables(); },
-                           .check = [this](const std::string& path) { return database_->CheckTable(path); }};
+  ScrubbedFiles tables{.list = [this] { return database_->Tables(); },
+                       .check = [this](const std::string& path) { return database_->CheckTable(path); }};
   const std::string& log = directory_->log_path();
-  scrub_ = std::make_unique<kv::Scrub>(
-      std::vector<kv::ScrubbedFiles>{std::move(tables), SealedSegmentsOf(*log_disk_, log),
-                                     OpenSegmentOf(*log_disk_, log)},
-      kv::ScrubOptions(), [this](const absl::Status& damage) {
-        corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(damage));
-      });
+  scrub_ =
+      std::make_unique<Scrub>(std::vector<ScrubbedFiles>{std::move(tables), SealedSegmentsOf(*log_disk_, log),
+                                                         OpenSegmentOf(*log_disk_, log)},
+                              ScrubOptions(), [this](const absl::Status& damage) {
+                                corruption_state_.MarkCorrupt(CorruptionKind::kDamage, MessageOf(damage));
+                              });
 }
 
 // Runs on an API thread. Logs failures, because the client may have disconnected.
@@ -176,4 +179,4 @@ void NodeStorage::Release() {
   directory_.reset();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

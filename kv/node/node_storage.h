@@ -21,7 +21,7 @@
 #include "raft/replica/reconcile.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // A member's data directory, store and Raft log: opens and recovers them, and records their corruption.
 // Not thread-safe, except for the accessors and Defragment(). The settings must outlive it.
@@ -34,7 +34,7 @@ class NodeStorage {
 
   // Call these four in order. A joining member uses `credentials` to fetch its identity from the cluster.
   absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials);
-  absl::Status OpenStore(kv::DatabaseOptions options);
+  absl::Status OpenStore(DatabaseOptions options);
   absl::StatusOr<raft::LogContents> OpenLog(std::uint64_t segment_bytes);
   // Until this returns, the store is as old as its last flush.
   absl::StatusOr<raft::RestoredState> Replay(raft::LogContents contents);
@@ -48,16 +48,16 @@ class NodeStorage {
   void Release();
 
   [[nodiscard]] bool has_database() const { return database_ != nullptr; }
-  [[nodiscard]] kv::KvDatabase& database() const { return *database_; }
+  [[nodiscard]] KvDatabase& database() const { return *database_; }
   [[nodiscard]] DataDirectory& directory() const { return *directory_; }
   [[nodiscard]] const Identity& identity() const { return directory_->identity(); }
   [[nodiscard]] DiskMonitor& disk_monitor() const { return *disk_monitor_; }
   [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
   [[nodiscard]] raft::LineageTracker& lineage() const { return *lineage_; }  // After Replay().
-  [[nodiscard]] kv::DivergenceDetector& divergence_detector() const { return *divergence_detector_; }
-  [[nodiscard]] kv::ResponseMemory& response_memory() { return response_memory_; }
-  [[nodiscard]] kv::CorruptionState& corruption_state() { return corruption_state_; }
-  [[nodiscard]] const kv::CorruptionState& corruption_state() const { return corruption_state_; }
+  [[nodiscard]] DivergenceDetector& divergence_detector() const { return *divergence_detector_; }
+  [[nodiscard]] ResponseMemory& response_memory() { return response_memory_; }
+  [[nodiscard]] CorruptionState& corruption_state() { return corruption_state_; }
+  [[nodiscard]] const CorruptionState& corruption_state() const { return corruption_state_; }
 
  private:
   const Settings& settings_;
@@ -66,14 +66,14 @@ class NodeStorage {
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<DiskMonitor> disk_monitor_;
   std::unique_ptr<SeenPeers> seen_peers_;
-  kv::ResponseMemory response_memory_;
-  kv::CorruptionState corruption_state_;
-  std::unique_ptr<kv::DivergenceDetector> divergence_detector_;
-  std::unique_ptr<kv::KvDatabase> database_;
+  ResponseMemory response_memory_;
+  CorruptionState corruption_state_;
+  std::unique_ptr<DivergenceDetector> divergence_detector_;
+  std::unique_ptr<KvDatabase> database_;
   std::unique_ptr<raft::PosixDisk> log_disk_;
   std::unique_ptr<raft::SegmentedLog> log_;  // Null after TakeLog().
   std::unique_ptr<raft::LineageTracker> lineage_;
-  std::unique_ptr<kv::Scrub> scrub_;
+  std::unique_ptr<Scrub> scrub_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

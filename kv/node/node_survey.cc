@@ -15,7 +15,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 constexpr std::size_t kMaxSurveyBytes = 8192;
@@ -27,7 +27,7 @@ constexpr std::uint64_t kStepsPerExpiry = 30;
 
 // For an earlier release, etcd, or a member that converts etcd's files. Only a server with data rejects the
 // call for lack of a user, or does not serve it. Nullopt: no response.
-std::optional<bool> HasDataByStatus(const kv::api::PeerResult<etcdserverpb::StatusResponse>& result) {
+std::optional<bool> HasDataByStatus(const api::PeerResult<etcdserverpb::StatusResponse>& result) {
   if (result.response.has_header()) return result.response.raftindex() > 0;
   switch (result.status.error_code()) {
     case grpc::StatusCode::INVALID_ARGUMENT:
@@ -44,8 +44,7 @@ std::optional<bool> HasDataByStatus(const kv::api::PeerResult<etcdserverpb::Stat
 
 // After --force-new-cluster and new members, the original flags yield the IDs of removed members. So a second
 // founding responds with other member IDs than this side expects at its URLs.
-bool IsRelatedCluster(const kv::v1::SurveyState& own, const kv::Members& members,
-                      const kv::v1::SurveyState& peer) {
+bool IsRelatedCluster(const v1::SurveyState& own, const Members& members, const v1::SurveyState& peer) {
   return peer.cluster() != own.cluster() && peer.lineage().committed().index() > 0 &&
          members.Find(raft::NodeId{own.header().member_id()}) != nullptr &&
          (peer.caller_lost_data() || members.WasRemoved(raft::NodeId{peer.header().member_id()}));
@@ -53,24 +52,24 @@ bool IsRelatedCluster(const kv::v1::SurveyState& own, const kv::Members& members
 
 }  // namespace
 
-kv::PeerSurvey::Round NodeSurvey::AskPeers(const std::stop_token& stop) {
-  const std::shared_ptr<const kv::Members> members = storage_.database().members();
-  const kv::v1::SurveyState own = survey_.OwnState();
+PeerSurvey::Round NodeSurvey::AskPeers(const std::stop_token& stop) {
+  const std::shared_ptr<const Members> members = storage_.database().members();
+  const v1::SurveyState own = survey_.OwnState();
   const bool is_empty = storage_.lineage().log_is_empty();
-  const auto timeout = is_empty ? kv::PeerSurvey::kFoundingWait : kv::PeerSurvey::kRestartWait;
+  const auto timeout = is_empty ? PeerSurvey::kFoundingWait : PeerSurvey::kRestartWait;
   std::set<std::uint64_t> silent;
-  std::vector<kv::api::PeerTarget> targets;
-  for (const kv::MemberInfo& member : members->members) {
+  std::vector<api::PeerTarget> targets;
+  for (const MemberInfo& member : members->members) {
     if (member.id.value() == own.header().member_id()) continue;
     silent.insert(member.id.value());
     for (const std::string& url : member.peer_urls) {
-      const auto channel = kv::DialMember(url, tls_);
+      const auto channel = DialMember(url, tls_);
       if (channel.ok()) targets.push_back({.member = member.id.value(), .url = url, .channel = *channel});
     }
   }
-  kv::PeerSurvey::Round round;
-  std::vector<kv::api::PeerTarget> older;
-  for (auto& result : kv::api::CallPeers<kv::v1::SurveyState>(targets, kv::kSurveyPath, own, timeout, stop)) {
+  PeerSurvey::Round round;
+  std::vector<api::PeerTarget> older;
+  for (auto& result : api::CallPeers<v1::SurveyState>(targets, kSurveyPath, own, timeout, stop)) {
     if (result.unimplemented() && is_empty) {
       older.push_back(result.target);
     } else if (result.unimplemented() || result.response.has_header()) {
@@ -82,7 +81,7 @@ kv::PeerSurvey::Round NodeSurvey::AskPeers(const std::stop_token& stop) {
     // A member's successor may respond at its URL.
     if (result.response.has_header()) round.responses.push_back(std::move(result.response));
   }
-  for (const auto& result : kv::api::CallPeers<etcdserverpb::StatusResponse>(
+  for (const auto& result : api::CallPeers<etcdserverpb::StatusResponse>(
            older, "/etcdserverpb.Maintenance/Status", etcdserverpb::StatusRequest(), timeout, stop)) {
     const std::optional<bool> has_data = HasDataByStatus(result);
     if (has_data) silent.erase(result.target.member);
@@ -125,7 +124,7 @@ void NodeSurvey::Run(const std::stop_token& stop) {
       storage_.lineage().ExpireSplits(storage_.database().members()->config);
     // A peer that rejects the stream does not send its lineage.
     if (survey_.wants_round() || (lacks_stream_ && steps % kStepsPerRoundUnderLeader == 0)) {
-      const kv::PeerSurvey::Round round = AskPeers(stop);
+      const PeerSurvey::Round round = AskPeers(stop);
       if (stop.stop_requested()) break;
       status = survey_.OnRound(round, std::chrono::duration_cast<std::chrono::milliseconds>(
                                           std::chrono::steady_clock::now() - began));
@@ -155,7 +154,7 @@ void NodeSurvey::Record(bool with_commit_index) {
 // Removing the other side's members is how an operator chooses this history.
 std::map<raft::NodeId, std::string> NodeSurvey::Splits() const {
   std::map<raft::NodeId, std::string> splits = storage_.lineage().splits();
-  const std::shared_ptr<const kv::Members> members = storage_.database().members();
+  const std::shared_ptr<const Members> members = storage_.database().members();
   std::erase_if(splits, [&](const auto& split) { return members->WasRemoved(split.first); });
   return splits;
 }
@@ -196,12 +195,12 @@ void NodeSurvey::LogFindings() {
 }
 
 void NodeSurvey::Serve(raft::UnaryRequest request) {
-  kv::v1::SurveyState caller;
+  v1::SurveyState caller;
   if (request.message.Length() > kMaxSurveyBytes ||
-      !caller.ParseFromString(kv::api::ContentOf(request.message))) {
+      !caller.ParseFromString(api::ContentOf(request.message))) {
     return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed SurveyState"}, {});
   }
-  request.respond(grpc::Status::OK, kv::api::ToByteBuffer(survey_.Respond(caller)));
+  request.respond(grpc::Status::OK, api::ToByteBuffer(survey_.Respond(caller)));
 }
 
 absl::Status NodeSurvey::Step(const raft::TransportStats& transport) {
@@ -227,9 +226,9 @@ void NodeSurvey::Describe(cairn::v1::MemberDetails& details) const {
     link.set_new_directory(!link.stream() && lost.contains(raft::NodeId{link.to()}));
 }
 
-void NodeSurvey::AddMetrics(kv::api::MetricFamilies& out) const {
+void NodeSurvey::AddMetrics(api::MetricFamilies& out) const {
   out.Gauge("cairn_split_history", "1 if a peer holds another history than this member.",
             Splits().empty() ? 0 : 1);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

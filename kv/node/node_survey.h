@@ -16,7 +16,7 @@
 #include "raft/transport/stats.h"
 #include "raft/transport/unary_request.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Runs a member's PeerSurvey on the thread "cairn-survey", records its lineage, and reports what it finds.
 // Thread-safe, except for Start() and the destructor. The arguments must outlive it.
@@ -31,11 +31,11 @@ class NodeSurvey {
   // Call periodically. Not OK if the member must stop.
   absl::Status Step(const raft::TransportStats& transport);
   void Describe(cairn::v1::MemberDetails& details) const;
-  void AddMetrics(kv::api::MetricFamilies& out) const;
+  void AddMetrics(api::MetricFamilies& out) const;
 
  private:
   void Run(const std::stop_token& stop);
-  [[nodiscard]] kv::PeerSurvey::Round AskPeers(const std::stop_token& stop);
+  [[nodiscard]] PeerSurvey::Round AskPeers(const std::stop_token& stop);
   void Record(bool with_commit_index);
   void LogFindings();
   [[nodiscard]] std::map<raft::NodeId, std::string> Splits() const;
@@ -43,7 +43,7 @@ class NodeSurvey {
   const NodeStorage& storage_;
   const raft::Group& group_;
   const raft::TlsCredentialsFor tls_;
-  kv::PeerSurvey survey_;
+  PeerSurvey survey_;
 
   // The thread's own.
   raft::Lineage recorded_;
@@ -58,4 +58,4 @@ class NodeSurvey {
   std::jthread thread_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

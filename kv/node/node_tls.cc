@@ -11,7 +11,7 @@
 #include "kv/tls/protocol.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 constexpr std::chrono::milliseconds kReloadInterval{500};
@@ -176,4 +176,4 @@ bool NodeTls::Step(std::chrono::steady_clock::time_point now) {
   return Reload(peer_.get()) && outbound_->LostTrust();
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -9,7 +9,7 @@
 #include "kv/node/peer_credentials.h"
 #include "kv/tls/source.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // A member's TLS credentials: loads and reloads them, and logs failures and approaching expiry. Not
 // thread-safe, but the objects that it returns are.
@@ -40,4 +40,4 @@ class NodeTls {
   std::chrono::steady_clock::time_point warn_at_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -7,13 +7,13 @@
 #include "cairn_version.h"
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 std::vector<std::vector<std::string>> UrlsOfOtherMembers(const NodeStorage& storage) {
   std::vector<std::vector<std::string>> urls;
   const auto members = storage.database().members();
-  for (const kv::MemberInfo& member : members->members) {
+  for (const MemberInfo& member : members->members) {
     if (member.id != storage.identity().member) urls.push_back(member.peer_urls);
   }
   return urls;
@@ -57,7 +57,7 @@ void NodeTracing::Step(std::chrono::steady_clock::time_point now) {
                               {"suppressed", fmt::to_string(unreported.count - 1)}});
 }
 
-void NodeTracing::AddMetrics(kv::api::MetricFamilies& out) {
+void NodeTracing::AddMetrics(api::MetricFamilies& out) {
   out.Counter("cairn_slow_requests_total", "Requests that reached a --warning-*-duration threshold.",
               tracer_.slow_log().total());
   out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has accepted.",
@@ -67,4 +67,4 @@ void NodeTracing::AddMetrics(kv::api::MetricFamilies& out) {
               tracer_.counts().dropped);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

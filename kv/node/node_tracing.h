@@ -8,7 +8,7 @@
 #include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/trace/tracer.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // The member's tracer, with its log lines and metrics. The store and the replica must outlive it.
 class NodeTracing {
@@ -16,16 +16,16 @@ class NodeTracing {
   NodeTracing(const Settings& settings, const NodeStorage& storage, const raft::ReplicaMetrics& replica,
               raft::TlsCredentialsFor peer_credentials);
 
-  [[nodiscard]] kv::trace::Tracer& tracer() { return tracer_; }
+  [[nodiscard]] trace::Tracer& tracer() { return tracer_; }
 
   // Logs the slowest request since the last such line, once a second at most.
   void Step(std::chrono::steady_clock::time_point now);
-  void AddMetrics(kv::api::MetricFamilies& out);  // Any thread.
+  void AddMetrics(api::MetricFamilies& out);  // Any thread.
 
  private:
   LimitedWarning export_failed_{"cannot export spans"};
-  kv::trace::Tracer tracer_;
+  trace::Tracer tracer_;
   std::chrono::steady_clock::time_point next_line_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

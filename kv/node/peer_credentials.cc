@@ -4,7 +4,7 @@
 #include "kv/tls/dial_protocol.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 absl::StatusOr<std::shared_ptr<PeerCredentials>> PeerCredentials::Make(std::shared_ptr<tls::Source> source) {
   CAIRN_ASSIGN_OR_RETURN(const tls::Protocol protocol, tls::ProtocolOf(source->current()->policy()));
@@ -43,4 +43,4 @@ bool PeerCredentials::LostTrust() {
   return lost;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

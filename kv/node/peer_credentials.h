@@ -10,7 +10,7 @@
 #include "kv/tls/source.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // TLS for connections to other members. gRPC runs the handshake, with the versions, cipher suites and
 // verifier of our listeners. Thread-safe. Shared with the channels made from it.
@@ -38,4 +38,4 @@ class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
   std::set<std::pair<std::string, std::string>> accepted_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <string>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& details) {
   const auto absolute = [](const std::string& path) {
@@ -23,4 +23,4 @@ void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& detai
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

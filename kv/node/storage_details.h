@@ -3,9 +3,9 @@
 #include "cairn/diagnosis.pb.h"
 #include "kv/node/node_storage.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Adds the directories, the known incarnations and the free-space threshold to a diagnosis report.
 void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& details);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

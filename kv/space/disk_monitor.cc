@@ -11,7 +11,7 @@
 
 #include "raft/base/unique_fd.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kLowBytesMax = std::uint64_t{256} << 20;
@@ -86,4 +86,4 @@ void DiskMonitor::UpdateReserve(std::uint64_t free) {
   held_ = 0;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 struct DiskSpace {
   std::uint64_t free = 0;  // Bytes available to this process.
@@ -70,4 +70,4 @@ class DiskMonitor {
   std::atomic<std::uint64_t> free_{0};
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -13,7 +13,7 @@
 #include "kv/tls/names.h"
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 // Each address of `host` as getnameinfo() gives it with `flags`.
@@ -126,4 +126,4 @@ bool MatchesForwardLookup(const std::vector<std::string>& names, const std::stri
   });
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

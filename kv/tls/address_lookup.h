@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // Matches the DNS names in a peer's certificate against its numeric source address. As in etcd, any of the
 // three methods suffices. In a reverse lookup, "*.a.test" matches subdomains at any depth.
@@ -20,4 +20,4 @@ std::vector<std::string> NamesInHostsFile(std::string_view text, const std::stri
 // The targets of the PTR records in a DNS response.
 std::vector<std::string> NamesInDnsResponse(std::string_view response);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

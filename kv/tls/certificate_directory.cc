@@ -16,7 +16,7 @@
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 constexpr int kAuthorityDays = 3650;
@@ -228,4 +228,4 @@ WrittenPaths RenewCertificates(const std::string& directory, const std::vector<s
   return written;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -10,7 +10,7 @@
 
 // The directory that `cairnctl cert` manages: pairs NAME.crt and NAME.key, of which `ca` signs the others.
 // Each function returns the paths that it wrote, and writes nothing if an argument is invalid.
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // Shared by all members, so that --peer-cert-allowed-cn can keep client certificates off the peer port.
 inline constexpr std::string_view kMemberCommonName = "cairn-member";
@@ -33,4 +33,4 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
 // CA itself is renewed only by name, and for at least ten years.
 WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names, int days);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -9,7 +9,7 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 absl::Status Unusable(const std::string& path) {
@@ -197,4 +197,4 @@ std::optional<Rejection> Credentials::CheckAllowedNames(const X509& leaf) const 
   return Rejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "it has none of the allowed names"};
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

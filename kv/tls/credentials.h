@@ -14,7 +14,7 @@
 #include "kv/tls/server_context.h"
 #include "kv/tls/trust_store.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The contents of a policy's files, by path.
 using FileContents = std::map<std::string, std::string>;
@@ -68,4 +68,4 @@ class Credentials {
   std::map<std::string, int> damaged_blocks_;
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

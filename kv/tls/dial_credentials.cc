@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 namespace experimental = grpc::experimental;
@@ -49,4 +49,4 @@ std::shared_ptr<grpc::ChannelCredentials> MakeDialCredentials(const KeyPair& own
   return experimental::TlsCredentials(options);
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

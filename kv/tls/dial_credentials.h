@@ -9,7 +9,7 @@
 
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // Verifies a server's certificate chain for the dialled host. Runs on gRPC's threads.
 using ServerCheck = std::function<absl::Status(const std::string& host, const std::string& chain_pem)>;
@@ -20,4 +20,4 @@ std::shared_ptr<grpc::ChannelCredentials> MakeDialCredentials(const KeyPair& own
                                                               const std::string& protocol_carrier,
                                                               ServerCheck check);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

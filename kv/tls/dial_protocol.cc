@@ -7,7 +7,7 @@
 
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 // The carrier's subject is this tag, the two versions and the ciphers.
@@ -93,4 +93,4 @@ absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol) {
   return ToPem(*carrier);
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

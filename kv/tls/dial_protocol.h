@@ -6,7 +6,7 @@
 
 #include "kv/tls/protocol.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // gRPC 1.51 dials with TLS 1.2 or 1.3, AES-GCM and P-256, and has no setting for any of them. It does put the
 // root certificates that it is given into its OpenSSL context. This returns, in PEM form, a certificate that
@@ -16,4 +16,4 @@ namespace cairn::tls {
 // The certificate has signed nothing, and its key is discarded. Thread-safe.
 absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

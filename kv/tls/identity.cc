@@ -5,7 +5,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 absl::StatusOr<Identity> Identity::Parse(const std::string& certificate_file,
                                          std::string_view certificate_pem, const std::string& key_file,
@@ -35,4 +35,4 @@ bool Identity::InstallIn(SSL_CTX& context) const {
   return usable;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

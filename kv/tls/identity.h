@@ -7,7 +7,7 @@
 
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // A TLS identity: a certificate, any intermediates, and the matching private key.
 struct Identity {
@@ -23,4 +23,4 @@ struct Identity {
   [[nodiscard]] KeyPair ToKeyPair() const { return {.certificate = ToPem(chain), .key = ToPem(*key)}; }
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -12,7 +12,7 @@
 #include "kv/tls/path.h"
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 using Use = CertificateRequest::Use;
@@ -178,4 +178,4 @@ absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days) {
   return ToPem(signer.all);
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

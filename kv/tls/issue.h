@@ -9,7 +9,7 @@
 
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The parameters of a certificate to issue.
 struct CertificateRequest {
@@ -32,4 +32,4 @@ absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair
 // Reissues the CA's own certificate in the same way. Certificates that it issued stay valid.
 absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

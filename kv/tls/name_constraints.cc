@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 using Covers = bool (*)(const std::string& constraint, const std::string& name);
@@ -107,4 +107,4 @@ bool NameConstraints::Permit(const AlternativeNames& names) const {
          std::ranges::all_of(names.emails, email) && std::ranges::all_of(names.uris, uri);
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

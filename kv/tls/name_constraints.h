@@ -5,7 +5,7 @@
 
 #include "kv/tls/names.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // A CA's name constraints as Go applies them: to subject alternative names alone, with email and URI
 // constraints that cover subdomains too.
@@ -26,4 +26,4 @@ class NameConstraints {
   bool has_unknown_kinds_ = false;
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

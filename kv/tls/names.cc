@@ -11,7 +11,7 @@
 #include <array>
 #include <optional>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 constexpr std::size_t kMaxQuotedBytes = 64;
@@ -135,4 +135,4 @@ bool IsValidForHost(const X509& certificate, const std::string& host) {
 
 std::string LowerCase(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

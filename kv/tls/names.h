@@ -6,7 +6,7 @@
 
 #include "kv/tls/openssl.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 std::string CommonNameOf(const X509& certificate);  // Empty if there is none.
 
@@ -34,4 +34,4 @@ bool IsValidForHost(const X509& certificate, const std::string& host);
 
 std::string LowerCase(std::string_view text);  // ASCII only.
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

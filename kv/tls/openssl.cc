@@ -3,7 +3,7 @@
 #include <arpa/inet.h>
 #include <openssl/err.h>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 std::string_view BytesOf(const ASN1_STRING* text) {
   if (text == nullptr) return {};
@@ -29,4 +29,4 @@ bool IsIpAddress(const std::string& host) {
   return inet_pton(AF_INET, host.c_str(), &address) == 1 || inet_pton(AF_INET6, host.c_str(), &address) == 1;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The deleter of Owned<T>, a unique_ptr to an OpenSSL object.
 struct OpenSslFree {
@@ -43,4 +43,4 @@ std::string TakeOpenSslError();
 
 bool IsIpAddress(const std::string& host);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

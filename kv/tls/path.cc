@@ -11,7 +11,7 @@
 #include "kv/tls/name_constraints.h"
 #include "kv/tls/names.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 // The extensions that Go processes. It rejects any other that is critical.
@@ -267,4 +267,4 @@ bool AllowsPurpose(const X509& certificate, Purpose purpose) {
   return count <= 0;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

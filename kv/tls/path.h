@@ -9,7 +9,7 @@
 
 #include "kv/tls/openssl.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // A certification path: a leaf, then each issuer in turn, up to a trusted one. Does not own them.
 using Path = std::vector<X509*>;
@@ -36,4 +36,4 @@ std::optional<Rejection> CheckDates(const X509& certificate);
 // Whether its extended key usage, if it has one, allows the purpose.
 bool AllowsPurpose(const X509& certificate, Purpose purpose);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -18,7 +18,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 constexpr std::size_t kMaxFileBytes = 16 << 20;
@@ -206,4 +206,4 @@ std::string ToPem(const EVP_PKEY& private_key) {
   });
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -8,7 +8,7 @@
 
 #include "kv/tls/openssl.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 using Certificates = std::vector<Owned<X509>>;
 
@@ -46,4 +46,4 @@ std::string ToPem(const X509& certificate);
 std::string ToPem(const Certificates& certificates);
 std::string ToPem(const EVP_PKEY& private_key);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

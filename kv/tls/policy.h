@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 enum class Version : std::uint8_t { k12, k13 };
 
@@ -27,4 +27,4 @@ struct Policy {
   std::string server_name = {};  // If set, servers are verified against it instead of the dialled host.
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -12,7 +12,7 @@
 
 #include "raft/base/unique_fd.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 using ProbeClock = std::chrono::steady_clock;
@@ -168,4 +168,4 @@ bool GoesAwayInPlaintext(const std::string& target, ProbeClock::time_point deadl
   return StartsWithGoaway(socket.Receive());
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

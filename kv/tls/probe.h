@@ -6,7 +6,7 @@
 
 #include "kv/tls/identity.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The result of a diagnostic connection, made to explain a failed one because gRPC does not report TLS
 // alerts. A probe verifies nothing and sends only the HTTP/2 preface.
@@ -29,4 +29,4 @@ bool RespondsInPlaintext(const std::string& target, std::chrono::steady_clock::t
 // Whether that response is a GOAWAY frame.
 bool GoesAwayInPlaintext(const std::string& target, std::chrono::steady_clock::time_point deadline);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -8,7 +8,7 @@
 #include <array>
 #include <string_view>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 bool IsWeakCipherSuite(const std::string& suite) {
   static constexpr std::array<std::string_view, 5> kWeak = {
@@ -46,4 +46,4 @@ absl::StatusOr<Protocol> ProtocolOf(const Policy& policy) {
   return protocol;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -8,7 +8,7 @@
 
 #include "kv/tls/policy.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The TLS versions and cipher suites that a handshake may use, in OpenSSL's terms. The defaults are Go's.
 struct Protocol {
@@ -25,4 +25,4 @@ absl::StatusOr<Protocol> ProtocolOf(const Policy& policy);
 // RC4 and 3DES, which etcd accepts in its list.
 bool IsWeakCipherSuite(const std::string& suite);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

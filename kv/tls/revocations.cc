@@ -5,7 +5,7 @@
 #include "kv/tls/pem.h"
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 absl::StatusOr<Revocations> Revocations::Parse(std::string_view pem_or_der) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Owned<X509_CRL>> parsed, ParseRevocationLists(pem_or_der));
@@ -34,4 +34,4 @@ bool Revocations::RevokedByIssuer(const X509& certificate) const {
   });
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

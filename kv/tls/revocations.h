@@ -9,7 +9,7 @@
 
 #include "kv/tls/openssl.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The entries of a CRL file. As in etcd, the file is trusted: signatures are not checked, and an expired list
 // still applies.
@@ -32,4 +32,4 @@ class Revocations {
   std::vector<List> lists_;
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -3,7 +3,7 @@
 #include "kv/tls/protocol.h"
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 int SelectProtocol(SSL* session, const unsigned char** selected, unsigned char* selected_size,
@@ -39,4 +39,4 @@ absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy) {
   return context;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

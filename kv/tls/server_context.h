@@ -5,7 +5,7 @@
 #include "kv/tls/openssl.h"
 #include "kv/tls/policy.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // Per-connection state for the handshake callbacks, stored as the SSL object's application data.
 struct HandshakeState {
@@ -17,4 +17,4 @@ struct HandshakeState {
 // A context with the policy's versions and cipher suites, ALPN and non-blocking modes; no certificates yet.
 absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy);
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

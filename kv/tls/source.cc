@@ -4,7 +4,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 // At startup a damaged block is skipped, as in etcd. New damage is rejected as a probable partial write.
@@ -66,4 +66,4 @@ void Source::RecordFailure(std::string peer, std::string_view cause,
   report_(failure);
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

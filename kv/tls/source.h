@@ -12,7 +12,7 @@
 
 #include "kv/tls/credentials.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 struct Failure {
   std::string peer;
@@ -65,4 +65,4 @@ class Source {
   std::uint64_t suppressed_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <set>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 constexpr char kBundles[] =
@@ -59,4 +59,4 @@ Certificates LoadSystemAuthorities() {
   return authorities;
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

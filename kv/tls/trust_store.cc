@@ -9,7 +9,7 @@
 #include "kv/tls/system_authorities.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 // Go's limit. It bounds the work that a chain of look-alike certificates can cause.
@@ -171,4 +171,4 @@ Verdict TrustStore::VerifyServer(const PresentedChain& presented, const std::str
   return {.rejection = Rejection{.error = X509_V_ERR_HOSTNAME_MISMATCH, .reason = reason}, .path = {}};
 }
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

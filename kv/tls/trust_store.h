@@ -9,7 +9,7 @@
 #include "kv/tls/path.h"
 #include "kv/tls/pem.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 // The certificates that the remote side sent: the leaf first, the rest in any order. Does not own them.
 using PresentedChain = std::vector<X509*>;
@@ -46,4 +46,4 @@ class TrustStore {
   std::multimap<std::string_view, X509*> by_subject_;  // By the name's DER bytes, which trusted_ owns.
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

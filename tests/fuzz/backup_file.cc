@@ -19,10 +19,10 @@
 namespace cairn::fuzz {
 namespace {
 
-using kv::BackupInfo;
-using kv::BackupReader;
+using kv::recovery::BackupInfo;
+using kv::recovery::BackupReader;
 
-class Input final : public kv::BackupBytesInput {
+class Input final : public kv::recovery::BackupBytesInput {
  public:
   explicit Input(std::string bytes) : bytes_(std::move(bytes)) {}
   [[nodiscard]] const std::string& name() const override { return name_; }
@@ -39,8 +39,8 @@ class Input final : public kv::BackupBytesInput {
 };
 
 absl::Status ReadAll(const std::string& bytes) {
-  if (bytes.size() < kv::kBackupPreludeBytes) return absl::InvalidArgumentError("short");
-  auto reader = BackupReader::Open(std::make_unique<Input>(bytes), kv::BackupDigest::kOptional);
+  if (bytes.size() < kv::recovery::kBackupPreludeBytes) return absl::InvalidArgumentError("short");
+  auto reader = BackupReader::Open(std::make_unique<Input>(bytes), kv::recovery::BackupDigest::kOptional);
   return reader.ok() ? (*reader)->VerifyRemaining() : reader.status();
 }
 
@@ -48,24 +48,24 @@ absl::Status ReadAll(const std::string& bytes) {
 std::string HeadOf(std::string_view description) {
   BackupInfo none;
   none.image = {.origin = "", .position = "", .files = {{.name = "x", .size = 0}}};
-  std::string head = kv::EncodeBackupHeader(none).substr(0, kv::kBackupPreludeBytes);
+  std::string head = kv::recovery::EncodeBackupHeader(none).substr(0, kv::recovery::kBackupPreludeBytes);
   for (int i = 0; i < 4; ++i) head[12 + i] = static_cast<char>(description.size() >> 8 * i);
   head += description;
-  return head + kv::EncodeBackupChecksum(Checksum(head));
+  return head + kv::recovery::EncodeBackupChecksum(Checksum(head));
 }
 
 bool RunBackupFile(std::string_view input) {
   SilenceProtobufLog();
   ReadAll(std::string(input)).IgnoreError();
   const std::string head = HeadOf(input);
-  const absl::StatusOr<BackupInfo> info = kv::DecodeBackupHeader(head);
+  const absl::StatusOr<BackupInfo> info = kv::recovery::DecodeBackupHeader(head);
   if (!info.ok()) return false;
-  const std::string again = kv::EncodeBackupHeader(*info);
-  const absl::StatusOr<BackupInfo> reread = kv::DecodeBackupHeader(again);
+  const std::string again = kv::recovery::EncodeBackupHeader(*info);
+  const absl::StatusOr<BackupInfo> reread = kv::recovery::DecodeBackupHeader(again);
   CAIRN_ASSERT(reread.ok(), "{}", MessageOf(reread.status()));
-  CAIRN_ASSERT(kv::EncodeBackupHeader(*reread) == again, "another description came back");
-  const std::uint64_t bytes = kv::BackupBytes(*info, head.size());
-  CAIRN_ASSERT(bytes % kv::kBackupPageBytes == 0 && bytes >= head.size(), "{} bytes", bytes);
+  CAIRN_ASSERT(kv::recovery::EncodeBackupHeader(*reread) == again, "another description came back");
+  const std::uint64_t bytes = kv::recovery::BackupBytes(*info, head.size());
+  CAIRN_ASSERT(bytes % kv::recovery::kBackupPageBytes == 0 && bytes >= head.size(), "{} bytes", bytes);
   // Files of nothing but zeroes, whose checksums are wrong.
   if (bytes <= (1 << 16)) ReadAll(head + std::string(bytes - head.size(), '\0')).IgnoreError();
   return true;
@@ -84,9 +84,10 @@ std::vector<std::string> BackupFileSeeds() {
                     .image = {.origin = "store-1", .position = "index 17 term 3", .files = {}}};
     info.image.files.push_back({.name = "000012.sst", .size = size});
     info.image.files.push_back({.name = "CURRENT", .size = 16});
-    const std::string head = kv::EncodeBackupHeader(info);
-    seeds.push_back(head.substr(kv::kBackupPreludeBytes,
-                                head.size() - kv::kBackupPreludeBytes - kv::kBackupChecksumBytes));
+    const std::string head = kv::recovery::EncodeBackupHeader(info);
+    seeds.push_back(
+        head.substr(kv::recovery::kBackupPreludeBytes,
+                    head.size() - kv::recovery::kBackupPreludeBytes - kv::recovery::kBackupChecksumBytes));
   }
   return seeds;
 }

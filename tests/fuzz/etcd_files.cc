@@ -15,7 +15,8 @@ namespace {
 
 bool RunEtcdDatabase(std::string_view bytes) {
   std::string file(bytes);
-  file.resize(file.size() + kv::BackupPadding(file.size()));  // Otherwise the size alone rejects most inputs.
+  file.resize(file.size() +
+              kv::recovery::BackupPadding(file.size()));  // Otherwise the size alone rejects most inputs.
   absl::StatusOr<kv::etcd::Snapshot> snapshot = kv::test::OpenEtcd(file);
   if (!snapshot.ok() || !snapshot->Summarize().ok() || !kv::etcd::ReadAuthBuckets(*snapshot).ok())
     return false;

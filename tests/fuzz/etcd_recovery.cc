@@ -8,22 +8,20 @@
 namespace cairn::fuzz {
 namespace {
 
-namespace convert = node::convert;
-
 // Each field of `bytes` becomes a record of that type, with a valid checksum.
-bool RecoverEtcdLog(std::string_view bytes, convert::EtcdMembers& members) {
+bool RecoverEtcdLog(std::string_view bytes, kv::etcd::swap::EtcdMembers& members) {
   kv::test::WalBuilder wal;
   for (kv::wire::Reader records(bytes); records.Next();)
     wal.Record(static_cast<int>(records.field()), records.bytes());
-  const auto log = convert::ReadLog({wal.bytes()});
+  const auto log = kv::etcd::swap::ReadLog({wal.bytes()});
   if (!log.ok()) return false;
-  const absl::Status sent = convert::ScanPeerLog(
-      [&](const kv::v1::ComparisonRequest& request) { return convert::ReadLogPage(*log, request); },
+  const absl::Status sent = kv::etcd::swap::ScanPeerLog(
+      [&](const kv::v1::ComparisonRequest& request) { return kv::etcd::swap::ReadLogPage(*log, request); },
       log->readable_after(), log->last().index,
-      [](const convert::EtcdLog::Entry&) { return absl::OkStatus(); });
+      [](const kv::etcd::swap::EtcdLog::Entry&) { return absl::OkStatus(); });
   CAIRN_ASSERT(sent.ok(), "a peer cannot read the log");
   std::uint64_t index = log->snapshot().index;
-  const absl::Status scanned = log->ScanAfter(0, [&](const convert::EtcdLog::Entry& entry) {
+  const absl::Status scanned = log->ScanAfter(0, [&](const kv::etcd::swap::EtcdLog::Entry& entry) {
     ++index;
     CAIRN_ASSERT(entry.index == index, "the log has a gap");
     return entry.changes_members ? members.ApplyChange(entry.data, 1) : members.ApplyRequest(entry.data);
@@ -32,26 +30,28 @@ bool RecoverEtcdLog(std::string_view bytes, convert::EtcdMembers& members) {
 }
 
 bool RunEtcdRecovery(std::string_view bytes) {
-  convert::EtcdMembers members;
+  kv::etcd::swap::EtcdMembers members;
   const bool recovered =
-      RecoverEtcdLog(bytes, members) || members.LoadSnapshot(convert::SnapFile(bytes)).ok();
+      RecoverEtcdLog(bytes, members) || members.LoadSnapshot(kv::etcd::swap::SnapFile(bytes)).ok();
   CAIRN_ASSERT(!recovered || members.ToMembers().config.IsValid(), "the configuration is invalid");
-  return recovered || convert::ReadLog({bytes}).ok() ||
-         (!bytes.empty() && convert::ChecksOfRelease(bytes, "").ok());
+  return recovered || kv::etcd::swap::ReadLog({bytes}).ok() ||
+         (!bytes.empty() && kv::etcd::swap::ChecksOfRelease(bytes, "").ok());
 }
 
 std::vector<std::string> EtcdRecoverySeeds() {
-  using convert::Field;
-  using convert::Nested;
+  using kv::etcd::swap::Field;
+  using kv::etcd::swap::Nested;
   const std::string publish =
       Nested(2, "PUT") + Nested(3, "/0/members/1/attributes") + Nested(4, R"({"name":"n"})");
   const std::string log =
       Nested(1, Field(1, 1)) +
-      Nested(2, Field(1, 1) + Field(3, 1) + Nested(4, convert::ConfChange(0, 1, R"({"peerURLs":["u"]})"))) +
+      Nested(2, Field(1, 1) + Field(3, 1) +
+                    Nested(4, kv::etcd::swap::ConfChange(0, 1, R"({"peerURLs":["u"]})"))) +
       Nested(2, Field(3, 2) + Nested(4, publish)) +
       Nested(2, Field(3, 3) + Nested(4, Nested(1301, Field(1, 1) + Nested(2, Nested(1, "n")))));
   return {"v3.5.16", log, log + Nested(5, Field(1, 2)) + Nested(3, Field(3, 2)),
-          std::string(convert::kV2Store), kv::test::WalBuilder().Record(1, Field(1, 1)).Entry(1, 4).bytes()};
+          std::string(kv::etcd::swap::kV2Store),
+          kv::test::WalBuilder().Record(1, Field(1, 1)).Entry(1, 4).bytes()};
 }
 
 }  // namespace

@@ -16,11 +16,11 @@ bool RunObjectSettings(std::string_view bytes) {
   const auto url = kv::ParseObjectUrl(bytes);
   if (url.ok())
     CAIRN_ASSERT(!kv::HasControlCharacter(url->bucket + url->path), "accepted a control character");
-  const bool is_key = kv::ParseObjectKey(bytes).ok();
-  auto sections = kv::s3::ParseAwsFile(bytes);
+  const bool is_key = kv::recovery::ParseObjectKey(bytes).ok();
+  auto sections = kv::recovery::s3::ParseAwsFile(bytes);
   if (!sections.ok()) return url.ok() || is_key;
-  const kv::s3::AwsConfig config{.environment = {}, .profile = (*sections)["default"]};
-  const auto endpoint = kv::s3::BucketUrl(config, "b", kv::s3::ConfiguredRegion(config));
+  const kv::recovery::s3::AwsConfig config{.environment = {}, .profile = (*sections)["default"]};
+  const auto endpoint = kv::recovery::s3::BucketUrl(config, "b", kv::recovery::s3::ConfiguredRegion(config));
   if (endpoint.ok())
     CAIRN_ASSERT(endpoint->find_first_of("@?# ") == std::string::npos, "accepted {}", *endpoint);
   return true;
@@ -34,17 +34,19 @@ std::vector<std::string> ObjectSettingsSeeds() {
 }
 
 bool RunAwsResponses(std::string_view bytes) {
-  const kv::s3::HttpResponse response{.status = 200, .body = std::string(bytes)};
-  if (const auto error = kv::s3::ErrorIn(response, "ListBucketResult")) {
+  const kv::recovery::s3::HttpResponse response{.status = 200, .body = std::string(bytes)};
+  if (const auto error = kv::recovery::s3::ErrorIn(response, "ListBucketResult")) {
     const absl::Status status = error->ToStatus("t");
     CAIRN_ASSERT(!status.ok() && !kv::HasControlCharacter(MessageOf(status)), "the error is not printable");
   }
-  const auto range =
-      kv::s3::ParseRange({.status = 206, .headers = {{"content-range", response.body}}, .body = "ab"}, 3);
+  const auto range = kv::recovery::s3::ParseRange(
+      {.status = 206, .headers = {{"content-range", response.body}}, .body = "ab"}, 3);
   if (range.ok()) CAIRN_ASSERT(range->object_bytes >= 5, "the range is outside of the object");
-  return range.ok() || !kv::s3::ParseDeletedKeys(bytes).empty() || kv::s3::ParseUploadId(bytes).ok() ||
-         kv::s3::ParseWebIdentityCredentials(bytes).ok() || kv::s3::ParseContainerCredentials(bytes).ok() ||
-         kv::s3::ParseListing(bytes).ok();
+  return range.ok() || !kv::recovery::s3::ParseDeletedKeys(bytes).empty() ||
+         kv::recovery::s3::ParseUploadId(bytes).ok() ||
+         kv::recovery::s3::ParseWebIdentityCredentials(bytes).ok() ||
+         kv::recovery::s3::ParseContainerCredentials(bytes).ok() ||
+         kv::recovery::s3::ParseListing(bytes).ok();
 }
 
 std::vector<std::string> AwsResponsesSeeds() {
@@ -64,10 +66,11 @@ std::vector<std::string> AwsResponsesSeeds() {
 
 // Encrypts the input, and replaces as many final bytes as precede its first '|' with those.
 bool RunEncryptedObject(std::string_view bytes) {
-  auto owned = std::make_unique<kv::MemoryObjects>();
-  kv::MemoryObjects& raw = *owned;
-  const auto store = kv::WithEncryption(std::move(owned), *kv::ParseObjectKey(std::string(64, '1')));
-  const auto write = [](kv::ObjectStore& to, std::string_view content) {
+  auto owned = std::make_unique<kv::recovery::MemoryObjects>();
+  kv::recovery::MemoryObjects& raw = *owned;
+  const auto store =
+      kv::recovery::WithEncryption(std::move(owned), *kv::recovery::ParseObjectKey(std::string(64, '1')));
+  const auto write = [](kv::recovery::ObjectStore& to, std::string_view content) {
     const absl::Status status = to.Put("o", content);
     CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
   };

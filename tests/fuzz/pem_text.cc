@@ -12,22 +12,22 @@ namespace cairn::fuzz {
 namespace {
 
 bool RunPemText(std::string_view bytes) {
-  tls::NamesInHostsFile(bytes, "127.0.0.1");
-  tls::NamesInDnsResponse(bytes);
-  tls::ParsePrivateKey(bytes).IgnoreError();
-  tls::ParseRevocationLists(bytes).IgnoreError();
-  const absl::StatusOr<tls::Certificates> certificates = tls::ParseCertificates(bytes);
+  kv::tls::NamesInHostsFile(bytes, "127.0.0.1");
+  kv::tls::NamesInDnsResponse(bytes);
+  kv::tls::ParsePrivateKey(bytes).IgnoreError();
+  kv::tls::ParseRevocationLists(bytes).IgnoreError();
+  const absl::StatusOr<kv::tls::Certificates> certificates = kv::tls::ParseCertificates(bytes);
   if (!certificates.ok()) return false;
-  const tls::PresentedChain presented = tls::AsPresented(*certificates);
-  tls::Certificates trusted;
+  const kv::tls::PresentedChain presented = kv::tls::AsPresented(*certificates);
+  kv::tls::Certificates trusted;
   X509_up_ref(presented.back());
   trusted.emplace_back(presented.back());
-  std::ignore =
-      tls::TrustStore(std::move(trusted)).VerifyServer(presented, "a.test", tls::VerifyMode::kOpenConnection);
+  std::ignore = kv::tls::TrustStore(std::move(trusted))
+                    .VerifyServer(presented, "a.test", kv::tls::VerifyMode::kOpenConnection);
   // A mutated signature ends the verification before names are compared.
-  if (const auto constraints = tls::NameConstraints::Of(*presented.back()))
-    std::ignore = constraints->Permit(tls::AlternativeNamesOf(*presented.front()));
-  const auto with_mark = tls::ParseCertificates("\xEF\xBB\xBF" + std::string(bytes) + "\r\n");
+  if (const auto constraints = kv::tls::NameConstraints::Of(*presented.back()))
+    std::ignore = constraints->Permit(kv::tls::AlternativeNamesOf(*presented.front()));
+  const auto with_mark = kv::tls::ParseCertificates("\xEF\xBB\xBF" + std::string(bytes) + "\r\n");
   CAIRN_ASSERT(with_mark.ok() && with_mark->size() == certificates->size(),
                "a byte order mark changes the result");
   return true;

@@ -101,7 +101,7 @@ absl::Status SimMember::ForceNewCluster(raft::ClusterId cluster) {
       raft::Reconcile(std::move(opened.contents), database->state_machine().recovered(), *opened.log));
   files_.cluster = cluster;
   files_.lineage = {};
-  return node::MakeSoleMember(id_, {}, log, *database);
+  return kv::MakeSoleMember(id_, {}, log, *database);
 }
 
 void SimMember::EndProcess() {

@@ -209,7 +209,7 @@ class SimProcess final : public raft::Group,
   std::vector<std::shared_ptr<kv::WatchStream>> streams_;
   kv::MemberChanges member_changes_;
   kv::LeaseExpiry lease_expiry_;
-  node::Publisher publisher_;
+  kv::Publisher publisher_;
   kv::CorruptionState corruption_state_;
   kv::repair::Service repair_service_;
   raft::ReplicaMetrics metrics_;

@@ -111,6 +111,6 @@ std::unique_ptr<Command> NewCompletionCommand();
 std::string VersionText();
 
 // Returns all commands, in the order of the help page.
-std::vector<std::unique_ptr<Command>> AllCommands(node::ProgramName program = node::ProgramName::kCairn);
+std::vector<std::unique_ptr<Command>> AllCommands(kv::ProgramName program = kv::ProgramName::kCairn);
 
 }  // namespace cairn::ctl

@@ -31,10 +31,10 @@ absl::Status CommandContext::DiscoverEndpoints() {
   if (options_.discovery_srv.find_first_not_of("0123456789") == std::string::npos)
     return BadArguments("-d is short for --discovery-srv, which takes a domain; du takes --depth");
   CAIRN_ASSIGN_OR_RETURN(
-      const std::vector<node::Url> urls,
-      node::LookUpSrvUrls("etcd-client", options_.discovery_srv_name, options_.discovery_srv));
+      const std::vector<kv::Url> urls,
+      kv::LookUpSrvUrls("etcd-client", options_.discovery_srv_name, options_.discovery_srv));
   std::vector<std::string> usable;
-  for (const node::Url& url : urls) {
+  for (const kv::Url& url : urls) {
     if (url.tls || options_.insecure_discovery) {
       usable.push_back(url.text);
     } else {

@@ -128,7 +128,7 @@ class CompletionCommand final : public Command {
     tables.AddWord("completion", "bash");
     const std::string script = "# bash completion for cairnctl; made by `cairnctl completion bash`\n" +
                                tables.Text() + std::string(kScript);
-    const std::string name(node::ClientName(context.options().program));
+    const std::string name(kv::ClientName(context.options().program));
     return context.Out(absl::StrReplaceAll(script, {{"cairnctl", name}}));
   }
 };

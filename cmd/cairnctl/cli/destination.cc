@@ -16,24 +16,26 @@ void Destination::AddFlags(FlagSet& flags) {
            "as --insecure-transport, for the destination");
 }
 
-absl::StatusOr<kv::compare::Access> Destination::Resolve(CommandContext& context,
-                                                         const std::string& addresses) const {
+absl::StatusOr<kv::etcd::compare::Access> Destination::Resolve(CommandContext& context,
+                                                               const std::string& addresses) const {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
   auto endpoints = kv::client::ParseEndpoints(addresses, tls);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
   CAIRN_ASSIGN_OR_RETURN(const auto channel, context.DestinationOptions({user_, password_}));
-  kv::compare::Access access{.urls = {}, .tls = tls, .channel = channel, .call = context.call_options()};
+  kv::etcd::compare::Access access{
+      .urls = {}, .tls = tls, .channel = channel, .call = context.call_options()};
   for (const kv::client::Endpoint& endpoint : *endpoints) access.urls.push_back(endpoint.name);
   return access;
 }
 
 absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(CommandContext& context,
                                                                          const std::string& addresses) const {
-  CAIRN_ASSIGN_OR_RETURN(const kv::compare::Access access, Resolve(context, addresses));
+  CAIRN_ASSIGN_OR_RETURN(const kv::etcd::compare::Access access, Resolve(context, addresses));
   return Connect(access);
 }
 
-absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(const kv::compare::Access& access) {
+absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(
+    const kv::etcd::compare::Access& access) {
   std::vector<kv::client::Endpoint> endpoints;
   for (const std::string& url : access.urls) {
     CAIRN_ASSIGN_OR_RETURN(endpoints.emplace_back(), kv::client::ParseEndpoint(url, access.tls));

@@ -13,10 +13,11 @@ class Destination {
  public:
   void AddFlags(FlagSet& flags);
   // This and the next may ask for the password.
-  absl::StatusOr<kv::compare::Access> Resolve(CommandContext& context, const std::string& addresses) const;
+  absl::StatusOr<kv::etcd::compare::Access> Resolve(CommandContext& context,
+                                                    const std::string& addresses) const;
   absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(CommandContext& context,
                                                               const std::string& addresses) const;
-  static absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(const kv::compare::Access& access);
+  static absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(const kv::etcd::compare::Access& access);
 
  private:
   TlsFlags tls_;

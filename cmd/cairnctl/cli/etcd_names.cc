@@ -26,8 +26,8 @@ std::string_view WhyUnsupported(std::string_view path) {
   return "";
 }
 
-Environment EtcdEnvironment(node::ProgramName program, std::string_view path, Environment environment) {
-  const bool offline = program == node::ProgramName::kEtcdutl || path == "snapshot status" ||
+Environment EtcdEnvironment(kv::ProgramName program, std::string_view path, Environment environment) {
+  const bool offline = program == kv::ProgramName::kEtcdutl || path == "snapshot status" ||
                        path == "snapshot restore" || path == "version";
   return [offline, environment = std::move(environment)](const std::string& name) {
     return offline || !name.starts_with("ETCDCTL_") ? std::nullopt : environment(name);

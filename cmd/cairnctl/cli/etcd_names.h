@@ -21,7 +21,7 @@ std::string ExpandAbbreviation(const std::vector<std::unique_ptr<Command>>& comm
 std::string_view WhyUnsupported(std::string_view path);
 
 // Hides the variables that etcd's tool does not read for the command at `path`.
-Environment EtcdEnvironment(node::ProgramName program, std::string_view path, Environment environment);
+Environment EtcdEnvironment(kv::ProgramName program, std::string_view path, Environment environment);
 
 // etcdutl's flags that tune bbolt. They have no effect.
 struct BoltFlags {

@@ -60,7 +60,7 @@ absl::StatusOr<FlagSet::Flag*> FlagSet::FindShort(char name, std::string_view gr
 absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
   flag.set = true;
   if (auto* target = std::get_if<bool*>(&flag.target)) {
-    const std::optional<bool> on = node::ParseSwitch(value);
+    const std::optional<bool> on = kv::ParseSwitch(value);
     if (!on) return BadValue(flag, value, "true or false");
     **target = *on;
     return absl::OkStatus();
@@ -74,7 +74,7 @@ absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
     **target = std::string(value);
     return absl::OkStatus();
   }
-  const std::optional<std::int64_t> time = node::ParseMilliseconds(value, node::FlagDialect::kClient);
+  const std::optional<std::int64_t> time = kv::ParseMilliseconds(value, kv::FlagDialect::kClient);
   if (!time) return BadValue(flag, value, "a time such as 5s or 250ms");
   **std::get_if<std::chrono::milliseconds*>(&flag.target) = std::chrono::milliseconds(*time);
   return absl::OkStatus();
@@ -102,7 +102,7 @@ bool FlagSet::IsSet(std::string_view name) const {
 
 absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& arguments) {
   Parsed parsed;
-  node::FlagScanner scanner(arguments, node::FlagDialect::kClient);
+  kv::FlagScanner scanner(arguments, kv::FlagDialect::kClient);
   Flag* previous = nullptr;
   while (scanner.Next()) {
     const std::string_view argument = scanner.argument();

@@ -32,7 +32,7 @@ void GlobalOptions::AddTo(FlagSet& flags) {
       .Add("discovery-srv-name", &discovery_srv_name, "appended to the SRV service names")
       .Add("insecure-discovery", &insecure_discovery,
            "false: use only discovered TLS endpoints whose certificates name the domain");
-  if (program == node::ProgramName::kEtcdctl)
+  if (program == kv::ProgramName::kEtcdctl)
     flags.Add("auth-jwt-token", &token, "token to send instead of logging in; overrides --user");
 }
 

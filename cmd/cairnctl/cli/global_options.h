@@ -16,7 +16,7 @@ namespace cairn::ctl {
 
 // The flags that every command accepts.
 struct GlobalOptions {
-  node::ProgramName program = node::ProgramName::kCairn;
+  kv::ProgramName program = kv::ProgramName::kCairn;
   std::string endpoints = "127.0.0.1:2379";
   std::chrono::milliseconds dial_timeout{2000};
   std::chrono::milliseconds command_timeout{5000};
@@ -37,7 +37,7 @@ struct GlobalOptions {
 
   void AddTo(FlagSet& flags);
   // Whether the program runs as etcdctl or etcdutl.
-  [[nodiscard]] bool has_etcd_name() const { return program != node::ProgramName::kCairn; }
+  [[nodiscard]] bool has_etcd_name() const { return program != kv::ProgramName::kCairn; }
 };
 
 using Environment = std::function<std::optional<std::string>(const std::string& name)>;

@@ -90,9 +90,9 @@ constexpr std::array kEtcdutlFactories = {NewDefragCommand,         NewFileHashC
 
 }  // namespace
 
-std::vector<std::unique_ptr<Command>> AllCommands(node::ProgramName program) {
+std::vector<std::unique_ptr<Command>> AllCommands(kv::ProgramName program) {
   std::span<const decltype(&NewGetCommand)> factories = kCommandFactories;
-  if (program == node::ProgramName::kEtcdutl) factories = kEtcdutlFactories;
+  if (program == kv::ProgramName::kEtcdutl) factories = kEtcdutlFactories;
   std::vector<std::unique_ptr<Command>> commands;
   for (const auto factory : factories) commands.push_back(factory());
   return commands;

@@ -24,7 +24,7 @@ class VersionCommand final : public Command {
   int Run(CommandContext& context, const FlagSet::Parsed&) override {
     if (!context.options().has_etcd_name()) return context.Out(VersionText());
     return context.Out(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
-                                   node::ClientName(context.options().program), node::kEtcdApiVersion));
+                                   kv::ClientName(context.options().program), kv::kEtcdApiVersion));
   }
 };
 
@@ -32,7 +32,7 @@ class VersionCommand final : public Command {
 
 std::string VersionText() {
   return fmt::format("cairnctl version: {}\nGit commit: {}\nAPI version: {}\n", CAIRN_VERSION, CAIRN_COMMIT,
-                     node::kEtcdApiVersion);
+                     kv::kEtcdApiVersion);
 }
 
 std::unique_ptr<Command> NewVersionCommand() { return std::make_unique<VersionCommand>(); }

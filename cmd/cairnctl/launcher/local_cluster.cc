@@ -52,10 +52,10 @@ absl::StatusOr<std::vector<std::string>> LocalNodeFlags(const ClusterLayout& lay
                                     "--initial-cluster-token=cairn-dev"};
   if (!layout.secure) return flags;
   CAIRN_RETURN_IF_ERROR(
-      tls::WriteClusterCertificates(layout.certificates(), {"127.0.0.1"}, /*days=*/3650).status());
+      kv::tls::WriteClusterCertificates(layout.certificates(), {"127.0.0.1"}, /*days=*/3650).status());
   CAIRN_ASSIGN_OR_RETURN(const auto mutual, jepsen::PrepareMutualTls(layout.certificates(), "127.0.0.1"));
   flags.insert(flags.end(), mutual.server_flags.begin(), mutual.server_flags.end());
-  flags.push_back(fmt::format("--peer-cert-allowed-cn={}", tls::kMemberCommonName));
+  flags.push_back(fmt::format("--peer-cert-allowed-cn={}", kv::tls::kMemberCommonName));
   return flags;
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 absl::Duration ArchiveLag(const ArchiveReport::History& history, kv::WallTime now) {
   return absl::Milliseconds(
-      std::max<std::int64_t>(now.value() - kv::archive::EndOf(history.manifest).time(), 0));
+      std::max<std::int64_t>(now.value() - kv::recovery::archive::EndOf(history.manifest).time(), 0));
 }
 
 int CountBases(const ArchiveReport::History& history) {
@@ -27,7 +27,8 @@ bool EndsInGap(const ArchiveReport::History& history) {
 }
 
 nlohmann::json ArchivedHistoryJson(const ArchiveReport::History& history, kv::WallTime now) {
-  const auto set = [](nlohmann::json& object, const std::string& name, const kv::archive::pb::Position& at) {
+  const auto set = [](nlohmann::json& object, const std::string& name,
+                      const kv::recovery::archive::pb::Position& at) {
     object[name + "_revision"] = at.revision();
     object[name + "_time"] = kv::FormatWallTime(kv::WallTime{at.time()});
   };
@@ -37,7 +38,7 @@ nlohmann::json ArchivedHistoryJson(const ArchiveReport::History& history, kv::Wa
                          {"bases", CountBases(history)},
                          {"spans", nlohmann::json::array()},
                          {"gaps", nlohmann::json::array()}};
-  set(json, "last", kv::archive::EndOf(history.manifest));
+  set(json, "last", kv::recovery::archive::EndOf(history.manifest));
   for (const auto& interval : history.coverage.intervals) {
     if (!json["gaps"].empty()) set(json["gaps"].back(), "before", interval.first);
     nlohmann::json& span = json["spans"].emplace_back();
@@ -57,8 +58,8 @@ std::string ArchiveText(const ArchiveReport& report) {
     text += fmt::format("History {} of cluster {:x}\n", history.id, history.manifest.cluster());
     for (const auto& interval : history.coverage.intervals) {
       if (&interval != &history.coverage.intervals.front()) text += "  gap\n";
-      text += fmt::format("  restorable    {} to {}\n", kv::archive::Describe(interval.first),
-                          kv::archive::Describe(interval.last));
+      text += fmt::format("  restorable    {} to {}\n", kv::recovery::archive::Describe(interval.first),
+                          kv::recovery::archive::Describe(interval.last));
     }
     if (EndsInGap(history)) text += "  gap           until the next base backup\n";
     text += fmt::format("  base backups  {}\n  lag           {}\n", CountBases(history),

@@ -12,8 +12,8 @@ namespace cairn::ctl {
 struct ArchiveReport {
   struct History {
     std::string id;
-    kv::archive::pb::Manifest manifest;
-    kv::archive::Coverage coverage;
+    kv::recovery::archive::pb::Manifest manifest;
+    kv::recovery::archive::Coverage coverage;
   };
   kv::WallTime now;
   bool verified = false;

@@ -31,7 +31,7 @@
 #include "raft/replica/metrics.h"
 #include "raft/transport/stats.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 class Source;
 }
 

@@ -7,7 +7,7 @@
 
 #include "kv/model/text.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 namespace {
 
 // Null if the member was not compared.
@@ -101,4 +101,4 @@ absl::Status CheckFollowable(const Membership& cluster, const Comparison& result
       "etcd's leader has other leases than --trust-etcd-member: run `etcdctl move-leader {:x}`", member->id));
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

@@ -5,7 +5,7 @@
 
 #include "kv/etcd/compare/comparison.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 // Whether a takeover may read from any of the given endpoints. `trusted` is --trust-etcd-member, or empty.
 // FailedPrecondition says what to change; Unavailable may pass on a retry.
@@ -17,4 +17,4 @@ absl::Status CheckVersionsFollowable(const Membership& cluster);
 // The flags with which a takeover gets each group's data, or only the majority's if there is one.
 std::string DescribeChoices(const Membership& cluster, const Comparison& result);
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

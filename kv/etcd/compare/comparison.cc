@@ -14,7 +14,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 namespace {
 
 constexpr std::size_t kMaxExamples = 8;
@@ -270,4 +270,4 @@ std::vector<std::string> DescribeLeftOut(const Membership& cluster) {
   return lines;
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

@@ -6,7 +6,7 @@
 
 #include "kv/etcd/compare/members.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 using Group = std::vector<const Member*>;
 
@@ -35,4 +35,4 @@ std::string NamesOf(const Group& group);
 // One line for each voter that was left out, with the cause.
 std::vector<std::string> DescribeLeftOut(const Membership& cluster);
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::FunctionRef<absl::Status()> check,
                                                    Task task) {
@@ -26,4 +26,4 @@ absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::Func
   return results;
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

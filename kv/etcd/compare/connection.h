@@ -9,7 +9,7 @@
 #include "kv/model/progress.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 namespace pb = ::etcdserverpb;
 
@@ -48,4 +48,4 @@ using Task = absl::FunctionRef<absl::Status(std::size_t index, const std::stop_t
 absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::FunctionRef<absl::Status()> check,
                                                    Task task);
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

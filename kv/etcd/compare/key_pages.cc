@@ -6,7 +6,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 namespace {
 
 // etcd builds a page in memory, and the size of the next values is unknown.
@@ -61,4 +61,4 @@ void KeyPages::Advance(const std::vector<KeyPage*>& pages) {
   if (pages.front()->in_range > kWantedRangeKeys) ++prefix_bytes_;
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

@@ -6,7 +6,7 @@
 
 #include "kv/etcd/compare/rows.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 struct KeyPage {
   Rows rows;                  // By key. The checksum covers the value, revisions, version and lease.
@@ -35,4 +35,4 @@ class KeyPages {
   bool done_ = false;
 };
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

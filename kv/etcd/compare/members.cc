@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <map>
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 namespace {
 
 // Calls that find the members behind a URL: if it may be a proxy, and if it is one.
@@ -192,4 +192,4 @@ absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& pro
   return cluster;
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

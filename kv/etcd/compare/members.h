@@ -9,7 +9,7 @@
 
 #include "kv/etcd/compare/connection.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 // How to reach an etcd cluster.
 struct Access {
@@ -60,4 +60,4 @@ struct Membership {
 // if the given URLs lead to two clusters.
 absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& progress);
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

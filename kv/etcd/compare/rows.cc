@@ -6,7 +6,7 @@
 #include "kv/model/text.h"
 #include "raft/base/checksum.h"
 
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 namespace {
 
 absl::Status AddWhetherEnabled(const Connection& member, const std::stop_token& stop, Rows& rows) {
@@ -89,4 +89,4 @@ absl::StatusOr<Rows> ReadAuthRevision(const Connection& member, const std::stop_
   return Rows{{"the number of changes to users, passwords and roles", status.authrevision()}};
 }
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

@@ -7,7 +7,7 @@
 #include "kv/etcd/compare/connection.h"
 
 // Linearizable reads of one member's state, in a form that does not depend on etcd's version.
-namespace cairn::kv::compare {
+namespace cairn::kv::etcd::compare {
 
 using Rows = std::map<std::string, std::uint64_t>;  // A checksum for each name.
 
@@ -23,4 +23,4 @@ absl::StatusOr<Rows> ReadUsersAndRoles(const Connection& member, const std::stop
 // It reveals a lost change of a password. REQUIRES: Membership::AllKnowAuthStatus().
 absl::StatusOr<Rows> ReadAuthRevision(const Connection& member, const std::stop_token& stop);
 
-}  // namespace cairn::kv::compare
+}  // namespace cairn::kv::etcd::compare

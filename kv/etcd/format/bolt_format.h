@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace cairn::kv::bolt {
+namespace cairn::kv::etcd::bolt {
 
 // Constants of the bbolt file format. See docs/formats/etcd-database.md.
 inline constexpr std::uint32_t kMagic = 0xed0cdaed;
@@ -27,4 +27,4 @@ constexpr std::uint64_t MetaChecksum(std::string_view meta) {
   return hash;
 }
 
-}  // namespace cairn::kv::bolt
+}  // namespace cairn::kv::etcd::bolt

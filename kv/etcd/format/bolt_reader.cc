@@ -8,7 +8,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::bolt {
+namespace cairn::kv::etcd::bolt {
 namespace {
 
 constexpr int kDepthMax = 32;
@@ -26,14 +26,15 @@ std::uint64_t IntegerAt(std::string_view bytes, std::size_t offset, std::size_t 
   return FromLittleEndian(bytes.substr(offset, size));
 }
 
-absl::StatusOr<std::string> ReadExactly(BackupBytesInput& input, std::uint64_t offset, std::size_t size) {
+absl::StatusOr<std::string> ReadExactly(recovery::BackupBytesInput& input, std::uint64_t offset,
+                                        std::size_t size) {
   std::string bytes;
   CAIRN_RETURN_IF_ERROR(input.Read(offset, size, bytes));
   if (bytes.size() < size) return Corruption(input.name(), input.size(), "the file is truncated");
   return bytes;
 }
 
-absl::StatusOr<Meta> ReadMetaPage(BackupBytesInput& input, std::uint64_t offset) {
+absl::StatusOr<Meta> ReadMetaPage(recovery::BackupBytesInput& input, std::uint64_t offset) {
   CAIRN_ASSIGN_OR_RETURN(const std::string bytes,
                          ReadExactly(input, offset + kPageHeaderBytes, kMetaBytes + 8));
   if (IntegerAt(bytes, 0, 4) != kMagic || IntegerAt(bytes, 4, 4) != kVersion) {
@@ -54,7 +55,7 @@ absl::StatusOr<Meta> ReadMetaPage(BackupBytesInput& input, std::uint64_t offset)
 
 }  // namespace
 
-absl::StatusOr<Reader> Reader::Open(BackupBytesInput& input) {
+absl::StatusOr<Reader> Reader::Open(recovery::BackupBytesInput& input) {
   // bbolt falls back to the intact meta page. Here that could silently drop the last transaction.
   CAIRN_ASSIGN_OR_RETURN(const Meta first, ReadMetaPage(input, 0));
   CAIRN_ASSIGN_OR_RETURN(const Meta second, ReadMetaPage(input, first.page_bytes));
@@ -141,4 +142,4 @@ absl::Status Reader::Damaged(std::uint64_t page, std::string_view what) const {
   return Corruption(input_->name(), page * page_bytes_, what);
 }
 
-}  // namespace cairn::kv::bolt
+}  // namespace cairn::kv::etcd::bolt

@@ -10,7 +10,7 @@
 
 #include "kv/recovery/backup/backup_reader.h"
 
-namespace cairn::kv::bolt {
+namespace cairn::kv::etcd::bolt {
 
 // Reads the top-level buckets of a bbolt file, with one node per tree level in memory. The file is untrusted:
 // whatever it holds, a scan reads no more pages than the file has. One thread.
@@ -20,7 +20,7 @@ class Reader {
   using Buckets = std::map<std::string, std::string, std::less<>>;  // Name to bucket header.
 
   // `input` must outlive the reader.
-  static absl::StatusOr<Reader> Open(BackupBytesInput& input);
+  static absl::StatusOr<Reader> Open(recovery::BackupBytesInput& input);
 
   [[nodiscard]] const Buckets& buckets() const { return buckets_; }
   [[nodiscard]] std::uint64_t bytes() const { return pages_ * page_bytes_; }  // Includes free pages.
@@ -36,13 +36,13 @@ class Reader {
     std::string last_key = {};
   };
 
-  explicit Reader(BackupBytesInput& input) : input_(&input) {}
+  explicit Reader(recovery::BackupBytesInput& input) : input_(&input) {}
 
   absl::Status ScanPage(std::uint64_t page, int depth, Traversal& traversal);
   absl::Status ScanNode(std::uint64_t page, std::string_view node, int depth, Traversal& traversal);
   [[nodiscard]] absl::Status Damaged(std::uint64_t page, std::string_view what) const;
 
-  BackupBytesInput* input_;
+  recovery::BackupBytesInput* input_;
   std::uint64_t page_bytes_ = 0;
   std::uint64_t pages_ = 0;
   std::uint64_t root_ = 0;
@@ -50,4 +50,4 @@ class Reader {
   Buckets buckets_;
 };
 
-}  // namespace cairn::kv::bolt
+}  // namespace cairn::kv::etcd::bolt

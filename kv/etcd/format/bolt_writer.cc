@@ -9,7 +9,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::bolt {
+namespace cairn::kv::etcd::bolt {
 namespace {
 
 // Nodes of several pages need less padding, which counts against etcd's quota.
@@ -122,4 +122,4 @@ std::size_t Writer::PagesFor(std::string_view body) const {
   return (kPageHeaderBytes + body.size() + page_bytes_ - 1) / page_bytes_;
 }
 
-}  // namespace cairn::kv::bolt
+}  // namespace cairn::kv::etcd::bolt

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace cairn::kv::bolt {
+namespace cairn::kv::etcd::bolt {
 
 // Builds a bbolt file bottom-up from sorted rows, with one node per tree level in memory. One thread.
 class Writer {
@@ -59,4 +59,4 @@ class Writer {
   std::map<std::string, std::string> buckets_;
 };
 
-}  // namespace cairn::kv::bolt
+}  // namespace cairn::kv::etcd::bolt

@@ -54,7 +54,7 @@ std::optional<Change> DecodeChange(std::string_view key, std::string_view value)
   return Change{.id = *id, .kv = *kv};
 }
 
-Row EncodeLease(const Lease& lease) {
+Row EncodeLease(const LeaseRow& lease) {
   Row row{.key = EncodeSigned(lease.id.value()), .value = {}};
   wire::AppendInt(row.value, 1, lease.id.value());
   wire::AppendInt(row.value, 2, lease.ttl_seconds);
@@ -62,8 +62,8 @@ Row EncodeLease(const Lease& lease) {
   return row;
 }
 
-std::optional<Lease> DecodeLease(std::string_view key, std::string_view value) {
-  Lease lease{.id = LeaseId{0}};
+std::optional<LeaseRow> DecodeLease(std::string_view key, std::string_view value) {
+  LeaseRow lease{.id = LeaseId{0}};
   wire::Reader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return std::nullopt;

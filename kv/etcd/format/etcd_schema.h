@@ -44,12 +44,12 @@ struct Change {
 Row EncodeChange(const Change& change);
 std::optional<Change> DecodeChange(std::string_view key, std::string_view value);  // Points into `value`.
 
-struct Lease {
+struct LeaseRow {
   LeaseId id;
   std::int64_t ttl_seconds = 0;
   std::int64_t remaining_seconds = 0;  // 0: no checkpoint, so the full TTL remains.
 };
-Row EncodeLease(const Lease& lease);
-std::optional<Lease> DecodeLease(std::string_view key, std::string_view value);
+Row EncodeLease(const LeaseRow& lease);
+std::optional<LeaseRow> DecodeLease(std::string_view key, std::string_view value);
 
 }  // namespace cairn::kv::etcd

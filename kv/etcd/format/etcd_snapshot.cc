@@ -17,10 +17,10 @@ std::string Printable(std::string_view bytes) { return absl::CHexEscape(std::str
 
 }  // namespace
 
-absl::StatusOr<std::string> DigestOfFile(BackupBytesInput& input, std::uint64_t bytes,
+absl::StatusOr<std::string> DigestOfFile(recovery::BackupBytesInput& input, std::uint64_t bytes,
                                          const Progress& progress) {
   constexpr std::uint64_t kStep = 1 << 20;
-  Sha256 digest;
+  recovery::Sha256 digest;
   std::string piece;
   for (std::uint64_t offset = 0; offset < bytes; offset += kStep) {
     CAIRN_RETURN_IF_ERROR(progress("computing the SHA-256", offset, bytes));
@@ -30,8 +30,8 @@ absl::StatusOr<std::string> DigestOfFile(BackupBytesInput& input, std::uint64_t 
   return digest.Finish();
 }
 
-absl::StatusOr<Snapshot> Snapshot::Open(std::unique_ptr<BackupBytesInput> input, BackupDigest digest,
-                                        Progress progress) {
+absl::StatusOr<Snapshot> Snapshot::Open(std::unique_ptr<recovery::BackupBytesInput> input,
+                                        recovery::BackupDigest digest, Progress progress) {
   CAIRN_ASSIGN_OR_RETURN(bolt::Reader file, bolt::Reader::Open(*input));
   if (!file.buckets().contains(kKeyBucket) || !file.buckets().contains(kMetaBucket)) {
     return absl::InvalidArgumentError(
@@ -48,21 +48,21 @@ absl::StatusOr<Snapshot> Snapshot::Open(std::unique_ptr<BackupBytesInput> input,
   return snapshot;
 }
 
-absl::Status Snapshot::CheckDigest(BackupDigest digest) {
+absl::Status Snapshot::CheckDigest(recovery::BackupDigest digest) {
   if (!has_digest()) {
-    if (input_->size() % kBackupPageBytes != 0) {
+    if (input_->size() % recovery::kBackupPageBytes != 0) {
       return Corruption(input_->name(), file_.bytes(), "the end of the file is truncated or has extra bytes");
     }
-    if (digest == BackupDigest::kOptional) return absl::OkStatus();
+    if (digest == recovery::BackupDigest::kOptional) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("{} has no SHA-256 at its end. A copy of member/snap/db may lack the latest writes: use "
                     "`etcdctl snapshot save`, or accept that with --skip-hash-check",
                     input_->name()));
   }
-  const std::uint64_t end = input_->size() - Sha256::kBytes;
+  const std::uint64_t end = input_->size() - recovery::Sha256::kBytes;
   CAIRN_ASSIGN_OR_RETURN(const std::string computed, DigestOfFile(*input_, end, progress_));
   std::string recorded;
-  CAIRN_RETURN_IF_ERROR(input_->Read(end, Sha256::kBytes, recorded));
+  CAIRN_RETURN_IF_ERROR(input_->Read(end, recovery::Sha256::kBytes, recorded));
   return computed == recorded ? absl::OkStatus()
                               : Corruption(input_->name(), end, "the SHA-256 does not match the contents");
 }
@@ -106,9 +106,9 @@ absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(co
   return current;
 }
 
-absl::Status Snapshot::ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit) {
+absl::Status Snapshot::ScanLeases(absl::FunctionRef<absl::Status(const LeaseRow&)> visit) {
   return file_.Scan(kLeaseBucket, [&](std::string_view key, std::string_view value) {
-    const std::optional<Lease> lease = DecodeLease(key, value);
+    const std::optional<LeaseRow> lease = DecodeLease(key, value);
     return lease ? visit(*lease) : InvalidRow(kLeaseBucket, key);
   });
 }
@@ -116,7 +116,7 @@ absl::Status Snapshot::ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> 
 absl::StatusOr<Snapshot::Summary> Snapshot::Summarize() {
   Summary summary{.bytes = file_.bytes()};
   CAIRN_ASSIGN_OR_RETURN(summary.revision, ScanChanges([](const Change&) { return absl::OkStatus(); }));
-  CAIRN_RETURN_IF_ERROR(ScanLeases([](const Lease&) { return absl::OkStatus(); }));
+  CAIRN_RETURN_IF_ERROR(ScanLeases([](const LeaseRow&) { return absl::OkStatus(); }));
   for (const auto& [name, header] : file_.buckets()) {
     summary.hash = ExtendCrc32c(summary.hash, name);
     CAIRN_RETURN_IF_ERROR(file_.Scan(name, [&](std::string_view key, std::string_view value) {

@@ -30,21 +30,21 @@ class Snapshot {
   };
 
   // Verifies the trailing SHA-256 if there is one.
-  static absl::StatusOr<Snapshot> Open(std::unique_ptr<BackupBytesInput> input, BackupDigest digest,
-                                       Progress progress);
+  static absl::StatusOr<Snapshot> Open(std::unique_ptr<recovery::BackupBytesInput> input,
+                                       recovery::BackupDigest digest, Progress progress);
 
   [[nodiscard]] Revision compacted() const { return compacted_; }
   [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
   [[nodiscard]] const std::string& storage_version() const { return storage_version_; }  // Empty before 3.6.
   [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
   [[nodiscard]] const Progress& progress() const { return progress_; }
-  BackupBytesInput& input() { return *input_; }
+  recovery::BackupBytesInput& input() { return *input_; }
   bolt::Reader& file() { return file_; }
 
   // Visits changes in order, including those left by an unfinished compaction. Returns the current revision.
   absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
                                        std::string_view step = "reading keys");
-  absl::Status ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit);
+  absl::Status ScanLeases(absl::FunctionRef<absl::Status(const LeaseRow&)> visit);
   // Also decodes every change and lease.
   absl::StatusOr<Summary> Summarize();
 
@@ -52,14 +52,16 @@ class Snapshot {
   [[nodiscard]] absl::Status InvalidRow(std::string_view bucket, std::string_view key) const;
 
  private:
-  Snapshot(std::unique_ptr<BackupBytesInput> input, bolt::Reader file, Progress progress)
+  Snapshot(std::unique_ptr<recovery::BackupBytesInput> input, bolt::Reader file, Progress progress)
       : input_(std::move(input)), file_(std::move(file)), progress_(std::move(progress)) {}
 
-  [[nodiscard]] bool has_digest() const { return input_->size() % kBackupPageBytes == Sha256::kBytes; }
-  absl::Status CheckDigest(BackupDigest digest);
+  [[nodiscard]] bool has_digest() const {
+    return input_->size() % recovery::kBackupPageBytes == recovery::Sha256::kBytes;
+  }
+  absl::Status CheckDigest(recovery::BackupDigest digest);
   absl::Status ReadMetaRow(std::string_view key, std::string_view value);
 
-  std::unique_ptr<BackupBytesInput> input_;
+  std::unique_ptr<recovery::BackupBytesInput> input_;
   bolt::Reader file_;
   Progress progress_;
   std::optional<BackupLabel> label_;
@@ -69,7 +71,7 @@ class Snapshot {
 };
 
 // The SHA-256 of the first `bytes` bytes.
-absl::StatusOr<std::string> DigestOfFile(BackupBytesInput& input, std::uint64_t bytes,
+absl::StatusOr<std::string> DigestOfFile(recovery::BackupBytesInput& input, std::uint64_t bytes,
                                          const Progress& progress);
 
 }  // namespace cairn::kv::etcd

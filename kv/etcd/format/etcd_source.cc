@@ -24,7 +24,7 @@ namespace cairn::kv::etcd {
 namespace {
 
 // Holds the shared lock that bbolt takes for read-only access.
-class LockedInput final : public BackupBytesInput {
+class LockedInput final : public recovery::BackupBytesInput {
  public:
   static absl::StatusOr<std::unique_ptr<LockedInput>> Open(const std::string& path) {
     std::unique_ptr<LockedInput> input(new LockedInput(path));
@@ -81,7 +81,7 @@ absl::StatusOr<std::set<std::string>> SegmentsFrom(const std::filesystem::path& 
 
 absl::Status CheckComplete(Snapshot& database, const std::filesystem::path& wal) {
   AppliedState applied{.index = database.consistent_index(), .compacted = database.compacted()};
-  CAIRN_RETURN_IF_ERROR(database.ScanLeases([&](const Lease& lease) {
+  CAIRN_RETURN_IF_ERROR(database.ScanLeases([&](const LeaseRow& lease) {
     applied.leases.insert(lease.id);
     return absl::OkStatus();
   }));
@@ -127,7 +127,7 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
   }
   CAIRN_ASSIGN_OR_RETURN(auto input, LockedInput::Open(file));
   CAIRN_ASSIGN_OR_RETURN(Snapshot database,
-                         Snapshot::Open(std::move(input), BackupDigest::kOptional, progress));
+                         Snapshot::Open(std::move(input), recovery::BackupDigest::kOptional, progress));
   const absl::Status complete = CheckComplete(database, member / "wal");
   if (complete.ok()) return database;
   return absl::FailedPreconditionError(fmt::format(
@@ -138,7 +138,7 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenLocked(const std::string& path) {
+absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std::string& path) {
   return LockedInput::Open(path);
 }
 
@@ -150,7 +150,8 @@ bool IsSource(const std::string& path) {
          page_id == std::string(8, '\0');
 }
 
-absl::StatusOr<Snapshot> OpenSource(const std::string& path, BackupDigest digest, const Progress& progress) {
+absl::StatusOr<Snapshot> OpenSource(const std::string& path, recovery::BackupDigest digest,
+                                    const Progress& progress) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) return OpenDirectory(path, progress);
   CAIRN_ASSIGN_OR_RETURN(auto input, LockedInput::Open(path));

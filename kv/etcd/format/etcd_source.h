@@ -12,13 +12,14 @@ namespace cairn::kv::etcd {
 inline constexpr char kConvertedFile[] = "converted-from-etcd";
 
 // Opens a file with the shared lock that keeps etcd from starting. FailedPrecondition: etcd is using it.
-absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenLocked(const std::string& path);
+absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std::string& path);
 
 // Whether `path` is a directory, or a file that starts like a bbolt file.
 bool IsSource(const std::string& path);
 
 // Opens a snapshot file or a data directory, read-only. A directory is rejected unless its database provably
 // holds every acknowledged write. The result holds a lock that keeps etcd from starting on it.
-absl::StatusOr<Snapshot> OpenSource(const std::string& path, BackupDigest digest, const Progress& progress);
+absl::StatusOr<Snapshot> OpenSource(const std::string& path, recovery::BackupDigest digest,
+                                    const Progress& progress);
 
 }  // namespace cairn::kv::etcd

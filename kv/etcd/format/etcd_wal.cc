@@ -53,7 +53,7 @@ LowFields::LowFields(std::string_view message) {
   ok = reader.ok();
 }
 
-absl::Status WalReader::Read(BackupBytesInput& segment, TornEnd torn_end, Visit visit) {
+absl::Status WalReader::Read(recovery::BackupBytesInput& segment, TornEnd torn_end, Visit visit) {
   std::string bytes;
   for (std::uint64_t offset = 0; offset < segment.size();) {
     CAIRN_RETURN_IF_ERROR(segment.Read(offset, 8, bytes));
@@ -87,7 +87,7 @@ bool WalReader::Verify(const LowFields& record) {
   return true;
 }
 
-absl::Status WalCheck::Read(BackupBytesInput& segment) {
+absl::Status WalCheck::Read(recovery::BackupBytesInput& segment) {
   return reader_.Read(segment, WalReader::TornEnd::kReject, [&](const WalReader::Record& record) {
     if (!ParseRecord(record.type, record.data))
       return Corruption(segment.name(), record.offset, "a record is malformed");

@@ -46,7 +46,7 @@ class WalReader {
   using Visit = absl::FunctionRef<absl::Status(const Record&)>;
   enum class TornEnd : std::uint8_t { kReject, kIgnore };
 
-  absl::Status Read(BackupBytesInput& segment, TornEnd torn_end, Visit visit);
+  absl::Status Read(recovery::BackupBytesInput& segment, TornEnd torn_end, Visit visit);
 
  private:
   [[nodiscard]] bool Verify(const LowFields& record);
@@ -67,7 +67,7 @@ class WalCheck {
   explicit WalCheck(AppliedState applied) : applied_(std::move(applied)) {}
 
   // Segments come in order, starting at or before the entry after the consistent index.
-  absl::Status Read(BackupBytesInput& segment);
+  absl::Status Read(recovery::BackupBytesInput& segment);
   // OK if the database reflects every entry, committed or not.
   [[nodiscard]] absl::Status Finish() const;
   // OK if the log's member was alone in its cluster. `listed` are the rows of the database's members bucket,

@@ -28,12 +28,12 @@
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
-class ReportingInput final : public BackupBytesInput {
+class ReportingInput final : public recovery::BackupBytesInput {
  public:
-  ReportingInput(std::unique_ptr<BackupBytesInput> input, const Progress& progress)
+  ReportingInput(std::unique_ptr<recovery::BackupBytesInput> input, const Progress& progress)
       : input_(std::move(input)), progress_(progress) {}
 
   [[nodiscard]] const std::string& name() const override { return input_->name(); }
@@ -44,7 +44,7 @@ class ReportingInput final : public BackupBytesInput {
   }
 
  private:
-  const std::unique_ptr<BackupBytesInput> input_;
+  const std::unique_ptr<recovery::BackupBytesInput> input_;
   const Progress& progress_;
 };
 
@@ -73,25 +73,25 @@ absl::StatusOr<Revision> WriteSnapshot(WriteDatabase database, const std::string
   };
   CAIRN_ASSIGN_OR_RETURN(const Revision revision, database(scratch, write_at));
   // A second pass, because the first pages are written last.
-  CAIRN_ASSIGN_OR_RETURN(const auto written, OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(const std::string digest, etcd::DigestOfFile(*written, written->size(), progress));
+  CAIRN_ASSIGN_OR_RETURN(const auto written, recovery::OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::string digest, DigestOfFile(*written, written->size(), progress));
   CAIRN_RETURN_IF_ERROR(write_at(written->size(), digest));
   if (fsync(file.get()) != 0) return WriteError(path);
   return revision;
 }
 
-absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) {
-  RestoreOptions options{.members = {}, .revision_bump = 0};
+absl::StatusOr<View> Unpack(recovery::BackupReader& backup, const std::string& directory) {
+  recovery::RestoreOptions options{.members = {}, .revision_bump = 0};
   options.members.config.voters = {raft::NodeId{1}};  // A store needs a member; it is not exported.
   options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
-  CAIRN_RETURN_IF_ERROR(RestoreStore(backup, directory, options).status());
+  CAIRN_RETURN_IF_ERROR(recovery::RestoreStore(backup, directory, options).status());
   const StoreOptions store_options;
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskStoreDirectory(directory, store_options).OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(opened), store_options, nullptr));
   return View::Take(generation);
 }
 
-absl::StatusOr<Revision> ConvertBackup(BackupReader& backup, const std::string& scratch,
+absl::StatusOr<Revision> ConvertBackup(recovery::BackupReader& backup, const std::string& scratch,
                                        const bolt::Writer::WriteAt& write, const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(const View view, Unpack(backup, scratch + "/store"));
   bolt::Writer writer(write);
@@ -100,17 +100,17 @@ absl::StatusOr<Revision> ConvertBackup(BackupReader& backup, const std::string& 
 }
 
 // An export has no label, whichever format it was made from.
-absl::StatusOr<Revision> CopyDatabase(etcd::Snapshot& source, const bolt::Writer::WriteAt& write) {
+absl::StatusOr<Revision> CopyDatabase(Snapshot& source, const bolt::Writer::WriteAt& write) {
   constexpr std::uint64_t kStep = 1 << 20;
-  CAIRN_ASSIGN_OR_RETURN(const etcd::Snapshot::Summary summary, source.Summarize());
-  const std::uint64_t bytes = source.input().size() / kBackupPageBytes * kBackupPageBytes;
+  CAIRN_ASSIGN_OR_RETURN(const Snapshot::Summary summary, source.Summarize());
+  const std::uint64_t bytes = source.input().size() / recovery::kBackupPageBytes * recovery::kBackupPageBytes;
   std::string piece;
   for (std::uint64_t offset = 0; offset < bytes; offset += kStep) {
     CAIRN_RETURN_IF_ERROR(source.progress()("copying the snapshot", offset, bytes));
     const std::uint64_t length = std::min(kStep, bytes - offset);
     CAIRN_RETURN_IF_ERROR(source.input().Read(offset, length, piece));
     if (piece.size() != length) return Corruption(source.input().name(), offset, "the file is truncated");
-    if (offset == 0) etcd::SetBackupLabel(piece, std::nullopt);
+    if (offset == 0) SetBackupLabel(piece, std::nullopt);
     CAIRN_RETURN_IF_ERROR(write(offset, piece));
   }
   return summary.revision;
@@ -172,19 +172,19 @@ absl::StatusOr<Revision> CreateOutput(const std::string& output, const Progress&
 
 absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
                                       const Progress& progress) {
-  if (etcd::IsSource(path)) {
-    CAIRN_ASSIGN_OR_RETURN(etcd::Snapshot source, etcd::OpenSource(path, BackupDigest::kRequired, progress));
+  if (IsSource(path)) {
+    CAIRN_ASSIGN_OR_RETURN(Snapshot source, OpenSource(path, recovery::BackupDigest::kRequired, progress));
     return CreateOutput(output, progress, [&](const auto& /*scratch*/, const auto& write) {
       return CopyDatabase(source, write);
     });
   }
-  CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(const auto backup,
-                         BackupReader::Open(std::make_unique<ReportingInput>(std::move(input), progress),
-                                            BackupDigest::kRequired));
+  CAIRN_ASSIGN_OR_RETURN(auto input, recovery::OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const auto backup, recovery::BackupReader::Open(
+                                                std::make_unique<ReportingInput>(std::move(input), progress),
+                                                recovery::BackupDigest::kRequired));
   return CreateOutput(output, progress, [&](const auto& scratch, const auto& write) {
     return ConvertBackup(*backup, scratch, write, progress);
   });
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -7,7 +7,7 @@
 #include "kv/model/progress.h"
 #include "kv/model/revision.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 
 // Converts the backup at `path`, in either format, into an etcd snapshot, and returns its revision. Works in
 // a temporary directory beside `output`, which appears only when complete and durable. AlreadyExists if
@@ -15,4 +15,4 @@ namespace cairn::kv {
 absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
                                       const Progress& progress);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

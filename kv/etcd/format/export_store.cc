@@ -12,7 +12,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
 constexpr std::size_t kExportStepBytes = 1 << 20;
@@ -21,13 +21,13 @@ std::string KeyAfter(Revision revision) { return schema::RevisionKey({.main = Ne
 
 // Only the rows of etcd 3.4, which later versions upgrade. The restore sets the consistent index.
 absl::Status ExportMeta(Revision compacted, bolt::Writer& out) {
-  CAIRN_RETURN_IF_ERROR(out.Put(etcd::kConsistentIndexRow, BigEndian64(0)));
+  CAIRN_RETURN_IF_ERROR(out.Put(kConsistentIndexRow, BigEndian64(0)));
   if (compacted != kNeverCompacted) {
-    const std::string revision = etcd::EncodeRevision({.main = compacted});
-    CAIRN_RETURN_IF_ERROR(out.Put(etcd::kFinishedCompactionRow, revision));
-    CAIRN_RETURN_IF_ERROR(out.Put(etcd::kScheduledCompactionRow, revision));
+    const std::string revision = EncodeRevision({.main = compacted});
+    CAIRN_RETURN_IF_ERROR(out.Put(kFinishedCompactionRow, revision));
+    CAIRN_RETURN_IF_ERROR(out.Put(kScheduledCompactionRow, revision));
   }
-  return out.EndBucket(etcd::kMetaBucket);
+  return out.EndBucket(kMetaBucket);
 }
 
 }  // namespace
@@ -71,7 +71,7 @@ absl::StatusOr<bool> StoreExport::Step(bolt::Writer& out) {
   }
   CAIRN_RETURN_IF_ERROR(cursor.status());
   pass_.phase = in_leases ? Phase::kChanges : Phase::kBegin;
-  CAIRN_RETURN_IF_ERROR(in_leases ? out.EndBucket(etcd::kLeaseBucket) : Finish(out));
+  CAIRN_RETURN_IF_ERROR(in_leases ? out.EndBucket(kLeaseBucket) : Finish(out));
   return !in_leases;
 }
 
@@ -80,7 +80,7 @@ absl::Status StoreExport::Begin(bolt::Writer& out) {
   leases_->Seek(schema::LeaseRows().lower);
   changes_->Seek("");
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, schema::ReadAuth(*kv_));
-  CAIRN_RETURN_IF_ERROR(etcd::WriteAuthBuckets(auth, out));
+  CAIRN_RETURN_IF_ERROR(WriteAuthBuckets(auth, out));
   return ExportMeta(compacted_, out);
 }
 
@@ -88,7 +88,7 @@ absl::Status StoreExport::WriteLease(bolt::Writer& out) const {
   CAIRN_ASSIGN_OR_RETURN(const schema::DecodedLease named,
                          schema::DecodeLease(leases_->key(), leases_->value()));
   // No remaining time: an etcd without lease checkpoints would renew the lease by that instead of its TTL.
-  const etcd::Row row = etcd::EncodeLease({.id = named.id, .ttl_seconds = named.lease.ttl_seconds});
+  const Row row = EncodeLease({.id = named.id, .ttl_seconds = named.lease.ttl_seconds});
   return out.Put(row.key, row.value);
 }
 
@@ -97,7 +97,7 @@ absl::Status StoreExport::WriteChange(bolt::Writer& out) {
   CAIRN_ASSIGN_OR_RETURN(const schema::Change stored, schema::DecodeChange(changes_->value()));
   const std::optional<KeyValueView> kv = DecodeKeyValue(stored.record);
   if (!kv) return absl::DataLossError(fmt::format("store: record {}.{} is damaged", id.main.value(), id.sub));
-  const etcd::Change change{.id = id, .deletion = stored.deletion, .kv = *kv};
+  const Change change{.id = id, .deletion = stored.deletion, .kv = *kv};
   const std::size_t position = pass_.records++;
   if (id.main < compacted_) {
     if (position == survives_.size()) {
@@ -107,12 +107,12 @@ absl::Status StoreExport::WriteChange(bolt::Writer& out) {
     if (!survives_[position]) return absl::OkStatus();
   }
   pass_.last = id.main;
-  const etcd::Row row = etcd::EncodeChange(change);
+  const Row row = EncodeChange(change);
   return out.Put(row.key, row.value);
 }
 
 // The store removes compacted records in the background, so some may still be there.
-absl::StatusOr<bool> StoreExport::SurvivesCompaction(const etcd::Change& change) const {
+absl::StatusOr<bool> StoreExport::SurvivesCompaction(const Change& change) const {
   if (change.deletion || std::ranges::binary_search(replaced_, change.id)) return false;
   if (change.id.main > watermark_) return true;
   const RevisionId at = schema::EndOf(compacted_);
@@ -127,8 +127,8 @@ absl::StatusOr<bool> StoreExport::SurvivesCompaction(const etcd::Change& change)
 absl::Status StoreExport::Finish(bolt::Writer& out) const {
   // etcd's tools take the last row for the revision. After a bump, this is the placeholder that they write.
   if (pass_.last < state_.revision)
-    CAIRN_RETURN_IF_ERROR(out.Put(etcd::EncodeRevision({.main = state_.revision}), {}));
-  CAIRN_RETURN_IF_ERROR(out.EndBucket(etcd::kKeyBucket));
+    CAIRN_RETURN_IF_ERROR(out.Put(EncodeRevision({.main = state_.revision}), {}));
+  CAIRN_RETURN_IF_ERROR(out.EndBucket(kKeyBucket));
   for (const char* empty : {"alarm", "cluster", "members", "members_removed"})
     CAIRN_RETURN_IF_ERROR(out.EndBucket(empty));
   return out.Finish();
@@ -146,4 +146,4 @@ absl::Status ExportStore(const View& view, bolt::Writer& out, const Progress& pr
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

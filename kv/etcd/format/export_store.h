@@ -14,7 +14,7 @@
 #include "kv/store/schema/schema.h"
 #include "kv/store/view.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 
 // Writes a store as a complete etcd database, without members, in short steps. It only reads the store's
 // rows, so it works on a checkpoint. One thread.
@@ -44,7 +44,7 @@ class StoreExport {
   absl::Status WriteLease(bolt::Writer& out) const;
   absl::Status WriteChange(bolt::Writer& out);
   absl::Status Finish(bolt::Writer& out) const;
-  [[nodiscard]] absl::StatusOr<bool> SurvivesCompaction(const etcd::Change& change) const;
+  [[nodiscard]] absl::StatusOr<bool> SurvivesCompaction(const Change& change) const;
 
   OrderedKv* kv_;
   schema::State state_;
@@ -62,4 +62,4 @@ class StoreExport {
 // Runs a StoreExport to its end. REQUIRES: nothing writes to the store.
 absl::Status ExportStore(const View& view, bolt::Writer& out, const Progress& progress);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

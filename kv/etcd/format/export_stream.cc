@@ -13,12 +13,12 @@
 #include "kv/recovery/backup/sha256.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
 // A bbolt file begins with its size and root page, which are known last. So the export runs twice: the first
 // pass keeps only the leading pages, and the second yields the others in order.
-class ExportStream final : public BackupStream {
+class ExportStream final : public recovery::BackupStream {
  public:
   ExportStream(std::unique_ptr<StoreImage> image, std::shared_ptr<OrderedKv> kv, StoreExport store)
       : image_(std::move(image)), kv_(std::move(kv)), store_(std::move(store)) {
@@ -31,7 +31,7 @@ class ExportStream final : public BackupStream {
     if (!finished) return false;
     announced_head_ = head_;
     piece_ = head_;
-    etcd::SetBackupLabel(piece_, etcd::BackupLabel{.keys = store_.state().live_keys});
+    SetBackupLabel(piece_, BackupLabel{.keys = store_.state().live_keys});
     BeginPass();
     return true;
   }
@@ -69,15 +69,15 @@ class ExportStream final : public BackupStream {
   std::string piece_;
   std::uint64_t bytes_ = 0;
   bool finished_ = false;  // The second pass.
-  Sha256 digest_;
+  recovery::Sha256 digest_;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image) {
+absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image) {
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<OrderedKv> kv, image->Open());
   CAIRN_ASSIGN_OR_RETURN(StoreExport store, StoreExport::Open(*kv));
   return std::make_unique<ExportStream>(std::move(image), std::move(kv), std::move(store));
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -7,9 +7,9 @@
 #include "kv/recovery/backup/backup_stream.h"
 #include "kv/store/directory/store_directory.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 
 // Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk.
-absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
+absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -9,7 +9,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
 constexpr std::string_view kIndexStep = "indexing keys";
@@ -95,4 +95,4 @@ absl::StatusOr<ImportIndex::Replaced> ImportIndex::TakeReplaced(RevisionId id) {
   return replaced;
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -15,7 +15,7 @@
 #include "kv/store/range/sorted_runs.h"
 #include "kv/store/schema/schema.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 
 // Builds the key index of an import, and finds the version that each change replaced. It sorts on disk,
 // because a lookup for each change would get slower as the index grows. Call the methods in their order here.
@@ -46,4 +46,4 @@ class ImportIndex {
   VersionInfo last_;      // The version written last.
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -17,7 +17,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
 constexpr std::size_t kImportBatchBytes = 1 << 20;
@@ -33,18 +33,17 @@ class Importer {
         index_(generation_->store().scratch, generation_->options().key_index_bytes / kSortsPerKeyTable) {}
 
   // Reads the changes twice, because a record names the version that it replaced. Returns the revision.
-  absl::StatusOr<Revision> AddChanges(etcd::Snapshot& source) {
+  absl::StatusOr<Revision> AddChanges(Snapshot& source) {
     CAIRN_RETURN_IF_ERROR(
-        source.ScanChanges([this](const etcd::Change& change) { return AddVersion(change); }).status());
+        source.ScanChanges([this](const Change& change) { return AddVersion(change); }).status());
     const auto add_live = [this](std::string_view key, const VersionInfo& version) {
       return AddLiveKey(key, version);
     };
     CAIRN_RETURN_IF_ERROR(index_.Write(generation_->kv(), add_live, source.progress()));
-    return source.ScanChanges([this](const etcd::Change& change) { return AddRecord(change); },
-                              "writing keys");
+    return source.ScanChanges([this](const Change& change) { return AddRecord(change); }, "writing keys");
   }
 
-  absl::Status Add(const etcd::Lease& source) {
+  absl::Status Add(const LeaseRow& source) {
     const std::int64_t seconds = source.remaining_seconds > 0 ? source.remaining_seconds : source.ttl_seconds;
     // Cluster time starts at 0.
     const Lease lease{.ttl_seconds = source.ttl_seconds,
@@ -62,7 +61,7 @@ class Importer {
   }
 
   // The store's compactor later removes obsolete records below `compacted`.
-  absl::StatusOr<RestoredContents> Finish(Revision revision, Revision compacted) {
+  absl::StatusOr<recovery::RestoredContents> Finish(Revision revision, Revision compacted) {
     CAIRN_ASSERT(compacted <= revision, "compacted={} revision={}", compacted.value(), revision.value());
     state_.revision = revision;
     // Not index 0: a member that joins later must need a snapshot, since no log entry holds this data.
@@ -74,13 +73,13 @@ class Importer {
     batch_->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(revision));
     CAIRN_RETURN_IF_ERROR(Write());
     CAIRN_RETURN_IF_ERROR(generation_->kv().FlushAll());
-    return RestoredContents{
+    return recovery::RestoredContents{
         .store = {.meta = SnapshotMetaOf(state_, *generation_->members()), .revision = revision},
         .checksum = checksum_};
   }
 
  private:
-  absl::Status AddVersion(const etcd::Change& change) {
+  absl::Status AddVersion(const Change& change) {
     const KeyValueView& kv = change.kv;
     row_.clear();
     AppendKeyValue(row_, kv);
@@ -100,7 +99,7 @@ class Importer {
     return WriteIfFull();
   }
 
-  absl::Status AddRecord(const etcd::Change& change) {
+  absl::Status AddRecord(const Change& change) {
     CAIRN_ASSIGN_OR_RETURN(const ImportIndex::Replaced replaced, index_.TakeReplaced(change.id));
     row_ = schema::ChangeHead(change.deletion ? schema::ChangeKind::kDeletion : schema::ChangeKind::kPut,
                               replaced.id);
@@ -139,20 +138,20 @@ class Importer {
 
 }  // namespace
 
-absl::StatusOr<RestoredContents> ImportStore(etcd::Snapshot& source, const std::string& directory,
-                                             const RestoreOptions& options,
-                                             const StoreOptions& store_options) {
+absl::StatusOr<recovery::RestoredContents> ImportStore(Snapshot& source, const std::string& directory,
+                                                       const recovery::RestoreOptions& options,
+                                                       const StoreOptions& store_options) {
   DiskStoreDirectory store_directory(directory, store_options);
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, store_directory.OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(auto generation,
                          Generation::Open(std::move(opened), store_options, &options.members));
   Importer importer(std::move(generation));
-  CAIRN_ASSIGN_OR_RETURN(const auth::State auth, etcd::ReadAuthBuckets(source));
+  CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(source));
   importer.Add(auth);
-  CAIRN_RETURN_IF_ERROR(source.ScanLeases([&](const etcd::Lease& lease) { return importer.Add(lease); }));
+  CAIRN_RETURN_IF_ERROR(source.ScanLeases([&](const LeaseRow& lease) { return importer.Add(lease); }));
   CAIRN_ASSIGN_OR_RETURN(const Revision current, importer.AddChanges(source));
-  CAIRN_ASSIGN_OR_RETURN(const Revision raised, RaiseRevision(current, options.revision_bump));
+  CAIRN_ASSIGN_OR_RETURN(const Revision raised, recovery::RaiseRevision(current, options.revision_bump));
   return importer.Finish(raised, raised > current ? raised : source.compacted());
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

@@ -8,13 +8,13 @@
 #include "kv/recovery/backup/restore_store.h"
 #include "kv/store/options.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 
 // RestoreStore() for etcd's data. Equal sources and options give stores with equal state digests and
 // checksums, whatever the page layout. Durable when OK is returned; otherwise `directory` must be discarded.
 // REQUIRES: it holds no store.
-absl::StatusOr<RestoredContents> ImportStore(etcd::Snapshot& source, const std::string& directory,
-                                             const RestoreOptions& options,
-                                             const StoreOptions& store_options = {});
+absl::StatusOr<recovery::RestoredContents> ImportStore(Snapshot& source, const std::string& directory,
+                                                       const recovery::RestoreOptions& options,
+                                                       const StoreOptions& store_options = {});
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd

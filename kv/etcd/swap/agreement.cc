@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 // An accepted store may have been chosen, so it outranks every log.
@@ -35,14 +35,14 @@ bool IsBestProposer(const State& own, const std::vector<State>& states) {
 
 }  // namespace
 
-bool IsQuorum(const kv::v1::StoreOrigin& origin, absl::FunctionRef<bool(std::uint64_t)> counts) {
+bool IsQuorum(const v1::StoreOrigin& origin, absl::FunctionRef<bool(std::uint64_t)> counts) {
   return !origin.quorum().empty() &&
          std::all_of(origin.quorum().begin(), origin.quorum().end(), [&](const auto& voters) {
            return 2 * std::count_if(voters.ids().begin(), voters.ids().end(), counts) > voters.ids_size();
          });
 }
 
-bool MayAccept(const State& own, const kv::v1::StoreOrigin& origin) {
+bool MayAccept(const State& own, const v1::StoreOrigin& origin) {
   return BallotOf(origin) >= PromisedBy(own) && BallotOf(origin) > BallotOf(own.origin());
 }
 
@@ -69,4 +69,4 @@ Agreement::Action Agreement::Next(const State& own, std::vector<State> present) 
   return {};
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

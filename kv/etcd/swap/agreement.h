@@ -9,15 +9,15 @@
 
 #include "cairn/conversion.pb.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 using Ballot = std::pair<std::uint64_t, std::uint64_t>;  // Round and proposer.
-using State = kv::v1::ConversionState;
+using State = v1::ConversionState;
 
 inline Ballot PromisedBy(const State& state) {
   return {state.promised().round(), state.promised().proposer()};
 }
-inline Ballot BallotOf(const kv::v1::StoreOrigin& origin) {
+inline Ballot BallotOf(const v1::StoreOrigin& origin) {
   return {origin.ballot().round(), origin.ballot().proposer()};
 }
 inline void SetPromised(const Ballot& ballot, State& state) {
@@ -26,10 +26,10 @@ inline void SetPromised(const Ballot& ballot, State& state) {
 }
 
 // Whether the members that count are a majority of each set of voters.
-bool IsQuorum(const kv::v1::StoreOrigin& origin, absl::FunctionRef<bool(std::uint64_t)> counts);
+bool IsQuorum(const v1::StoreOrigin& origin, absl::FunctionRef<bool(std::uint64_t)> counts);
 
 // Whether a member may replace its store with one of this origin.
-bool MayAccept(const State& own, const kv::v1::StoreOrigin& origin);
+bool MayAccept(const State& own, const v1::StoreOrigin& origin);
 
 // Single-decree Paxos whose value is a converted store (docs/adr/0029-conversion-in-place.md). It does no
 // I/O. The caller makes each action durable before it shows the new state to peers.
@@ -56,4 +56,4 @@ class Agreement {
   std::map<std::uint64_t, Ballot> accepted_;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

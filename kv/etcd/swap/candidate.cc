@@ -9,11 +9,11 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-absl::StatusOr<kv::v1::DataSummary> BuildFromOwnLog(const ConvertedStore& store, EtcdFiles& etcd,
-                                                    const Settings& settings, const kv::Progress& progress) {
+absl::StatusOr<v1::DataSummary> BuildFromOwnLog(const ConvertedStore& store, EtcdFiles& etcd,
+                                                const Settings& settings, const Progress& progress) {
   LogInfo("importing etcd's database",
           {{"step", "import"}, {"bytes", fmt::to_string(etcd.database.file().bytes())}});
   const std::uint64_t imported = etcd.database.consistent_index();
@@ -29,25 +29,25 @@ absl::StatusOr<kv::v1::DataSummary> BuildFromOwnLog(const ConvertedStore& store,
 
 }  // namespace
 
-absl::StatusOr<kv::v1::DataSummary> BuildCandidate(const ConvertedStore& store, EtcdFiles& etcd,
-                                                   const State& proposer, const Peers& peers,
-                                                   const Settings& settings, const kv::Progress& progress) {
+absl::StatusOr<v1::DataSummary> BuildCandidate(const ConvertedStore& store, EtcdFiles& etcd,
+                                               const State& proposer, const Peers& peers,
+                                               const Settings& settings, const Progress& progress) {
   if (proposer.member() == etcd.log.member()) return BuildFromOwnLog(store, etcd, settings, progress);
   const std::uint64_t imported = etcd.database.consistent_index();
   const std::uint64_t last = proposer.origin().last_index();
   // The proposer's log may have replaced the entries that are not known to be committed.
   const std::uint64_t shared = std::max(imported, std::min(etcd.log.commit(), last));
   CAIRN_ASSIGN_OR_RETURN(const Peers::Connection ask, peers.Connect(proposer.member()));
-  kv::v1::ComparisonRequest request;
+  v1::ComparisonRequest request;
   request.set_entries_after(shared);
-  CAIRN_ASSIGN_OR_RETURN(const kv::v1::ComparisonResponse first, ask(request));
+  CAIRN_ASSIGN_OR_RETURN(const v1::ComparisonResponse first, ask(request));
   // The log of a restored cluster starts at index 1, but does not hold the restored data.
   if (first.compacted() || shared == 0) {
-    kv::v1::DataSummary summary;
-    summary.set_outcome(kv::v1::DataSummary::BEHIND);
+    v1::DataSummary summary;
+    summary.set_outcome(v1::DataSummary::BEHIND);
     return summary;
   }
-  CAIRN_ASSIGN_OR_RETURN(const kv::Members members, kv::schema::DecodeMembers(first.members()));
+  CAIRN_ASSIGN_OR_RETURN(const Members members, schema::DecodeMembers(first.members()));
   LogInfo("importing etcd's database, to compare it with the other members'",
           {{"step", "compare"}, {"bytes", fmt::to_string(etcd.database.file().bytes())}});
   const auto scan = [&](EtcdLog::Visit visit) -> absl::Status {
@@ -58,4 +58,4 @@ absl::StatusOr<kv::v1::DataSummary> BuildCandidate(const ConvertedStore& store, 
                      progress);
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

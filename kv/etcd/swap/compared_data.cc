@@ -13,10 +13,10 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-using ItemPage = kv::v1::ComparisonResponse;
+using ItemPage = v1::ComparisonResponse;
 
 constexpr std::string_view kKeyItem = "key ";  // Sorts before the other items.
 constexpr std::size_t kItemPageBytes = 1 << 20;
@@ -24,25 +24,25 @@ constexpr std::size_t kReportedItems = 5;
 constexpr std::size_t kReportedNameBytes = 200;
 
 // etcd may store a permission twice, or one that allows nothing. The replay does neither.
-std::uint64_t HashOfRole(const kv::auth::Role& role) {
+std::uint64_t HashOfRole(const auth::Role& role) {
   std::set<std::uint64_t> grants;
-  for (const kv::auth::Permission& each : role.permissions) {
-    if (!kv::auth::GrantsAccessInEtcd(kv::auth::ToProto(each))) continue;
+  for (const auth::Permission& each : role.permissions) {
+    if (!auth::GrantsAccessInEtcd(auth::ToProto(each))) continue;
     const std::uint64_t range = Checksum(each.range_end.view(), Checksum(each.key.view()));
-    if (each.access != kv::auth::Access::kWrite) grants.insert(Checksum("read", range));
-    if (each.access != kv::auth::Access::kRead) grants.insert(Checksum("write", range));
+    if (each.access != auth::Access::kWrite) grants.insert(Checksum("read", range));
+    if (each.access != auth::Access::kRead) grants.insert(Checksum("write", range));
   }
   std::uint64_t sum = 0;
   for (const std::uint64_t grant : grants) sum += grant;
   return sum;
 }
 
-std::map<std::string, std::uint64_t> ItemsOtherThanKeys(kv::KvDatabase& database) {
-  const std::shared_ptr<const kv::auth::State> auth = database.auth();
+std::map<std::string, std::uint64_t> ItemsOtherThanKeys(KvDatabase& database) {
+  const std::shared_ptr<const auth::State> auth = database.auth();
   std::map<std::string, std::uint64_t> items = {
       {"the revision", static_cast<std::uint64_t>(database.reader().current_revision().value())},
       {"whether auth is enabled", auth->enabled ? 1U : 0U}};
-  for (const kv::LeaseId id : database.reader().Leases()) items[fmt::format("lease {:016x}", id.value())] = 0;
+  for (const LeaseId id : database.reader().Leases()) items[fmt::format("lease {:016x}", id.value())] = 0;
   for (const auto& role : auth->roles.all()) items["role " + role->name] = HashOfRole(*role);
   for (const auto& user : auth->users.all()) {
     std::uint64_t& hash = items["user " + user->name];
@@ -57,16 +57,16 @@ void AddItem(const std::string& name, std::uint64_t hash, ItemPage& page) {
   item.set_hash(hash);
 }
 
-absl::Status AddKeysAfter(const std::string& key, kv::Reader& reader, ItemPage& page) {
+absl::Status AddKeysAfter(const std::string& key, Reader& reader, ItemPage& page) {
   etcdserverpb::RangeRequest request;
   request.set_key(key + '\0');
   request.set_range_end(std::string(1, '\0'));
   CAIRN_ASSIGN_OR_RETURN(const auto cursor, reader.OpenRange(request, {}));
   for (bool last = false; !last && page.items().empty();) {
-    CAIRN_ASSIGN_OR_RETURN(const kv::RangePiece piece, cursor->Next({.bytes = kItemPageBytes}));
+    CAIRN_ASSIGN_OR_RETURN(const RangePiece piece, cursor->Next({.bytes = kItemPageBytes}));
     last = piece.last;
     std::string bytes;
-    for (const kv::Bytes& part : piece.body) bytes += part.view;
+    for (const Bytes& part : piece.body) bytes += part.view;
     etcdserverpb::RangeResponse response;
     if (!response.ParseFromString(bytes)) return absl::DataLossError("a record is malformed");
     for (const auto& each : response.kvs())
@@ -98,23 +98,23 @@ class ItemCursor {
 
 }  // namespace
 
-kv::v1::DataSummary SummarizeData(kv::KvDatabase& database, std::uint64_t sum) {
+v1::DataSummary SummarizeData(KvDatabase& database, std::uint64_t sum) {
   // What remains is the sum over the keys, without reading them again.
-  for (const kv::LeaseId id : database.reader().Leases()) {
-    const std::optional<kv::Lease> lease = database.leases().leases->Find(id);
+  for (const LeaseId id : database.reader().Leases()) {
+    const std::optional<Lease> lease = database.leases().leases->Find(id);
     CAIRN_ASSERT(lease.has_value(), "lease {} ended during the comparison", id.value());
-    sum -= kv::HashOf(id, *lease);
+    sum -= HashOf(id, *lease);
   }
   for (const auto& [name, hash] : ItemsOtherThanKeys(database)) sum += Checksum(name, hash);
-  kv::v1::DataSummary summary;
-  summary.set_outcome(kv::v1::DataSummary::COMPLETE);
+  v1::DataSummary summary;
+  summary.set_outcome(v1::DataSummary::COMPLETE);
   summary.set_digest(sum);
   summary.set_revision(database.reader().current_revision().value());
   summary.set_keys(database.reader().sizes().keys);
   return summary;
 }
 
-absl::StatusOr<ItemPage> ListItems(kv::KvDatabase& database, const std::string& after) {
+absl::StatusOr<ItemPage> ListItems(KvDatabase& database, const std::string& after) {
   ItemPage page;
   if (after.empty() || after.starts_with(kKeyItem)) {
     CAIRN_RETURN_IF_ERROR(
@@ -140,11 +140,11 @@ absl::StatusOr<std::vector<std::string>> FirstDifferences(ItemSource one, ItemSo
     if (a == nullptr && b == nullptr) break;
     const int order = a == nullptr ? 1 : b == nullptr ? -1 : a->name().compare(b->name());
     if (order != 0 || a->hash() != b->hash())
-      names.push_back(kv::EscapeUnprintable((order <= 0 ? a : b)->name().substr(0, kReportedNameBytes)));
+      names.push_back(EscapeUnprintable((order <= 0 ? a : b)->name().substr(0, kReportedNameBytes)));
     if (order <= 0) left.Pop();
     if (order >= 0) right.Pop();
   }
   return names;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -9,10 +9,10 @@
 #include "raft/base/assert.h"
 
 // In `states`, the proposer comes first.
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-using Summary = kv::v1::DataSummary;
+using Summary = v1::DataSummary;
 using VerdictKind = Comparison::Verdict::Kind;
 
 // Names need not be unique.
@@ -180,4 +180,4 @@ Comparison::Verdict Comparison::WithEqualMinority(const std::vector<State>& stat
                           fmt::join(unknown, ", "), own.member(), Describe(own))};
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -7,7 +7,7 @@
 
 #include "kv/etcd/swap/agreement.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // Whether `state` has a summary of its data at the end of the log of `proposer`.
 bool HasSummaryFor(const State& state, const State& proposer);
@@ -44,7 +44,7 @@ class Comparison {
   [[nodiscard]] Verdict WithEqualMinority(const std::vector<State>& states) const;
 
   // By member. Remembered, so that a difference does not end when a member stops.
-  std::map<std::uint64_t, kv::v1::DataSummary> summaries_;
+  std::map<std::uint64_t, v1::DataSummary> summaries_;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -16,19 +16,19 @@
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 // kubeadm's startup probe uses the readiness path, and kills the container after four minutes of failures.
-kv::api::HttpResponse RespondWhileConverting(const kv::api::HttpRequest& request) {
+api::HttpResponse RespondWhileConverting(const api::HttpRequest& request) {
   const bool from_kubelet = request.Header("user-agent").starts_with("kube-probe/") &&
                             (request.path == "/health" || request.path == "/readyz");
   const bool liveness =
       request.path == "/health" && request.QueryValues("serializable") == std::vector<std::string>{"true"};
-  return OfflineProbes::Health(from_kubelet || liveness ? "" : "converting etcd's data directory");
+  return recovery::OfflineProbes::Health(from_kubelet || liveness ? "" : "converting etcd's data directory");
 }
 
-kv::Progress LoggedProgress() {
+Progress LoggedProgress() {
   constexpr absl::Duration kInterval = absl::Seconds(5);
   return [kInterval, next = absl::Now() + kInterval](std::string_view task, std::uint64_t done,
                                                      std::uint64_t total) mutable {
@@ -90,7 +90,7 @@ absl::Status ConvertLocked(const Settings& settings, const Environment& environm
 absl::Status Convert(const Settings& settings, const OpenEnvironment& open_environment,
                      const Layout& layout) {
   LogInfo("found etcd's data directory", {{"step", "inspect"}, {"directory", settings.data_directory}});
-  const auto etcd_lock = kv::etcd::OpenLocked(layout.etcd_database());
+  const auto etcd_lock = OpenLocked(layout.etcd_database());
   if (absl::IsFailedPrecondition(etcd_lock.status())) {
     return absl::FailedPreconditionError(
         fmt::format("etcd is still running on {}; stop all of etcd's members, then start cairnd again",
@@ -101,7 +101,7 @@ absl::Status Convert(const Settings& settings, const OpenEnvironment& open_envir
   CAIRN_RETURN_IF_ERROR(layout.CheckNoRemains());
   if (layout.IsTakenOver()) CAIRN_RETURN_IF_ERROR(layout.TakeOver());
   CAIRN_ASSIGN_OR_RETURN(const Environment environment, open_environment());
-  const OfflineProbes probes(environment.api, RespondWhileConverting);
+  const recovery::OfflineProbes probes(environment.api, RespondWhileConverting);
   absl::Status status = ConvertLocked(settings, environment, layout, *data);
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(fmt::format(
@@ -114,7 +114,7 @@ absl::Status CheckMemberFolder(const Settings& settings) {
   if (absl::Status volume = folder.CheckSameVolume(); !volume.ok()) {
     // An earlier release has put data there. Exiting could discard the container that holds it.
     const auto has = [&](const char* name) { return files::Size(settings.data_directory + "/" + name).ok(); };
-    if (!has("identity") && !has(kv::etcd::kConvertedFile)) return volume;
+    if (!has("identity") && !has(kConvertedFile)) return volume;
     LogWarning(MessageOf(volume));
   }
   return folder.CheckUnchanged();
@@ -146,4 +146,4 @@ absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
   return layout.log();
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

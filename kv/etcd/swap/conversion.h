@@ -5,7 +5,7 @@
 
 #include "kv/etcd/swap/environment.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // Called only if there is something to convert, with the data directory locked.
 using OpenEnvironment = std::function<absl::StatusOr<Environment>()>;
@@ -15,4 +15,4 @@ using OpenEnvironment = std::function<absl::StatusOr<Environment>()>;
 absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
                                              const OpenEnvironment& open_environment);
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -8,29 +8,29 @@
 #include "kv/config/settings.h"
 #include "kv/etcd/swap/inspect.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // A store in `directory` that comes from etcd's files. Each call opens and closes it, and is durable on OK.
 struct ConvertedStore {
   // The entries that follow a database.
   struct Tail {
-    const kv::Members& members;  // After the last.
+    const Members& members;  // After the last.
     std::uint64_t last_index = 0;
     absl::FunctionRef<absl::Status(EtcdLog::Visit)> scan;
   };
 
   // Imports `source` and replays `tail`. REQUIRES: there is no store.
-  absl::StatusOr<kv::v1::DataSummary> Build(kv::etcd::Snapshot& source, const Tail& tail,
-                                            const Settings& settings, const kv::Progress& progress) const;
+  absl::StatusOr<v1::DataSummary> Build(Snapshot& source, const Tail& tail, const Settings& settings,
+                                        const Progress& progress) const;
 
   // FailedPrecondition: it does not come from etcd's files.
-  [[nodiscard]] absl::StatusOr<kv::v1::StoreOrigin> ReadOrigin() const;
-  [[nodiscard]] absl::Status WriteOrigin(const kv::v1::StoreOrigin& origin) const;
+  [[nodiscard]] absl::StatusOr<v1::StoreOrigin> ReadOrigin() const;
+  [[nodiscard]] absl::Status WriteOrigin(const v1::StoreOrigin& origin) const;
   [[nodiscard]] absl::StatusOr<raft::EntryId> ReadApplied() const;
   [[nodiscard]] absl::Status WriteApplied(const raft::EntryId& applied) const;
 
   std::string directory;
-  const kv::DatabaseOptions& options;
+  const DatabaseOptions& options;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -13,18 +13,18 @@
 #include "kv/tls/source.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // The parts of a member's configuration that a conversion uses.
 struct Environment {
   using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
 
-  kv::ApiOptions api;  // For its listen addresses.
-  kv::DatabaseOptions database;
+  ApiOptions api;  // For its listen addresses.
+  DatabaseOptions database;
   std::shared_ptr<tls::Source> peer_tls;  // May be null.
   raft::TlsCredentialsFor peer_credentials;
   std::function<void()> reload_tls;
-  std::function<absl::StatusOr<std::unique_ptr<kv::api::Acceptor>>(AddConnection)> listen_for_peers;
+  std::function<absl::StatusOr<std::unique_ptr<api::Acceptor>>(AddConnection)> listen_for_peers;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

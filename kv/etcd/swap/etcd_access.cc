@@ -9,7 +9,7 @@
 #include "kv/etcd/format/etcd_wal.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 // NOLINTBEGIN(misc-no-recursion): protobuf's parser bounds the depth.
@@ -52,20 +52,19 @@ absl::StatusOr<etcdserverpb::TxnRequest> CheckedOperations(const EtcdRequest& re
 }
 
 // `rights` is null for a sender who may write nothing.
-absl::StatusOr<bool> MayWriteLeasedKeys(const kv::auth::Rights* rights, kv::LeaseId lease,
-                                        kv::KvDatabase& database) {
+absl::StatusOr<bool> MayWriteLeasedKeys(const auth::Rights* rights, LeaseId lease, KvDatabase& database) {
   const auto seek = [&](std::string_view from) { return database.FirstLeasedKey(lease, from); };
-  if (rights != nullptr) return rights->AllowsAll(kv::auth::Access::kWrite, seek);
+  if (rights != nullptr) return rights->AllowsAll(auth::Access::kWrite, seek);
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::string> key, seek(""));
   return !key.has_value();
 }
 
-absl::StatusOr<bool> MayRun(const kv::auth::Rights* rights, const etcdserverpb::TxnRequest& txn,
-                            kv::KvDatabase& database) {
+absl::StatusOr<bool> MayRun(const auth::Rights* rights, const etcdserverpb::TxnRequest& txn,
+                            KvDatabase& database) {
   if (rights == nullptr) return txn.ByteSizeLong() == 0;
-  std::vector<kv::LeaseId> leases;
+  std::vector<LeaseId> leases;
   if (!rights->Allows(txn, leases)) return false;
-  for (const kv::LeaseId lease : leases) {
+  for (const LeaseId lease : leases) {
     CAIRN_ASSIGN_OR_RETURN(const bool allowed, MayWriteLeasedKeys(rights, lease, database));
     if (!allowed) return false;
   }
@@ -73,22 +72,22 @@ absl::StatusOr<bool> MayRun(const kv::auth::Rights* rights, const etcdserverpb::
 }
 
 absl::StatusOr<bool> ReleasePermits(const EtcdRequest& request, std::uint64_t auth_revision, TxnChecks checks,
-                                    kv::KvDatabase& database) {
+                                    KvDatabase& database) {
   using Kind = EtcdRequest::Kind;
-  if (request.kind == Kind::kTxn && database.alarms()->Has(kv::AlarmType::kNoSpace)) {
+  if (request.kind == Kind::kTxn && database.alarms()->Has(AlarmType::kNoSpace)) {
     CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
     if (NeedsSpace(txn, checks)) return false;
   }
-  const std::shared_ptr<const kv::auth::State> auth = database.auth();
+  const std::shared_ptr<const auth::State> auth = database.auth();
   if (!auth->enabled) return true;
-  const auto rights = kv::auth::Rights::Of(*auth, {.user = std::string(request.user)});
+  const auto rights = auth::Rights::Of(*auth, {.user = std::string(request.user)});
   const bool is_root = rights.ok() && rights->unrestricted();
-  const kv::auth::Rights* const current =
+  const auth::Rights* const current =
       rights.ok() && request.auth_revision >= auth_revision ? &*rights : nullptr;
   if (request.kind >= Kind::kAuthEnable && request.kind <= Kind::kRoleRevokePermission) return is_root;
   if (request.kind == Kind::kLeaseRevoke && !is_root) {
-    const auto lease = static_cast<std::int64_t>(kv::etcd::LowFields(request.body).numbers[1]);
-    return MayWriteLeasedKeys(current, kv::LeaseId{lease}, database);
+    const auto lease = static_cast<std::int64_t>(LowFields(request.body).numbers[1]);
+    return MayWriteLeasedKeys(current, LeaseId{lease}, database);
   }
   if (request.kind < Kind::kPut || request.kind > Kind::kTxn) return true;
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
@@ -97,8 +96,7 @@ absl::StatusOr<bool> ReleasePermits(const EtcdRequest& request, std::uint64_t au
 
 }  // namespace
 
-absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules,
-                                 kv::KvDatabase& database) {
+absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules, KvDatabase& database) {
   CAIRN_ASSIGN_OR_RETURN(const bool by_all,
                          ReleasePermits(request, rules.auth_revision, rules.checks.most, database));
   if (by_all) return true;
@@ -112,13 +110,13 @@ absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& 
 }
 
 absl::StatusOr<bool> EachAlarmRejects(const EtcdRequest& request, const AccessRules& rules,
-                                      const kv::Alarms& alarms) {
+                                      const Alarms& alarms) {
   using Kind = EtcdRequest::Kind;
-  if (!alarms.Has(kv::AlarmType::kNoSpace))
+  if (!alarms.Has(AlarmType::kNoSpace))
     return request.kind >= Kind::kPut && request.kind <= Kind::kLeaseRevoke;
   if (request.kind != Kind::kTxn) return request.kind == Kind::kPut || request.kind == Kind::kLeaseGrant;
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, rules.checks.least));
   return NeedsSpace(txn, rules.checks.least);
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

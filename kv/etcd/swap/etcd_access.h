@@ -8,7 +8,7 @@
 #include "kv/etcd/swap/etcd_release.h"
 #include "kv/etcd/swap/etcd_request.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 struct AccessRules {
   std::uint64_t auth_revision = 0;  // etcd's current one.
@@ -18,11 +18,10 @@ struct AccessRules {
 // Whether etcd's applier would permit `request` in the state of `database`. Unlike cairn's, it rejects key
 // operations from an older auth revision, and does not check compactions, alarms and lease grants.
 // For a transaction it includes NOSPACE. FailedPrecondition: the possible releases disagree.
-absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules,
-                                 kv::KvDatabase& database);
+absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules, KvDatabase& database);
 
 // Whether each of the raised alarms on its own makes every possible release reject `request`.
 absl::StatusOr<bool> EachAlarmRejects(const EtcdRequest& request, const AccessRules& rules,
-                                      const kv::Alarms& alarms);
+                                      const Alarms& alarms);
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -10,10 +10,9 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_limit) {
-  using kv::etcd::WalReader;
   EtcdLog log;
   log.snapshot_limit_ = snapshot_limit;
   WalReader reader;
@@ -30,8 +29,8 @@ absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_
   return log;
 }
 
-bool EtcdLog::Add(std::size_t segment, const kv::etcd::WalReader::Record& record) {
-  const kv::etcd::LowFields fields(record.data);
+bool EtcdLog::Add(std::size_t segment, const WalReader::Record& record) {
+  const LowFields fields(record.data);
   const auto located = [&](std::uint64_t index) {
     return Location{.position = {.term = fields.numbers[2], .index = index},
                     .segment = segment,
@@ -39,22 +38,22 @@ bool EtcdLog::Add(std::size_t segment, const kv::etcd::WalReader::Record& record
                     .length = record.length};
   };
   switch (record.type) {
-    case kv::etcd::kMetadataRecord:
+    case kMetadataRecord:
       member_ = fields.numbers[1];
       cluster_ = fields.numbers[2];
       return fields.ok;
-    case kv::etcd::kEntryRecord:
+    case kEntryRecord:
       AddEntry(located(fields.numbers[3]));
       return fields.ok && fields.numbers[1] <= 1;  // etcd does not use joint consensus.
-    case kv::etcd::kStateRecord:
+    case kStateRecord:
       term_ = fields.numbers[1];
       commit_ = fields.numbers[3];
       break;
-    case kv::etcd::kSnapshotRecord:
+    case kSnapshotRecord:
       if (fields.numbers[1] < snapshot_limit_) pending_snapshots_.push_back(located(fields.numbers[1]));
       break;
     default:
-      return record.type == kv::etcd::kCrcRecord;
+      return record.type == kCrcRecord;
   }
   AdoptCommittedSnapshots();
   return fields.ok;
@@ -114,7 +113,7 @@ absl::Status EtcdLog::Scan(std::uint64_t after, std::uint64_t until, Visit visit
         after < snapshot_.index ? covered_[after - readable_after()] : entries_[after - snapshot_.index];
     CAIRN_ASSERT(location.position.index == after + 1, "entry {} after {}", location.position.index, after);
     CAIRN_RETURN_IF_ERROR(segments_[location.segment]->Read(location.offset, location.length, record));
-    const kv::etcd::LowFields entry(kv::etcd::LowFields(record).bytes[3]);
+    const LowFields entry(LowFields(record).bytes[3]);
     const absl::Status status = visit(
         {.index = location.position.index, .changes_members = entry.numbers[1] != 0, .data = entry.bytes[4]});
     if (!status.ok()) return Annotate(status, fmt::format("entry {} of etcd's log", location.position.index));
@@ -122,4 +121,4 @@ absl::Status EtcdLog::Scan(std::uint64_t after, std::uint64_t until, Visit visit
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

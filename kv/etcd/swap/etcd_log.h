@@ -10,7 +10,7 @@
 
 #include "kv/etcd/format/etcd_wal.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // The Raft state in etcd's write-ahead log, as etcd would recover it. Entries stay on disk.
 class EtcdLog {
@@ -27,7 +27,7 @@ class EtcdLog {
     std::string_view data;
   };
   using Visit = absl::FunctionRef<absl::Status(const Entry&)>;
-  using Segments = std::vector<std::unique_ptr<kv::BackupBytesInput>>;
+  using Segments = std::vector<std::unique_ptr<recovery::BackupBytesInput>>;
 
   // `segments` are in order. Only the last may have a torn end. Snapshots from index `snapshot_limit` on are
   // ignored.
@@ -56,7 +56,7 @@ class EtcdLog {
     std::uint64_t length = 0;
   };
 
-  [[nodiscard]] bool Add(std::size_t segment, const kv::etcd::WalReader::Record& record);
+  [[nodiscard]] bool Add(std::size_t segment, const WalReader::Record& record);
   void AddEntry(const Location& entry);
   void KeepCovered(const Location& entry);
   void AdoptCommittedSnapshots();
@@ -74,4 +74,4 @@ class EtcdLog {
   std::deque<Location> covered_;             // Invariant: consecutive, and empty or ending at `snapshot_`.
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

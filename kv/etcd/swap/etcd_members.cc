@@ -12,10 +12,9 @@
 #include "kv/store/crc32c.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-using kv::etcd::LowFields;
 using Json = nlohmann::json;
 
 Json ParseJson(std::string_view text) { return Json::parse(text, nullptr, /*allow_exceptions=*/false); }
@@ -46,15 +45,15 @@ raft::NodeId LeadingHexId(std::string_view text) {
   return raft::NodeId{id};
 }
 
-void SetAttributes(const Json& attributes, kv::MemberInfo& member) {
+void SetAttributes(const Json& attributes, MemberInfo& member) {
   member.name = JsonText(JsonField(attributes, "name"));
   member.client_urls = JsonTexts(JsonField(attributes, "clientURLs"));
 }
 
-kv::MemberInfo MemberFromJson(raft::NodeId id, const Json& json) {
-  kv::MemberInfo member{.id = id,
-                        .peer_urls = JsonTexts(JsonField(json, "peerURLs")),
-                        .learner = JsonField(json, "isLearner") == Json(true)};
+MemberInfo MemberFromJson(raft::NodeId id, const Json& json) {
+  MemberInfo member{.id = id,
+                    .peer_urls = JsonTexts(JsonField(json, "peerURLs")),
+                    .learner = JsonField(json, "isLearner") == Json(true)};
   SetAttributes(json, member);
   return member;
 }
@@ -63,7 +62,7 @@ kv::MemberInfo MemberFromJson(raft::NodeId id, const Json& json) {
 
 absl::Status EtcdMembers::LoadSnapshot(std::string_view file) {
   const LowFields envelope(file);
-  if (!envelope.ok || kv::ExtendCrc32c(0, envelope.bytes[2]) != envelope.numbers[1])
+  if (!envelope.ok || ExtendCrc32c(0, envelope.bytes[2]) != envelope.numbers[1])
     return absl::DataLossError("its checksum does not match");
   const Json store = ParseJson(LowFields(envelope.bytes[2]).bytes[1]);
   const Json& root = JsonField(store, "Root");
@@ -87,17 +86,16 @@ absl::Status EtcdMembers::ApplyChange(std::string_view change, std::size_t max_l
   const std::uint64_t type = fields.numbers[2];
   const raft::NodeId id{fields.numbers[3]};
   const Json context = ParseJson(fields.bytes[4]);
-  if (!fields.ok || type > kv::etcd::kAddLearnerNode ||
-      (type != kv::etcd::kRemoveNode && !context.is_object()))
+  if (!fields.ok || type > kAddLearnerNode || (type != kRemoveNode && !context.is_object()))
     return absl::DataLossError("the membership change is malformed");
-  const kv::Members before = ToMembers();
-  kv::MemberInfo member = MemberFromJson(id, context);
+  const Members before = ToMembers();
+  MemberInfo member = MemberFromJson(id, context);
   const bool exists = members_.contains(id);
   const bool urls_free = std::ranges::none_of(
       member.peer_urls, [&](const std::string& url) { return before.HasPeerUrl(url, id); });
-  if (type == kv::etcd::kRemoveNode) {
+  if (type == kRemoveNode) {
     if (members_.erase(id) != 0) removed_.insert(id);
-  } else if (type == kv::etcd::kUpdateNode) {
+  } else if (type == kUpdateNode) {
     if (exists && urls_free) members_[id].peer_urls = member.peer_urls;
   } else if (JsonField(context, "isPromote") == Json(true)) {
     if (exists) members_[id].learner = false;
@@ -115,7 +113,7 @@ absl::Status EtcdMembers::ApplyRequest(std::string_view entry) {
   const auto member = members_.find(raft::NodeId{fields.numbers[1]});
   if (member == members_.end()) return absl::OkStatus();
   member->second.client_urls.clear();
-  for (kv::wire::Reader attributes(fields.bytes[2]); attributes.Next();) {
+  for (wire::Reader attributes(fields.bytes[2]); attributes.Next();) {
     if (attributes.field() == 1) member->second.name = attributes.bytes();
     if (attributes.field() == 2) member->second.client_urls.emplace_back(attributes.bytes());
   }
@@ -133,8 +131,8 @@ void EtcdMembers::ApplyV2(std::string_view request) {
   if (member != members_.end()) SetAttributes(ParseJson(fields.bytes[4]), member->second);
 }
 
-kv::Members EtcdMembers::ToMembers() const {
-  kv::Members all{.removed = {removed_.begin(), removed_.end()}};
+Members EtcdMembers::ToMembers() const {
+  Members all{.removed = {removed_.begin(), removed_.end()}};
   for (const auto& [id, member] : members_) {
     (member.learner ? all.config.learners : all.config.voters).push_back(id);
     all.members.push_back(member);
@@ -142,4 +140,4 @@ kv::Members EtcdMembers::ToMembers() const {
   return all;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -9,7 +9,7 @@
 
 #include "kv/model/member.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // etcd's membership, rebuilt from its last .snap file and the entries after it. The database's list does not
 // serve: up to 3.5 it may hold the members of a restored snapshot's cluster.
@@ -21,15 +21,15 @@ class EtcdMembers {
   // Applies any other entry, which may publish a member's name and client URLs.
   absl::Status ApplyRequest(std::string_view entry);
 
-  [[nodiscard]] kv::Members ToMembers() const;
+  [[nodiscard]] Members ToMembers() const;
   [[nodiscard]] bool has_v2_keys() const { return has_v2_keys_; }
 
  private:
   void ApplyV2(std::string_view request);
 
-  std::map<raft::NodeId, kv::MemberInfo> members_;
+  std::map<raft::NodeId, MemberInfo> members_;
   std::set<raft::NodeId> removed_;
   bool has_v2_keys_ = false;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

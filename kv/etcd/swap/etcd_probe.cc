@@ -13,7 +13,7 @@
 #include "raft/base/unique_fd.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 constexpr std::chrono::seconds kEtcdProbeTimeout{2};
@@ -80,4 +80,4 @@ bool EtcdRespondsAt(const std::string& peer_url, std::uint64_t cluster, const tl
          std::string::npos;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

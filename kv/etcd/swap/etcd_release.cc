@@ -8,7 +8,7 @@
 #include <climits>
 #include <string>
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 struct ReleaseSeries {
@@ -42,4 +42,4 @@ absl::StatusOr<PossibleChecks> ChecksOfRelease(std::string_view release, std::st
       fmt::format("--previous-etcd-version is '{}'; give a release of 3.4 to 3.7, such as 3.5.16", release));
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // What an etcd release checks before it applies a transaction. Each level includes the earlier ones.
 enum class TxnChecks : std::uint8_t {
@@ -24,4 +24,4 @@ struct PossibleChecks {
 // `release` is from --previous-etcd-version, and `storage_version` from etcd's database. Both may be empty.
 absl::StatusOr<PossibleChecks> ChecksOfRelease(std::string_view release, std::string_view storage_version);
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

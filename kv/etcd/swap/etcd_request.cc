@@ -6,7 +6,7 @@
 #include "kv/etcd/format/etcd_wal.h"
 #include "kv/model/wire.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 constexpr std::uint32_t kRequestHeaderField = 100;
@@ -20,10 +20,10 @@ constexpr auto kFieldsWithoutEffect = std::to_array<std::uint32_t>({
 
 absl::StatusOr<EtcdRequest> EtcdRequest::Decode(std::string_view entry) {
   EtcdRequest request;
-  kv::wire::Reader reader(entry);
+  wire::Reader reader(entry);
   while (reader.Next()) {
     if (reader.field() == kRequestHeaderField) {
-      const kv::etcd::LowFields header(reader.bytes());
+      const LowFields header(reader.bytes());
       request.user = header.bytes[2];
       request.auth_revision = header.numbers[3];
     } else if (std::ranges::count(kFieldsWithoutEffect, reader.field()) == 0) {
@@ -39,4 +39,4 @@ absl::StatusOr<EtcdRequest> EtcdRequest::Decode(std::string_view entry) {
   return request;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // etcd's InternalRaftRequest. Points into the entry.
 struct EtcdRequest {
@@ -43,4 +43,4 @@ struct EtcdRequest {
   std::uint64_t auth_revision = 0;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -13,7 +13,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory,
@@ -29,17 +29,17 @@ absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory,
         fmt::format("{} holds no readable write-ahead log; give the --wal-dir that etcd had", directory));
   EtcdLog::Segments segments;
   for (const std::string& path : paths) {
-    CAIRN_ASSIGN_OR_RETURN(segments.emplace_back(), kv::OpenBackupFile(path));
+    CAIRN_ASSIGN_OR_RETURN(segments.emplace_back(), recovery::OpenBackupFile(path));
   }
   return EtcdLog::Read(std::move(segments), snapshot_limit);
 }
 
 // A snapshot from the leader waits in INDEX.snap.db until etcd applies it.
-absl::StatusOr<kv::etcd::Snapshot> OpenDatabaseAt(const std::string& directory, std::uint64_t index,
-                                                  const kv::Progress& progress) {
+absl::StatusOr<Snapshot> OpenDatabaseAt(const std::string& directory, std::uint64_t index,
+                                        const Progress& progress) {
   for (const std::string& path : {directory + "/db", fmt::format("{}/{:016x}.snap.db", directory, index)}) {
     if (!files::Size(path).ok()) continue;
-    auto database = kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, progress);
+    auto database = OpenSource(path, recovery::BackupDigest::kOptional, progress);
     if (!database.ok() || database->consistent_index() >= index) return database;
   }
   return absl::DataLossError(fmt::format(
@@ -47,9 +47,9 @@ absl::StatusOr<kv::etcd::Snapshot> OpenDatabaseAt(const std::string& directory, 
 }
 
 // The IDs, in hexadecimal, of the members that etcd has ever accepted.
-absl::StatusOr<std::set<std::string>> AcceptedMembers(kv::etcd::Snapshot& database) {
+absl::StatusOr<std::set<std::string>> AcceptedMembers(Snapshot& database) {
   std::set<std::string> ids;
-  for (const std::string_view bucket : {kv::etcd::kMembersBucket, std::string_view("members_removed")}) {
+  for (const std::string_view bucket : {kMembersBucket, std::string_view("members_removed")}) {
     CAIRN_RETURN_IF_ERROR(database.file().Scan(bucket, [&](std::string_view id, std::string_view /*member*/) {
       ids.emplace(id);
       return absl::OkStatus();
@@ -83,13 +83,13 @@ absl::StatusOr<EtcdMembers> ReadNewestSnapFile(const std::string& directory, con
 
 absl::Status RebuildMembers(EtcdMembers members, std::size_t max_learners, EtcdFiles& etcd) {
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> accepted, AcceptedMembers(etcd.database));
-  std::optional<kv::Members> previous;
+  std::optional<Members> previous;
   CAIRN_RETURN_IF_ERROR(etcd.log.ScanAfter(0, [&](const EtcdLog::Entry& entry) {
     if (!entry.changes_members) return members.ApplyRequest(entry.data);
     // A leader appends a change only after it has applied the previous one.
     if (entry.index > etcd.committed()) previous = members.ToMembers();
     // The limit may have been higher then.
-    const bool known = accepted.contains(fmt::format("{:x}", kv::etcd::LowFields(entry.data).numbers[3]));
+    const bool known = accepted.contains(fmt::format("{:x}", LowFields(entry.data).numbers[3]));
     return members.ApplyChange(entry.data, known ? SIZE_MAX : max_learners);
   }));
   etcd.members = members.ToMembers();
@@ -103,29 +103,28 @@ absl::Status RebuildMembers(EtcdMembers members, std::size_t max_learners, EtcdF
 
 absl::StatusOr<EtcdFiles> EtcdFiles::Inspect(const std::string& data_directory,
                                              const std::string& wal_directory, std::size_t max_learners,
-                                             const kv::Progress& progress) {
+                                             const Progress& progress) {
   const std::string snapshots = data_directory + "/member/snap";
   CAIRN_ASSIGN_OR_RETURN(EtcdLog wal, ReadWalDirectory(wal_directory));
-  CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot opened,
-                         OpenDatabaseAt(snapshots, wal.snapshot().index, progress));
+  CAIRN_ASSIGN_OR_RETURN(Snapshot opened, OpenDatabaseAt(snapshots, wal.snapshot().index, progress));
   CAIRN_ASSIGN_OR_RETURN(EtcdMembers initial, ReadNewestSnapFile(snapshots, wal_directory, wal));
   EtcdFiles etcd{.log = std::move(wal), .database = std::move(opened)};
   CAIRN_RETURN_IF_ERROR(RebuildMembers(std::move(initial), max_learners, etcd));
   return etcd;
 }
 
-kv::v1::ConversionState EtcdFiles::InitialState() const {
-  kv::v1::ConversionState state;
+v1::ConversionState EtcdFiles::InitialState() const {
+  v1::ConversionState state;
   state.set_member(log.member());
   state.set_term(std::max(log.term(), log.last().term));
-  kv::v1::StoreOrigin& origin = *state.mutable_origin();
+  v1::StoreOrigin& origin = *state.mutable_origin();
   origin.set_last_term(log.last().term);
   origin.set_last_index(log.last().index);
   origin.set_applied_index(std::max(log.last().index, committed()));
-  for (const kv::Members* const each : {&members, &committed_members}) {
+  for (const Members* const each : {&members, &committed_members}) {
     auto& voters = *origin.add_quorum();
     for (const raft::NodeId id : each->config.voters) voters.add_ids(id.value());
-    for (const kv::MemberInfo& member : each->members) {
+    for (const MemberInfo& member : each->members) {
       auto& peer = *state.add_peers();
       peer.set_id(member.id.value());
       peer.set_name(member.name);
@@ -136,4 +135,4 @@ kv::v1::ConversionState EtcdFiles::InitialState() const {
   return state;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

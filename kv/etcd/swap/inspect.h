@@ -9,26 +9,26 @@
 #include "kv/etcd/swap/etcd_log.h"
 #include "kv/model/member.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // What a stopped etcd member has on disk.
 struct EtcdFiles {
   // `max_learners` is etcd's limit. `progress` is for the later import.
   static absl::StatusOr<EtcdFiles> Inspect(const std::string& data_directory,
                                            const std::string& wal_directory, std::size_t max_learners,
-                                           const kv::Progress& progress);
+                                           const Progress& progress);
 
   // The highest index that this member knows to be committed.
   [[nodiscard]] std::uint64_t committed() const {
     return std::max(log.commit(), database.consistent_index());
   }
   // The state in which this member enters the agreement.
-  [[nodiscard]] kv::v1::ConversionState InitialState() const;
+  [[nodiscard]] v1::ConversionState InitialState() const;
 
   EtcdLog log;
-  kv::etcd::Snapshot database;
-  kv::Members members = {};            // After the last entry.
-  kv::Members committed_members = {};  // Without the last change, unless that is known to be committed.
+  Snapshot database;
+  Members members = {};            // After the last entry.
+  Members committed_members = {};  // Without the last change, unless that is known to be committed.
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

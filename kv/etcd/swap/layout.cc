@@ -17,7 +17,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 constexpr char kPromiseFile[] = "promise";
@@ -87,7 +87,7 @@ Layout::Layout(const Settings& settings)
 bool Layout::NeedsConversion() const {
   return !PathExists(data_ + "/identity") && (HasEtcdFiles() || IsTakenOver());
 }
-bool Layout::IsTakenOver() const { return PathExists(data_ + "/" + kv::etcd::kConvertedFile); }
+bool Layout::IsTakenOver() const { return PathExists(data_ + "/" + kConvertedFile); }
 bool Layout::HasEtcdFiles() const { return MemberFolder(data_).HasEtcdDatabase(); }
 bool Layout::HasChosenStore() const { return LockedDirectory::HasContent(chosen_store()); }
 
@@ -108,7 +108,7 @@ std::string Layout::HowToGoBack() const {
       "{}/{{store,identity,members,peers,damaged,repairs,reserve,converting,{},{},member/{}}}` in bash on "
       "each, and "
       "start etcd; writes made on cairn are lost",
-      ShellQuoted(log_), ShellQuoted(data_), kv::etcd::kConvertedFile, kEtcdGuardFile, kSwapMarkerFile);
+      ShellQuoted(log_), ShellQuoted(data_), kConvertedFile, kEtcdGuardFile, kSwapMarkerFile);
 }
 
 std::string Layout::HowToDeleteEtcdFiles() const {
@@ -145,7 +145,7 @@ absl::Status Layout::CheckEtcdFilesCurrent() const {
 absl::Status Layout::CheckEtcdFilesUnchanged() const {
   if (!HasEtcdFiles()) return absl::OkStatus();
   std::uint64_t recorded = 0;
-  CAIRN_RETURN_IF_ERROR(ReadFields(data_, kv::etcd::kConvertedFile, {{"database", &recorded}}));
+  CAIRN_RETURN_IF_ERROR(ReadFields(data_, kConvertedFile, {{"database", &recorded}}));
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t current, DatabaseFingerprint(etcd_database()));
   if (current == recorded && !SwapMarker(data_).ShowsReplacement()) return absl::OkStatus();
   const std::string cause = current == recorded
@@ -170,8 +170,7 @@ absl::Status Layout::TakeOver() const {
     CAIRN_RETURN_IF_ERROR(files::MakeDirectory(work()));
     CAIRN_RETURN_IF_ERROR(files::Sync(data_));
     CAIRN_ASSIGN_OR_RETURN(const std::uint64_t fingerprint, DatabaseFingerprint(etcd_database()));
-    CAIRN_RETURN_IF_ERROR(
-        WriteFields(data_, kv::etcd::kConvertedFile, fmt::format("database {:016x}\n", fingerprint)));
+    CAIRN_RETURN_IF_ERROR(WriteFields(data_, kConvertedFile, fmt::format("database {:016x}\n", fingerprint)));
   }
   if (PathExists(data_ + "/" + kEtcdGuardFile)) return absl::OkStatus();
   // Without etcd's files, the way back would delete the only copy of the data.
@@ -216,7 +215,7 @@ absl::Status Layout::Finish(const LockedDirectory& data, const Identity& identit
                             const raft::EntryId& applied) const {
   files::RemoveTree(log_);  // Of an interrupted call.
   CAIRN_ASSIGN_OR_RETURN(const auto directory, LockedDirectory::Open(log_, "--wal-dir"));
-  CAIRN_RETURN_IF_ERROR(CreateLogAt(log_, applied));
+  CAIRN_RETURN_IF_ERROR(recovery::CreateLogAt(log_, applied));
   const OwnerRecord owner{.identity = identity, .complete = true};
   CAIRN_RETURN_IF_ERROR(directory->WriteOwner(owner));
   return data.WriteOwner(owner);
@@ -229,4 +228,4 @@ absl::Status Layout::RemoveWorkFiles() const {
   return files::Sync(data_);
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -9,7 +9,7 @@
 #include "kv/datadir/locked_directory.h"
 #include "kv/etcd/swap/agreement.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // The files that a conversion adds to etcd's data directory (docs/formats/data-directory.md).
 // Changes are durable when OK is returned.
@@ -60,4 +60,4 @@ class Layout {
   std::string log_;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

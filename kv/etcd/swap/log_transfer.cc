@@ -7,7 +7,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 constexpr std::size_t kLogPageBytes = 1 << 20;
@@ -16,9 +16,8 @@ constexpr std::size_t kLargestEntryBytes = std::size_t{2} << 30;  // Protobuf's 
 
 }  // namespace
 
-absl::StatusOr<kv::v1::ComparisonResponse> ReadLogPage(const EtcdLog& log,
-                                                       const kv::v1::ComparisonRequest& request) {
-  kv::v1::ComparisonResponse page;
+absl::StatusOr<v1::ComparisonResponse> ReadLogPage(const EtcdLog& log, const v1::ComparisonRequest& request) {
+  v1::ComparisonResponse page;
   page.set_compacted(request.entries_after() < log.readable_after());
   if (page.compacted()) return page;
   std::size_t space = kLogPageBytes;
@@ -39,10 +38,10 @@ absl::StatusOr<kv::v1::ComparisonResponse> ReadLogPage(const EtcdLog& log,
 absl::Status ScanPeerLog(AskPeer ask, std::uint64_t after, std::uint64_t last, EtcdLog::Visit visit) {
   std::string data;
   while (after < last) {
-    kv::v1::ComparisonRequest request;
+    v1::ComparisonRequest request;
     request.set_entries_after(after);
     request.set_offset(data.size());
-    CAIRN_ASSIGN_OR_RETURN(const kv::v1::ComparisonResponse page, ask(request));
+    CAIRN_ASSIGN_OR_RETURN(const v1::ComparisonResponse page, ask(request));
     for (int i = 0; i < page.entries_size() && after < last; ++i) {
       data += page.entries(i);
       if (page.continues() && i + 1 == page.entries_size()) break;
@@ -57,4 +56,4 @@ absl::Status ScanPeerLog(AskPeer ask, std::uint64_t after, std::uint64_t last, E
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

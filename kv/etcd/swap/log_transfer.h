@@ -9,16 +9,14 @@
 #include "kv/etcd/swap/etcd_log.h"
 
 // Sends the end of etcd's log to a member that lacks it, in pages of bounded size.
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // Sets `compacted` if `log` does not reach back to the requested entry.
-absl::StatusOr<kv::v1::ComparisonResponse> ReadLogPage(const EtcdLog& log,
-                                                       const kv::v1::ComparisonRequest& request);
+absl::StatusOr<v1::ComparisonResponse> ReadLogPage(const EtcdLog& log, const v1::ComparisonRequest& request);
 
-using AskPeer =
-    absl::FunctionRef<absl::StatusOr<kv::v1::ComparisonResponse>(const kv::v1::ComparisonRequest&)>;
+using AskPeer = absl::FunctionRef<absl::StatusOr<v1::ComparisonResponse>(const v1::ComparisonRequest&)>;
 
 // Visits the peer's entries above `after`, up to `last`. A membership change arrives as an empty entry.
 absl::Status ScanPeerLog(AskPeer ask, std::uint64_t after, std::uint64_t last, EtcdLog::Visit visit);
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -13,7 +13,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 constexpr absl::Duration kPollInterval = absl::Milliseconds(100);
@@ -24,7 +24,7 @@ bool EndAtSameEntry(const auto& one, const auto& other) {
   return one.last_term() == other.last_term() && one.last_index() == other.last_index();
 }
 
-kv::v1::DataSummary SummaryFor(const State& proposer, kv::v1::DataSummary summary) {
+v1::DataSummary SummaryFor(const State& proposer, v1::DataSummary summary) {
   summary.set_last_term(proposer.origin().last_term());
   summary.set_last_index(proposer.origin().last_index());
   return summary;
@@ -104,14 +104,14 @@ absl::Status Participant::Propose(const Peers::Poll& poll) {
   CAIRN_ASSERT(state_.promised().proposer() == state_.member(), "ballot of {:x}",
                state_.promised().proposer());
   if (const std::optional<std::string> accepted = deps_.layout.AcceptedStore()) {
-    kv::v1::StoreOrigin origin = state_.origin();
+    v1::StoreOrigin origin = state_.origin();
     *origin.mutable_ballot() = state_.promised();
     WithdrawCandidate();
     files::RemoveTree(deps_.layout.new_store());
     CAIRN_RETURN_IF_ERROR(StoreIn(*accepted).WriteOrigin(origin));
     return OfferAcceptedStore();
   }
-  if (!HasSummaryFor(state_, state_) || state_.summary().outcome() != kv::v1::DataSummary::COMPLETE)
+  if (!HasSummaryFor(state_, state_) || state_.summary().outcome() != v1::DataSummary::COMPLETE)
     return OfferCandidate(state_);
   const Comparison::Verdict verdict = comparison_.Decide(state_, poll.converting);
   if (verdict.kind == Comparison::Verdict::Kind::kTake) return AcceptCandidate(verdict, poll);
@@ -125,14 +125,14 @@ absl::Status Participant::OfferCandidate(const State& proposer) {
   const ConvertedStore store = StoreIn(deps_.layout.new_store());
   WithdrawCandidate();
   files::RemoveTree(store.directory);
-  CAIRN_ASSIGN_OR_RETURN(const kv::v1::DataSummary summary,
+  CAIRN_ASSIGN_OR_RETURN(const v1::DataSummary summary,
                          BuildCandidate(store, deps_.etcd, proposer, peers_, deps_.settings, deps_.progress));
-  if (summary.outcome() == kv::v1::DataSummary::COMPLETE) {
-    kv::v1::StoreOrigin origin = proposer.origin();
+  if (summary.outcome() == v1::DataSummary::COMPLETE) {
+    v1::StoreOrigin origin = proposer.origin();
     CAIRN_ASSERT(BallotOf(origin) == Ballot(), "a peer could take the candidate for an accepted store");
     origin.set_digest(summary.digest());
     CAIRN_RETURN_IF_ERROR(store.WriteOrigin(origin));
-    CAIRN_ASSIGN_OR_RETURN(auto opened, kv::KvDatabase::Open(store.directory, store.options, {}));
+    CAIRN_ASSIGN_OR_RETURN(auto opened, KvDatabase::Open(store.directory, store.options, {}));
     server_.Offer(std::move(opened));
   }
   *state_.mutable_summary() = SummaryFor(proposer, summary);
@@ -165,7 +165,7 @@ void Participant::WithdrawCandidate() {
 absl::Status Participant::AcceptCandidate(const Comparison::Verdict& verdict, const Peers::Poll& poll) {
   if (!verdict.problem.empty())
     LogWarning(verdict.problem, {{"using_data_of", NameOfMember(state_, verdict.member)}});
-  kv::v1::StoreOrigin origin = state_.origin();
+  v1::StoreOrigin origin = state_.origin();
   *origin.mutable_ballot() = state_.promised();
   origin.set_digest(verdict.digest);
   if (verdict.member == state_.member()) {
@@ -200,7 +200,7 @@ void Participant::NoteProblem(const Comparison::Verdict& verdict) {
   if (!ask.ok()) return state_.set_problem(verdict.problem);
   const auto own = [&](const std::string& after) { return server_.ListOfferedItems(after); };
   const auto theirs = [&](const std::string& after) {
-    kv::v1::ComparisonRequest request;
+    v1::ComparisonRequest request;
     request.set_items_after(after);
     return (*ask)(request);
   };
@@ -211,7 +211,7 @@ void Participant::NoteProblem(const Comparison::Verdict& verdict) {
                                             : fmt::format("unknown ({})", MessageOf(names.status()))));
 }
 
-absl::StatusOr<std::optional<kv::v1::StoreOrigin>> Participant::Fetch(std::uint64_t member) {
+absl::StatusOr<std::optional<v1::StoreOrigin>> Participant::Fetch(std::uint64_t member) {
   LogInfo("copying the converted store", {{"step", "import"}, {"from", fmt::format("{:x}", member)}});
   const ConvertedStore store = StoreIn(deps_.layout.new_store());
   if (state_.has_summary()) WithdrawCandidate();
@@ -228,11 +228,11 @@ absl::StatusOr<std::optional<kv::v1::StoreOrigin>> Participant::Fetch(std::uint6
 
 absl::Status Participant::Copy(std::uint64_t member, bool is_chosen) {
   CAIRN_RETURN_IF_ERROR(deps_.layout.TakeOver());
-  const kv::v1::DataSummary own = state_.summary();
+  const v1::DataSummary own = state_.summary();
   CAIRN_ASSIGN_OR_RETURN(const auto fetched, Fetch(member));
   if (!fetched || BallotOf(*fetched) == Ballot()) return absl::OkStatus();
-  const kv::v1::StoreOrigin& origin = *fetched;
-  if (own.outcome() == kv::v1::DataSummary::COMPLETE && EndAtSameEntry(own, origin) && origin.digest() != 0 &&
+  const v1::StoreOrigin& origin = *fetched;
+  if (own.outcome() == v1::DataSummary::COMPLETE && EndAtSameEntry(own, origin) && origin.digest() != 0 &&
       origin.digest() != own.digest())
     LogWarning("etcd's members differ: this member's data is not used, and stays in etcd's files");
   if (is_chosen && !state_.trusted().empty() && PromisedBy(state_) == Ballot())
@@ -257,7 +257,7 @@ absl::Status Participant::OfferAcceptedStore() {
   const std::optional<std::string> accepted = deps_.layout.AcceptedStore();
   if (!accepted) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(*state_.mutable_origin(), StoreIn(*accepted).ReadOrigin());
-  CAIRN_ASSIGN_OR_RETURN(auto store, kv::KvDatabase::Open(*accepted, deps_.environment.database, {}));
+  CAIRN_ASSIGN_OR_RETURN(auto store, KvDatabase::Open(*accepted, deps_.environment.database, {}));
   server_.Offer(std::move(store));
   return absl::OkStatus();
 }
@@ -297,4 +297,4 @@ void Participant::Wait(const Peers::Poll& poll) {
   absl::SleepFor(kPollInterval);
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -9,7 +9,7 @@
 #include "kv/etcd/swap/layout.h"
 #include "kv/etcd/swap/peers.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // Carries out one member's part of the agreement, on its disk and the peer port.
 class Participant {
@@ -20,7 +20,7 @@ class Participant {
     const Layout& layout;
     EtcdFiles& etcd;
     Identity self;
-    kv::Progress progress;
+    Progress progress;
   };
 
   explicit Participant(Dependencies dependencies) : deps_(std::move(dependencies)) {}
@@ -43,7 +43,7 @@ class Participant {
   absl::Status AcceptCandidate(const Comparison::Verdict& verdict, const Peers::Poll& poll);
   void NoteProblem(const Comparison::Verdict& verdict);
   // Replaces the candidate with the store that `member` offers. Nullopt: try again.
-  absl::StatusOr<std::optional<kv::v1::StoreOrigin>> Fetch(std::uint64_t member);
+  absl::StatusOr<std::optional<v1::StoreOrigin>> Fetch(std::uint64_t member);
   absl::Status Copy(std::uint64_t member, bool is_chosen);
   absl::Status OfferAcceptedStore();
   absl::Status Commit();
@@ -60,4 +60,4 @@ class Participant {
   absl::Time next_report_ = absl::InfinitePast();
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

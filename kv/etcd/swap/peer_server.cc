@@ -12,11 +12,11 @@
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 // The quorum may need a member whose removal is in the last entries.
-absl::Status CheckKnownCaller(const kv::Members& members, const kv::v1::RepairRequest& request) {
+absl::Status CheckKnownCaller(const Members& members, const v1::RepairRequest& request) {
   const raft::NodeId caller{request.member()};
   if (members.Find(caller) != nullptr || members.WasRemoved(caller)) return absl::OkStatus();
   return absl::PermissionDeniedError("it does not know this member");
@@ -55,9 +55,9 @@ void PeerServer::Publish(const State& state) {
   state_ = state;
 }
 
-void PeerServer::Offer(std::unique_ptr<kv::KvDatabase> store) {
+void PeerServer::Offer(std::unique_ptr<KvDatabase> store) {
   const absl::MutexLock lock(&store_mu_);
-  snapshots_.emplace(self_.member, kv::repair::kChunkBytes);
+  snapshots_.emplace(self_.member, repair::kChunkBytes);
   store_ = std::move(store);
 }
 
@@ -66,21 +66,21 @@ std::map<std::uint64_t, State> PeerServer::TakeReceived() {
   return std::exchange(received_, {});
 }
 
-grpc::Status PeerServer::Call(grpc::ServerContext* /*context*/, const kv::v1::RepairRequest* request,
-                              kv::v1::RepairResponse* response) {
-  kv::repair::Response result = Serve(*request);
-  if (!result.ok()) return kv::api::ToGrpcStatus(result.status());
+grpc::Status PeerServer::Call(grpc::ServerContext* /*context*/, const v1::RepairRequest* request,
+                              v1::RepairResponse* response) {
+  repair::Response result = Serve(*request);
+  if (!result.ok()) return api::ToGrpcStatus(result.status());
   *response = *std::move(result);
   return grpc::Status::OK;
 }
 
-kv::repair::Response PeerServer::Serve(const kv::v1::RepairRequest& request) {
+repair::Response PeerServer::Serve(const v1::RepairRequest& request) {
   if (request.cluster() != self_.cluster.value())
     return absl::PermissionDeniedError("it belongs to another cluster");
   if (request.has_conversion()) {
     const absl::MutexLock lock(&mu_);
     if (received_.size() < kMaxPeers) received_[request.conversion().member()] = request.conversion();
-    kv::v1::RepairResponse response;
+    v1::RepairResponse response;
     response.mutable_header()->set_member_id(self_.member.value());
     *response.mutable_conversion() = state_;
     return response;
@@ -93,24 +93,24 @@ kv::repair::Response PeerServer::Serve(const kv::v1::RepairRequest& request) {
   return snapshots_->Serve(request, store_->state_machine());
 }
 
-absl::StatusOr<kv::v1::ComparisonResponse> PeerServer::ListOfferedItems(const std::string& after) {
+absl::StatusOr<v1::ComparisonResponse> PeerServer::ListOfferedItems(const std::string& after) {
   const absl::MutexLock lock(&store_mu_);
   if (store_ == nullptr) return absl::UnavailableError("it is converting etcd's files");
   return ListItems(*store_, after);
 }
 
-kv::repair::Response PeerServer::ServeComparison(const kv::v1::RepairRequest& request) {
+repair::Response PeerServer::ServeComparison(const v1::RepairRequest& request) {
   CAIRN_RETURN_IF_ERROR(CheckKnownCaller(etcd_.members, request));
-  kv::v1::RepairResponse response;
+  v1::RepairResponse response;
   response.mutable_header()->set_member_id(self_.member.value());
-  kv::v1::ComparisonResponse& page = *response.mutable_comparison();
+  v1::ComparisonResponse& page = *response.mutable_comparison();
   if (request.comparison().has_items_after()) {
     CAIRN_ASSIGN_OR_RETURN(page, ListOfferedItems(request.comparison().items_after()));
   } else {
     CAIRN_ASSIGN_OR_RETURN(page, ReadLogPage(etcd_.log, request.comparison()));
-    page.set_members(kv::schema::EncodeMembers(etcd_.members));
+    page.set_members(schema::EncodeMembers(etcd_.members));
   }
   return response;
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

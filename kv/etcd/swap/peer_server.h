@@ -15,13 +15,13 @@
 #include "kv/etcd/swap/inspect.h"
 #include "kv/integrity/repair/open_snapshots.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 inline constexpr std::size_t kMaxPeers = 256;
 
 // The peer port of a converting member: exchanges states, and serves etcd's log and the offered store.
 // Thread-safe.
-class PeerServer final : private kv::v1::Repair::Service {
+class PeerServer final : private v1::Repair::Service {
  public:
   PeerServer(const Identity& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}
   ~PeerServer() override;
@@ -29,16 +29,16 @@ class PeerServer final : private kv::v1::Repair::Service {
   absl::Status Start(const Environment& environment);
   void Publish(const State& state);
   // Closes the previous store, which fails the copies in flight. `store` may be null.
-  void Offer(std::unique_ptr<kv::KvDatabase> store);
+  void Offer(std::unique_ptr<KvDatabase> store);
   // The states that peers have sent since the last call, by member.
   std::map<std::uint64_t, State> TakeReceived();
-  absl::StatusOr<kv::v1::ComparisonResponse> ListOfferedItems(const std::string& after);
+  absl::StatusOr<v1::ComparisonResponse> ListOfferedItems(const std::string& after);
 
  private:
-  grpc::Status Call(grpc::ServerContext* context, const kv::v1::RepairRequest* request,
-                    kv::v1::RepairResponse* response) override;
-  kv::repair::Response Serve(const kv::v1::RepairRequest& request);
-  kv::repair::Response ServeComparison(const kv::v1::RepairRequest& request);
+  grpc::Status Call(grpc::ServerContext* context, const v1::RepairRequest* request,
+                    v1::RepairResponse* response) override;
+  repair::Response Serve(const v1::RepairRequest& request);
+  repair::Response ServeComparison(const v1::RepairRequest& request);
 
   const Identity self_;
   const EtcdFiles& etcd_;
@@ -46,11 +46,11 @@ class PeerServer final : private kv::v1::Repair::Service {
   State state_ ABSL_GUARDED_BY(mu_);
   std::map<std::uint64_t, State> received_ ABSL_GUARDED_BY(mu_);
   absl::Mutex store_mu_;  // Held during disk reads.
-  std::unique_ptr<kv::KvDatabase> store_ ABSL_GUARDED_BY(store_mu_);
-  std::optional<kv::repair::OpenSnapshots> snapshots_ ABSL_GUARDED_BY(store_mu_);
+  std::unique_ptr<KvDatabase> store_ ABSL_GUARDED_BY(store_mu_);
+  std::optional<repair::OpenSnapshots> snapshots_ ABSL_GUARDED_BY(store_mu_);
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
   std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<kv::api::Acceptor> listener_;
+  std::unique_ptr<api::Acceptor> listener_;
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

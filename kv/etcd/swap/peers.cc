@@ -15,22 +15,22 @@
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-class ReportedFetch final : public kv::repair::Procedure {
+class ReportedFetch final : public repair::Procedure {
  public:
-  ReportedFetch(kv::repair::SnapshotFetch& fetch, const kv::Progress& progress)
+  ReportedFetch(repair::SnapshotFetch& fetch, const Progress& progress)
       : fetch_(fetch), progress_(progress) {}
 
-  absl::StatusOr<kv::repair::Call> Step(std::span<const kv::repair::Response> responses) override {
+  absl::StatusOr<repair::Call> Step(std::span<const repair::Response> responses) override {
     CAIRN_RETURN_IF_ERROR(progress_("copying", fetch_.received_bytes(), fetch_.total_bytes()));
     return fetch_.Step(responses);
   }
 
  private:
-  kv::repair::SnapshotFetch& fetch_;
-  const kv::Progress& progress_;
+  repair::SnapshotFetch& fetch_;
+  const Progress& progress_;
 };
 
 }  // namespace
@@ -45,8 +45,8 @@ void Peers::Learn(const State& state) {
   }
 }
 
-kv::v1::RepairRequest Peers::NewRequest() const {
-  kv::v1::RepairRequest request;
+v1::RepairRequest Peers::NewRequest() const {
+  v1::RepairRequest request;
   request.set_cluster(self_.cluster.value());
   request.set_member(self_.member.value());
   request.set_incarnation(self_.incarnation.value());
@@ -54,22 +54,22 @@ kv::v1::RepairRequest Peers::NewRequest() const {
 }
 
 void Peers::CallAll(const State& own) {
-  kv::v1::RepairRequest request = NewRequest();
+  v1::RepairRequest request = NewRequest();
   *request.mutable_conversion() = own;
-  std::vector<kv::api::PeerTarget> targets;
+  std::vector<api::PeerTarget> targets;
   for (auto& [url, peer] : peers_) {
     // A new channel has no reconnection back-off.
-    const auto channel = kv::DialMember(url, environment_.peer_credentials);
+    const auto channel = DialMember(url, environment_.peer_credentials);
     if (channel.ok()) {
       targets.push_back({.url = url, .channel = *channel});
     } else {
       peer.response = channel.status();
     }
   }
-  for (auto& result : kv::api::CallPeers<kv::v1::RepairResponse>(targets, kv::repair::kRepairPath, request,
-                                                                 std::chrono::seconds(3))) {
+  for (auto& result :
+       api::CallPeers<v1::RepairResponse>(targets, repair::kRepairPath, request, std::chrono::seconds(3))) {
     Peer& peer = peers_[result.target.url];
-    const kv::v1::RepairResponse& response = result.response;
+    const v1::RepairResponse& response = result.response;
     if (!response.has_header()) {
       peer.response = absl::UnavailableError(result.status.error_message());
     } else if (!response.has_conversion() && !response.removed() && response.index() == 0) {
@@ -128,31 +128,30 @@ absl::StatusOr<std::string> Peers::UrlOf(std::uint64_t member) const {
 }
 
 absl::StatusOr<Peers::Connection> Peers::Connect(std::uint64_t member) const {
-  kv::api::PeerTarget target{.member = member};
+  api::PeerTarget target{.member = member};
   CAIRN_ASSIGN_OR_RETURN(target.url, UrlOf(member));
-  CAIRN_ASSIGN_OR_RETURN(target.channel, kv::DialMember(target.url, environment_.peer_credentials));
-  return Connection(
-      [this, target](const kv::v1::ComparisonRequest& subject) -> absl::StatusOr<kv::v1::ComparisonResponse> {
-        kv::v1::RepairRequest request = NewRequest();
-        *request.mutable_comparison() = subject;
-        auto results = kv::api::CallPeers<kv::v1::RepairResponse>({target}, kv::repair::kRepairPath, request,
-                                                                  std::chrono::seconds(10));
-        if (!results.front().status.ok())
-          return absl::UnavailableError(results.front().status.error_message());
-        return std::move(*results.front().response.mutable_comparison());
-      });
+  CAIRN_ASSIGN_OR_RETURN(target.channel, DialMember(target.url, environment_.peer_credentials));
+  return Connection([this,
+                     target](const v1::ComparisonRequest& subject) -> absl::StatusOr<v1::ComparisonResponse> {
+    v1::RepairRequest request = NewRequest();
+    *request.mutable_comparison() = subject;
+    auto results =
+        api::CallPeers<v1::RepairResponse>({target}, repair::kRepairPath, request, std::chrono::seconds(10));
+    if (!results.front().status.ok()) return absl::UnavailableError(results.front().status.error_message());
+    return std::move(*results.front().response.mutable_comparison());
+  });
 }
 
 absl::Status Peers::CopyStore(std::uint64_t member, const std::string& directory,
-                              const kv::Progress& progress) const {
-  kv::DiskStoreDirectory target(directory, environment_.database.store);
+                              const Progress& progress) const {
+  DiskStoreDirectory target(directory, environment_.database.store);
   CAIRN_RETURN_IF_ERROR(target.OpenForRepair());
-  kv::repair::Source source;
+  repair::Source source;
   CAIRN_ASSIGN_OR_RETURN(source.url, UrlOf(member));
   raft::EntryId reached;
-  kv::repair::SnapshotFetch fetch(source, target, environment_.database.store, reached);
+  repair::SnapshotFetch fetch(source, target, environment_.database.store, reached);
   ReportedFetch reported(fetch, progress);
-  return RunOnPeers(reported, self_, environment_.peer_credentials);
+  return recovery::RunOnPeers(reported, self_, environment_.peer_credentials);
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

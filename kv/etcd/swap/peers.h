@@ -8,7 +8,7 @@
 #include "kv/etcd/swap/peer_server.h"
 #include "kv/model/progress.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // A converting member's calls to the others.
 class Peers {
@@ -20,8 +20,7 @@ class Peers {
   };
 
   // Every failure is Unavailable.
-  using Connection =
-      std::function<absl::StatusOr<kv::v1::ComparisonResponse>(const kv::v1::ComparisonRequest&)>;
+  using Connection = std::function<absl::StatusOr<v1::ComparisonResponse>(const v1::ComparisonRequest&)>;
 
   Peers(const Identity& self, const Environment& environment) : self_(self), environment_(environment) {}
 
@@ -29,18 +28,17 @@ class Peers {
   absl::StatusOr<Poll> Exchange(const State& own, PeerServer& server);
   // Names the members that were missing from the last poll, with the causes.
   [[nodiscard]] std::string DescribeMissing() const;
-  absl::Status CopyStore(std::uint64_t member, const std::string& directory,
-                         const kv::Progress& progress) const;
+  absl::Status CopyStore(std::uint64_t member, const std::string& directory, const Progress& progress) const;
   [[nodiscard]] absl::StatusOr<Connection> Connect(std::uint64_t member) const;
 
  private:
   struct Peer {
     std::uint64_t id = 0;
     std::string name;
-    kv::repair::Response response = absl::UnavailableError("not called yet");
+    repair::Response response = absl::UnavailableError("not called yet");
   };
 
-  [[nodiscard]] kv::v1::RepairRequest NewRequest() const;
+  [[nodiscard]] v1::RepairRequest NewRequest() const;
   [[nodiscard]] absl::StatusOr<std::string> UrlOf(std::uint64_t member) const;
   void Learn(const State& state);
   void CallAll(const State& own);
@@ -50,4 +48,4 @@ class Peers {
   std::map<std::string, Peer> peers_;  // By URL.
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

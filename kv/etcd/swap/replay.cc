@@ -21,18 +21,16 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
-using kv::v1::AuthChange;
+using v1::AuthChange;
 using RequestKind = EtcdRequest::Kind;
 
 constexpr char kLetEtcdApply[] = "go back to etcd, write any key, and stop its members with SIGTERM";
 
 // The errors that etcd's applier gives in the same state. Any other comes from a rule or limit of cairn.
 bool EtcdRejectsToo(const absl::Status& rejection) {
-  namespace errors = kv::errors;
-  namespace auth = kv::auth;
   constexpr std::array kErrors = {
       errors::KeyNotFound,   errors::Compacted,        errors::FutureRevision,   errors::LeaseNotFound,
       errors::LeaseExists,   errors::LeaseTtlTooLarge, errors::NoSpace,          errors::Corrupt,
@@ -61,26 +59,26 @@ void ReduceResponse(etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursio
 }
 
 std::string DeletionWithoutPrevious(std::string_view request) {
-  const kv::etcd::LowFields fields(request);
+  const LowFields fields(request);
   etcdserverpb::DeleteRangeRequest deletion;
   deletion.set_key(std::string(fields.bytes[1]));
   deletion.set_range_end(std::string(fields.bytes[2]));
   return deletion.SerializeAsString();
 }
 
-int RaisedAlarmTypes(const kv::Alarms& alarms) {
-  return (alarms.Has(kv::AlarmType::kNoSpace) ? 1 : 0) + (alarms.Has(kv::AlarmType::kCorrupt) ? 1 : 0);
+int RaisedAlarmTypes(const Alarms& alarms) {
+  return (alarms.Has(AlarmType::kNoSpace) ? 1 : 0) + (alarms.Has(AlarmType::kCorrupt) ? 1 : 0);
 }
 
 // etcd 3.4 logs the password itself, and its bcrypt ignores all but 72 bytes.
 absl::StatusOr<std::string> LoggedPasswordHash(std::string_view password, std::string_view base64_hash,
                                                int cost) {
   if (base64_hash.empty()) {
-    auto hash = kv::auth::HashPassword(std::string(password.substr(0, 72)), cost);
-    return absl::IsInvalidArgument(hash.status()) ? std::string(kv::auth::kLockedPassword) : hash;
+    auto hash = auth::HashPassword(std::string(password.substr(0, 72)), cost);
+    return absl::IsInvalidArgument(hash.status()) ? std::string(auth::kLockedPassword) : hash;
   }
   std::string hash;
-  if (!absl::Base64Unescape(std::string(base64_hash), &hash)) return std::string(kv::auth::kLockedPassword);
+  if (!absl::Base64Unescape(std::string(base64_hash), &hash)) return std::string(auth::kLockedPassword);
   return hash;
 }
 
@@ -104,11 +102,11 @@ absl::StatusOr<AuthChange::Kind> AuthChangeKindOf(RequestKind kind) {
 
 absl::StatusOr<AuthChange> AuthChangeOf(const EtcdRequest& request, int bcrypt_cost) {
   CAIRN_ASSIGN_OR_RETURN(const AuthChange::Kind kind, AuthChangeKindOf(request.kind));
-  const auto fields = kv::etcd::LowFields(request.body).bytes;
+  const auto fields = LowFields(request.body).bytes;
   AuthChange change;
   change.set_kind(kind);
   *(request.kind >= RequestKind::kRoleAdd ? change.mutable_role() : change.mutable_user()) = fields[1];
-  const bool adds_password = kind == AuthChange::ADD_USER && kv::etcd::LowFields(fields[3]).numbers[1] == 0;
+  const bool adds_password = kind == AuthChange::ADD_USER && LowFields(fields[3]).numbers[1] == 0;
   if (adds_password || kind == AuthChange::CHANGE_PASSWORD) {
     CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(),
                            LoggedPasswordHash(fields[2], fields[adds_password ? 4 : 3], bcrypt_cost));
@@ -129,7 +127,7 @@ std::string GrantWithMinimumTtl(std::string_view request, std::chrono::milliseco
   // etcd's default timeout gives 2 s. cairn's is shorter.
   const std::int64_t minimum =
       std::max<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(election_timeout * 3 / 2).count(), 2);
-  const kv::etcd::LowFields fields(request);
+  const LowFields fields(request);
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(std::max<std::int64_t>(static_cast<std::int64_t>(fields.numbers[1]), minimum));
   grant.set_id(static_cast<std::int64_t>(fields.numbers[2]));
@@ -138,9 +136,9 @@ std::string GrantWithMinimumTtl(std::string_view request, std::chrono::milliseco
 
 // The checkpoint in the database is outdated. With its full TTL the lease cannot end early.
 std::string RenewalOfCheckpoints(std::string_view request) {
-  kv::v1::RenewLeases renewal;
-  for (kv::wire::Reader checkpoints(request); checkpoints.Next();)
-    renewal.add_ids(static_cast<std::int64_t>(kv::etcd::LowFields(checkpoints.bytes()).numbers[1]));
+  v1::RenewLeases renewal;
+  for (wire::Reader checkpoints(request); checkpoints.Next();)
+    renewal.add_ids(static_cast<std::int64_t>(LowFields(checkpoints.bytes()).numbers[1]));
   return renewal.SerializeAsString();
 }
 
@@ -159,7 +157,7 @@ absl::Status Replay::RaiseAlarm(std::string_view row) {
   etcdserverpb::AlarmMember alarm;
   if (!alarm.ParseFromString(std::string(row)))
     return absl::DataLossError("an alarm in etcd's database is malformed");
-  return RunAsRoot(kv::CommandKind::kAlarm,
+  return RunAsRoot(CommandKind::kAlarm,
                    EncodedAlarm(etcdserverpb::AlarmRequest::ACTIVATE, alarm.memberid(), alarm.alarm()));
 }
 
@@ -170,13 +168,13 @@ absl::Status Replay::Apply(std::string_view entry) {
   rejection_ = absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(Execute(request));
   const bool denied =
-      !rejection_.ok() && (rejection_ == kv::errors::NoSpace() || rejection_ == kv::errors::Corrupt());
+      !rejection_.ok() && (rejection_ == errors::NoSpace() || rejection_ == errors::Corrupt());
   return denied ? CheckDenial(request) : absl::OkStatus();
 }
 
 // For a request that a permission or an alarm forbids.
 absl::Status Replay::CheckDenial(const EtcdRequest& request) {
-  const std::shared_ptr<const kv::Alarms> alarms = database_.alarms();
+  const std::shared_ptr<const Alarms> alarms = database_.alarms();
   if (!options_.alarms_replace_checks || RaisedAlarmTypes(*alarms) == 0) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const bool certain, EachAlarmRejects(request, options_.rules, *alarms));
   if (certain && !alarm_lifted_) return absl::OkStatus();
@@ -187,7 +185,7 @@ absl::Status Replay::CheckDenial(const EtcdRequest& request) {
 
 absl::Status Replay::ChangeAlarm(std::string_view body) {
   const int before = RaisedAlarmTypes(*database_.alarms());
-  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kAlarm, body));
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kAlarm, body));
   if (RaisedAlarmTypes(*database_.alarms()) != before) alarm_lifted_ = before == 2;
   return absl::OkStatus();
 }
@@ -199,22 +197,22 @@ absl::Status Replay::Execute(const EtcdRequest& request) {
     case RequestKind::kMemberAttributes:
       return absl::OkStatus();
     case RequestKind::kPut:
-      return RunAsRoot(kv::CommandKind::kPut, request.body);
+      return RunAsRoot(CommandKind::kPut, request.body);
     case RequestKind::kDeleteRange:
-      return RunAsRoot(kv::CommandKind::kDeleteRange, DeletionWithoutPrevious(request.body));
+      return RunAsRoot(CommandKind::kDeleteRange, DeletionWithoutPrevious(request.body));
     case RequestKind::kTxn:
       return RunTxn(request.body);
     case RequestKind::kCompact:
-      return RunAsRoot(kv::CommandKind::kCompact, request.body);
+      return RunAsRoot(CommandKind::kCompact, request.body);
     case RequestKind::kAlarm:
       return ChangeAlarm(request.body);
     case RequestKind::kLeaseRevoke:
-      return RunAsRoot(kv::CommandKind::kLeaseRevoke, request.body);
+      return RunAsRoot(CommandKind::kLeaseRevoke, request.body);
     case RequestKind::kLeaseGrant:
-      return RunAsRoot(kv::CommandKind::kLeaseGrant,
+      return RunAsRoot(CommandKind::kLeaseGrant,
                        GrantWithMinimumTtl(request.body, options_.election_timeout));
     case RequestKind::kLeaseCheckpoint:
-      return RunAsRoot(kv::CommandKind::kLeaseRenew, RenewalOfCheckpoints(request.body));
+      return RunAsRoot(CommandKind::kLeaseRenew, RenewalOfCheckpoints(request.body));
     default:
       return ChangeAuth(request);
   }
@@ -222,13 +220,13 @@ absl::Status Replay::Execute(const EtcdRequest& request) {
 
 absl::Status Replay::ChangeAuth(const EtcdRequest& request) {
   CAIRN_ASSIGN_OR_RETURN(const AuthChange change, AuthChangeOf(request, options_.bcrypt_cost));
-  if (database_.cluster_version() < kv::kClusterVersionWithAuth) {
-    kv::v1::RaiseClusterVersion raise;
-    raise.set_version(kv::kClusterVersionWithAuth);
-    CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
+  if (database_.cluster_version() < kClusterVersionWithAuth) {
+    v1::RaiseClusterVersion raise;
+    raise.set_version(kClusterVersionWithAuth);
+    CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
   }
   const std::uint64_t before = database_.auth()->revision;
-  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kAuthChange, change.SerializeAsString()));
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kAuthChange, change.SerializeAsString()));
   options_.rules.auth_revision += database_.auth()->revision - before;
   return absl::OkStatus();
 }
@@ -242,14 +240,14 @@ absl::Status Replay::RunTxn(std::string_view body) {
   const auto raised = database_.alarms()->raised;
   const auto change_alarms = [&](etcdserverpb::AlarmRequest::AlarmAction action) -> absl::Status {
     for (const auto& alarm : raised) {
-      if (alarm.type != kv::AlarmType::kNoSpace) continue;
+      if (alarm.type != AlarmType::kNoSpace) continue;
       CAIRN_RETURN_IF_ERROR(
-          RunAsRoot(kv::CommandKind::kAlarm, EncodedAlarm(action, alarm.member, etcdserverpb::NOSPACE)));
+          RunAsRoot(CommandKind::kAlarm, EncodedAlarm(action, alarm.member, etcdserverpb::NOSPACE)));
     }
     return absl::OkStatus();
   };
   CAIRN_RETURN_IF_ERROR(change_alarms(etcdserverpb::AlarmRequest::DEACTIVATE));
-  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kTxn, txn.SerializeAsString()));
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kTxn, txn.SerializeAsString()));
   absl::Status rejection = rejection_;
   if (options_.peers_skip_ranges && absl::IsOutOfRange(rejection))
     CAIRN_RETURN_IF_ERROR(CheckPeersRejectedToo(std::move(txn)));
@@ -265,8 +263,8 @@ absl::Status Replay::CheckPeersRejectedToo(etcdserverpb::TxnRequest txn) {
       if (operation.has_request_range()) operation.mutable_request_range()->clear_revision();
     }
   }
-  const kv::Revision before = database_.reader().current_revision();
-  CAIRN_RETURN_IF_ERROR(RunAsRoot(kv::CommandKind::kTxn, txn.SerializeAsString()));
+  const Revision before = database_.reader().current_revision();
+  CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kTxn, txn.SerializeAsString()));
   if (database_.reader().current_revision() == before) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("this transaction reads a revision that does not exist, so one of etcd's members rejected "
@@ -274,10 +272,9 @@ absl::Status Replay::CheckPeersRejectedToo(etcdserverpb::TxnRequest txn) {
                   kLetEtcdApply));
 }
 
-absl::Status Replay::RunAsRoot(kv::CommandKind kind, std::string_view body) {
-  Payload command = kv::EncodeCommand(kind, body);
-  if (database_.auth()->enabled)
-    command = kv::EncodeAsUser({.user = std::string(kv::auth::kRoot)}, command.bytes());
+absl::Status Replay::RunAsRoot(CommandKind kind, std::string_view body) {
+  Payload command = EncodeCommand(kind, body);
+  if (database_.auth()->enabled) command = EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes());
   const raft::SnapshotMeta state = database_.state_machine().recovered();
   raft::ApplyItem item;
   item.entry = {.id = {.term = state.last.term, .index = Next(state.last.index)},
@@ -287,19 +284,19 @@ absl::Status Replay::RunAsRoot(kv::CommandKind kind, std::string_view body) {
                 .payload = std::move(command)};
   item.done = [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     rejection_ =
-        result.ok() ? std::move(static_cast<kv::KvResult&>(**result).status) : std::move(result).status();
+        result.ok() ? std::move(static_cast<KvResult&>(**result).status) : std::move(result).status();
   };
-  const kv::Revision before = database_.reader().current_revision();
+  const Revision before = database_.reader().current_revision();
   CAIRN_RETURN_IF_ERROR(database_.state_machine().Apply(std::span(&item, 1)));
   CAIRN_ASSERT(item.done == nullptr, "command {} has no result", static_cast<int>(kind));
   if (!rejection_.ok() && !EtcdRejectsToo(rejection_)) {
     return absl::FailedPreconditionError(fmt::format("etcd accepts this request, but cairn does not ({}); {}",
                                                      MessageOf(rejection_), kLetEtcdApply));
   }
-  const kv::Revision after = database_.reader().current_revision();
+  const Revision after = database_.reader().current_revision();
   CAIRN_ASSERT(after <= (rejection_.ok() ? Next(before) : before), "revision {} after {}", after.value(),
                before.value());
   return absl::OkStatus();
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -8,7 +8,7 @@
 #include "kv/etcd/swap/etcd_access.h"
 #include "kv/model/command.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 // Applies entries of etcd's log to an imported store, through cairn's state machine. A request that etcd
 // would reject changes nothing and is no error. FailedPrecondition: cairn cannot apply a request that etcd
@@ -26,7 +26,7 @@ class Replay {
   };
 
   // REQUIRES: `database` was opened with `allow_overlapping_writes`.
-  Replay(kv::KvDatabase& database, const Options& options) : database_(database), options_(options) {}
+  Replay(KvDatabase& database, const Options& options) : database_(database), options_(options) {}
 
   // `row` is a key of etcd's alarm bucket.
   absl::Status RaiseAlarm(std::string_view row);
@@ -39,12 +39,12 @@ class Replay {
   absl::Status ChangeAuth(const EtcdRequest& request);
   absl::Status RunTxn(std::string_view body);
   absl::Status CheckPeersRejectedToo(etcdserverpb::TxnRequest txn);
-  absl::Status RunAsRoot(kv::CommandKind kind, std::string_view body);
+  absl::Status RunAsRoot(CommandKind kind, std::string_view body);
 
-  kv::KvDatabase& database_;
+  KvDatabase& database_;
   Options options_;
   absl::Status rejection_;     // Of the last command.
   bool alarm_lifted_ = false;  // One type of alarm was disarmed, and the other is still raised.
 };
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -11,7 +11,7 @@
 #include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 // Members race to copy the same change.
@@ -145,8 +145,8 @@ absl::Status AuthMirror::Confirm(const std::string& user) {
                                                                                    : absl::OkStatus();
 }
 
-absl::StatusOr<auth::State> AuthMirror::CopyPasswords(etcd::Snapshot& snapshot, std::uint64_t version) {
-  CAIRN_ASSIGN_OR_RETURN(auth::State stored, etcd::ReadAuthBuckets(snapshot));
+absl::StatusOr<auth::State> AuthMirror::CopyPasswords(Snapshot& snapshot, std::uint64_t version) {
+  CAIRN_ASSIGN_OR_RETURN(auth::State stored, ReadAuthBuckets(snapshot));
   CAIRN_RETURN_IF_ERROR(RetryConflicts([&] {
     const std::shared_ptr<const auth::State> copy = local_.database().auth();
     if (copy->revision == 1 && stored.revision > 1) return Replace(*copy, stored, version);
@@ -197,4 +197,4 @@ absl::Status AuthMirror::Replace(const auth::State& copy, const auth::State& nex
   return local_.Propose(CommandKind::kSourceAuth, command.SerializeAsString());
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -10,7 +10,7 @@
 #include "kv/etcd/takeover/local_cluster.h"
 #include "kv/etcd/takeover/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Keeps the replicated users and roles equal to etcd's. Any member may update them. Thread-safe.
 class AuthMirror {
@@ -28,7 +28,7 @@ class AuthMirror {
 
   // The next two apply only at that version of the FollowState, so that none overwrites what a cut-over
   // copied. Copies the password hashes, and returns the snapshot's users and roles.
-  absl::StatusOr<auth::State> CopyPasswords(etcd::Snapshot& snapshot, std::uint64_t version);
+  absl::StatusOr<auth::State> CopyPasswords(Snapshot& snapshot, std::uint64_t version);
   // Invalidates the user's tokens after a change of the password.
   absl::Status ForgetPassword(const std::string& name, std::uint64_t version);
   // Whether etcd's auth revision has risen since this member's last CopyPasswords() or first Sync().
@@ -60,4 +60,4 @@ class AuthMirror {
   absl::Status last_round_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -5,7 +5,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 ChangeBatcher::ChangeBatcher(LocalCluster& local, std::uint64_t load_version,
                              std::optional<Revision> compacted)
@@ -80,7 +80,7 @@ absl::Status ChangeBatcher::ProposeThrough(Revision through) {
   return window_.Add(CommandKind::kSourceChanges, body);
 }
 
-absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Snapshot& snapshot,
+absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, Snapshot& snapshot,
                       const Progress& progress) {
   ChangeBatcher batcher(local, load_version, snapshot.compacted());
   const Revision start = batcher.proposed();
@@ -97,9 +97,8 @@ absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Sna
     };
     CAIRN_RETURN_IF_ERROR(ScanKeys(reader, start, delete_if_gone));
   }
-  CAIRN_ASSIGN_OR_RETURN(const Revision last, snapshot.ScanChanges([&](const etcd::Change& change) {
-    return batcher.Add(change.kv);
-  }));
+  CAIRN_ASSIGN_OR_RETURN(const Revision last,
+                         snapshot.ScanChanges([&](const Change& change) { return batcher.Add(change.kv); }));
   if (last < start) return errors::FollowConflict();  // Another leader has begun to load a newer snapshot.
   CAIRN_RETURN_IF_ERROR(batcher.Flush(last));
   CAIRN_RETURN_IF_ERROR(batcher.Drain());
@@ -107,4 +106,4 @@ absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Sna
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -5,7 +5,7 @@
 #include "kv/etcd/format/etcd_snapshot.h"
 #include "kv/etcd/takeover/local_cluster.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Turns etcd's records into commands of whole revisions, and proposes them. Unusable after an error.
 class ChangeBatcher {
@@ -45,7 +45,7 @@ class ChangeBatcher {
 };
 
 // Brings the store from any earlier revision to that of the snapshot. REQUIRES: the phase is kLoading.
-absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, etcd::Snapshot& snapshot,
+absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, Snapshot& snapshot,
                       const Progress& progress);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

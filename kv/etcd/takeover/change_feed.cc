@@ -11,7 +11,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/log/entropy.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 absl::Status ApplySpooled(LocalCluster& local, SourceWatch& watch, std::uint64_t load_version) {
@@ -38,7 +38,7 @@ absl::Status ChangeFeed::Run() {
   CAIRN_ASSIGN_OR_RETURN(const Revision current, CheckedSourceRevision());
   CAIRN_ASSIGN_OR_RETURN(const auto watch, SourceWatch::Open(source_, loads ? current : local_.revision()));
   if (loads) CAIRN_RETURN_IF_ERROR(Load(*watch));
-  node::LogInfo("following etcd", {{"step", "follow"}, {"revision", fmt::to_string(local_.revision())}});
+  LogInfo("following etcd", {{"step", "follow"}, {"revision", fmt::to_string(local_.revision())}});
   const absl::Status ended = Follow(*watch);
   return absl::IsOutOfRange(ended) ? Reload(ended) : ended;
 }
@@ -69,11 +69,10 @@ absl::Status ChangeFeed::EndDiverged(FollowState state, std::string_view cause) 
 absl::Status ChangeFeed::Load(SourceWatch& watch) {
   const std::uint64_t version = local_.state().version;
   CAIRN_RETURN_IF_ERROR(watch.StartSpooling(scratch_));
-  node::LogInfo("downloading a snapshot of etcd", {{"step", "download"}});
+  LogInfo("downloading a snapshot of etcd", {{"step", "download"}});
   const Progress progress = LoggedProgress([this] { return local_.CheckLeads(); });
-  CAIRN_ASSIGN_OR_RETURN(etcd::Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
-  node::LogInfo("loading etcd's snapshot",
-                {{"step", "load"}, {"bytes", fmt::to_string(snapshot.file().bytes())}});
+  CAIRN_ASSIGN_OR_RETURN(Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
+  LogInfo("loading etcd's snapshot", {{"step", "load"}, {"bytes", fmt::to_string(snapshot.file().bytes())}});
   CAIRN_RETURN_IF_ERROR(auth_.CopyPasswords(snapshot, version).status());
   absl::StatusOr<FollowState> loaded = LoadOnce(snapshot, progress);
   // Raft's backpressure is no reason to download again.
@@ -90,7 +89,7 @@ absl::Status ChangeFeed::Load(SourceWatch& watch) {
   return caught_up;
 }
 
-absl::StatusOr<FollowState> ChangeFeed::LoadOnce(etcd::Snapshot& snapshot, const Progress& progress) {
+absl::StatusOr<FollowState> ChangeFeed::LoadOnce(Snapshot& snapshot, const Progress& progress) {
   FollowState state = local_.state();
   if (state.phase != FollowPhase::kLoading) return errors::FollowConflict();
   // A new version, so that no command of an earlier try is applied between those of this one.
@@ -144,11 +143,11 @@ absl::Status ChangeFeed::Reload(const absl::Status& cause) {
   const std::string why = IsError(cause, errors::Compacted())
                               ? "etcd has compacted past this cluster's revision"
                               : "the watch on etcd cannot continue";
-  node::LogWarning(why + "; loading a snapshot again",
-                   {{"revision", fmt::to_string(local_.revision())}, {"reason", DescribeError(cause)}});
+  LogWarning(why + "; loading a snapshot again",
+             {{"revision", fmt::to_string(local_.revision())}, {"reason", DescribeError(cause)}});
   FollowState state = local_.state();
   if (state.phase > FollowPhase::kFollowing) state.failure = why;
   return local_.Enter(FollowPhase::kLoading, state);
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

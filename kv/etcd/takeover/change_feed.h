@@ -5,7 +5,7 @@
 #include "kv/etcd/takeover/member_check.h"
 #include "kv/etcd/takeover/source_watch.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Copies etcd's keys into the Raft log: from a snapshot first, and then from a watch. One thread.
 class ChangeFeed {
@@ -19,7 +19,7 @@ class ChangeFeed {
  private:
   absl::Status Begin();
   absl::Status Load(SourceWatch& watch);
-  absl::StatusOr<FollowState> LoadOnce(etcd::Snapshot& snapshot, const Progress& progress);
+  absl::StatusOr<FollowState> LoadOnce(Snapshot& snapshot, const Progress& progress);
   absl::Status Follow(SourceWatch& watch);
   absl::Status Reload(const absl::Status& cause);
   // etcd's revision. Ends the migration for good if it is below this store's.
@@ -34,4 +34,4 @@ class ChangeFeed {
   int stalls_ = 0;  // Watches in a row that delivered nothing although etcd had changes.
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

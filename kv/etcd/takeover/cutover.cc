@@ -15,7 +15,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 // Writes are held only if a rehearsal of the work under the fence was this fast, or after this many.
@@ -34,7 +34,7 @@ bool CancelsCutover(const absl::Status& status) {
 }
 
 void LogStep(std::string_view message, const char* step, const FollowState& state) {
-  node::LogInfo(message, {{"step", step}, {"attempt", fmt::to_string(state.attempt)}});
+  LogInfo(message, {{"step", step}, {"attempt", fmt::to_string(state.attempt)}});
 }
 
 }  // namespace
@@ -83,7 +83,7 @@ absl::Status Cutover::Verify(FollowState state) {
   CAIRN_RETURN_IF_ERROR(auth_.SyncFully());
   const std::uint64_t auth_revision = auth_.source_revision();
   if (auth_revision == 0 && local_.database().auth()->enabled)
-    node::LogWarning("a password that is changed at etcd 3.4 from now on is not carried over");
+    LogWarning("a password that is changed at etcd 3.4 from now on is not carried over");
   CAIRN_ASSIGN_OR_RETURN(const auth::State users, CompareWithSnapshot(state));
   state.auth_fingerprint = FingerprintOf(users, auth_revision);
   CAIRN_RETURN_IF_ERROR(CopyLeaseTimes(local_, source_, state.version));  // An ID may have been reused.
@@ -103,7 +103,7 @@ absl::Status Cutover::Verify(FollowState state) {
 
 absl::StatusOr<auth::State> Cutover::CompareWithSnapshot(const FollowState& state) {
   const Progress progress = LoggedProgress([&] { return local_.CheckLeads(state.version); });
-  CAIRN_ASSIGN_OR_RETURN(etcd::Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
+  CAIRN_ASSIGN_OR_RETURN(Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
   CAIRN_ASSIGN_OR_RETURN(const SnapshotKeys keys, SnapshotKeys::Read(snapshot));
   CAIRN_RETURN_IF_ERROR(CatchUp(keys.revision(), state));
   CAIRN_RETURN_IF_ERROR(keys.Compare(local_.database().reader(), progress));
@@ -124,10 +124,10 @@ absl::Status Cutover::Fence(FollowState state) {
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
   CAIRN_RETURN_IF_ERROR(CheckFenced(source_, state.final_revision));
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
-  node::LogInfo("taking over from etcd",
-                {{"step", "serve"},
-                 {"revision", fmt::to_string(state.final_revision)},
-                 {"held_ms", fmt::to_string(absl::ToInt64Milliseconds(absl::Now() - began))}});
+  LogInfo("taking over from etcd",
+          {{"step", "serve"},
+           {"revision", fmt::to_string(state.final_revision)},
+           {"held_ms", fmt::to_string(absl::ToInt64Milliseconds(absl::Now() - began))}});
   return local_.Enter(FollowPhase::kFinishing, state);
 }
 
@@ -135,7 +135,7 @@ absl::Status Cutover::Fence(FollowState state) {
 std::string Cutover::RestoreFence(const FollowState& state) {
   if (!source_.Header().ok()) return "";  // Stopped already, or replaced by another cluster.
   if (!absl::IsFailedPrecondition(CheckFenced(source_, state.final_revision))) return "";
-  node::LogWarning("etcd's alarm was disarmed after cairn took over; fencing it again");
+  LogWarning("etcd's alarm was disarmed after cairn took over; fencing it again");
   RaiseFence(source_, state).IgnoreError();  // Checked below.
   const absl::StatusOr<Revision> last = source_.CurrentRevision();
   if (!last.ok() || !CheckFenced(source_, *last).ok())
@@ -150,13 +150,13 @@ absl::Status Cutover::Finish(FollowState state) {
   CAIRN_ASSERT(local_.revision() >= state.final_revision, "took over at {}, but has {}", state.final_revision,
                local_.revision());
   state.failure = RestoreFence(state);
-  if (!state.failure.empty()) node::LogError(state.failure);
+  if (!state.failure.empty()) LogError(state.failure);
   LogStep("copying the leases' remaining time", "leases", state);
   if (const absl::Status copied = CopyLeaseTimes(local_, source_, state.version); copied.ok()) {
     MirrorCompaction(local_, source_, state.final_revision).IgnoreError();
   } else {
     CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
-    node::LogWarning("every lease restarts with its whole TTL", {{"reason", DescribeError(copied)}});
+    LogWarning("every lease restarts with its whole TTL", {{"reason", DescribeError(copied)}});
     CAIRN_RETURN_IF_ERROR(RestartLeases(local_, state.version));
   }
   LogStep("the cut-over is complete: stop etcd, and do not disarm its alarm", "complete", state);
@@ -195,7 +195,7 @@ absl::Status CancelCutover(LocalCluster& local, FollowState state, std::string r
   state.failure = std::move(reason);
   CAIRN_RETURN_IF_ERROR(local.Enter(
       state.phase == FollowPhase::kFencing ? FollowPhase::kUnfencing : FollowPhase::kFollowing, state));
-  node::LogWarning("the cut-over is cancelled, and etcd stays the authority", {{"reason", state.failure}});
+  LogWarning("the cut-over is cancelled, and etcd stays the authority", {{"reason", state.failure}});
   return absl::OkStatus();
 }
 
@@ -205,4 +205,4 @@ absl::Status MirrorCompaction(LocalCluster& local, Source& source, Revision up_t
   return compacted > known ? local.Compact(compacted) : absl::OkStatus();
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

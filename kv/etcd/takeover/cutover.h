@@ -5,7 +5,7 @@
 #include "kv/etcd/takeover/auth_mirror.h"
 #include "kv/etcd/takeover/scratch.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Takes a cut-over through its phases, on the leader. Every step can be repeated, by any leader. One thread.
 class Cutover {
@@ -43,4 +43,4 @@ absl::Status CancelCutover(LocalCluster& local, FollowState state, std::string r
 // Compacts the store as far as etcd has.
 absl::Status MirrorCompaction(LocalCluster& local, Source& source, Revision up_to);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

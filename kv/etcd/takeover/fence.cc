@@ -6,7 +6,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 absl::StatusOr<pb::AlarmResponse> SendAlarm(Source& source, pb::AlarmRequest::AlarmAction action,
@@ -72,4 +72,4 @@ absl::Status CheckNoOtherAlarm(Source& source, const FollowState& state) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -5,7 +5,7 @@
 
 // The fence is a CORRUPT alarm, under which etcd rejects all writes and expires no lease. Each attempt uses
 // another member ID, so a delayed removal cannot lift the fence of a later attempt.
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Raises the alarm of the current attempt.
 absl::Status RaiseFence(Source& source, const FollowState& state);
@@ -17,4 +17,4 @@ absl::Status RemoveCancelledFences(Source& source, const FollowState& state);
 // over, and in etcd 3.4 and 3.5 disarming NOSPACE lifts the fence too.
 absl::Status CheckNoOtherAlarm(Source& source, const FollowState& state);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -8,7 +8,7 @@
 #include "kv/etcd/takeover/fence.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::chrono::seconds kMaxHold{10};
@@ -61,4 +61,4 @@ std::chrono::seconds FenceTimeout::Overdue(const FollowState& state) const {
   return HoldsWrites(state) && state.attempt == attempt_ && held >= kMaxHold ? held : std::chrono::seconds(0);
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -8,7 +8,7 @@
 #include "kv/etcd/takeover/local_cluster.h"
 #include "kv/etcd/takeover/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Bounds the time for which a cut-over holds writes. Every member runs it, so it does not depend on a leader
 // that hangs, changes or cannot reach etcd. Clocks decide nothing about safety: the log admits either the
@@ -31,4 +31,4 @@ class FenceTimeout {
   std::chrono::steady_clock::time_point held_since_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

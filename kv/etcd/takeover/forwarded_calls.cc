@@ -9,7 +9,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 struct ForwardedCall {
@@ -195,4 +195,4 @@ void ForwardedCalls::Serve(const api::MethodInfo& method, const Principal& sende
   forwarder_.Run(route != nullptr ? route->pool : Forwarder::Pool::kMigration, std::move(job));
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -7,7 +7,7 @@
 #include "kv/etcd/takeover/forwarder.h"
 #include "kv/etcd/takeover/migration_calls.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // The calls that need etcd and are no Raft commands of the same form: lease reads, logins, changes of users
 // and roles, and the migration's own.
@@ -27,4 +27,4 @@ class ForwardedCalls final : public api::Upstream {
   const std::function<MemberNotes()> notes_;
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

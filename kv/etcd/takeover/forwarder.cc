@@ -6,7 +6,7 @@
 #include "kv/client/failure.h"
 #include "kv/model/errors.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr absl::Duration kForwardTimeout =
@@ -114,4 +114,4 @@ absl::Status Forwarder::CatchUp(absl::Time deadline) {
   return local.phase() == FollowPhase::kLoading ? errors::LoadingFromEtcd() : absl::OkStatus();
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -10,7 +10,7 @@
 #include "kv/etcd/takeover/auth_mirror.h"
 #include "kv/telemetry/log/limited_warning.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // A null result means that cairn has taken over, and the request has not taken effect in etcd.
 using Forwarded = absl::StatusOr<std::unique_ptr<KvResult>>;
@@ -49,7 +49,7 @@ class Forwarder {
  private:
   absl::Status ErrorForClient(const absl::Status& status);
 
-  node::LimitedWarning warning_{"a request to etcd failed"};
+  LimitedWarning warning_{"a request to etcd failed"};
   absl::Mutex mu_;
   std::vector<std::unique_ptr<api::Worker>> pools_ ABSL_GUARDED_BY(mu_);
 };
@@ -77,4 +77,4 @@ Forwarded WriteEncoded(Source& source, Source::Method<Stub, Request, Response> m
   return ResultFrom(source.Write(method, request));
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

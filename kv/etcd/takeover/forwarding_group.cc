@@ -8,7 +8,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 std::optional<UserCommand> DecodeWithSender(std::string_view payload) {
@@ -139,4 +139,4 @@ void ForwardingGroup::ConfirmReads(absl::Time deadline) {
   for (raft::ReadDone& read : reads) read(status);
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

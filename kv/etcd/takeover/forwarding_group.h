@@ -6,7 +6,7 @@
 
 #include "kv/etcd/takeover/forwarder.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // The Raft group as the API sees it. While etcd is the authority, clients' writes and renewals go there, and
 // a read barrier covers both clusters. Locks, elections and the gateway therefore need no code of their own.
@@ -42,4 +42,4 @@ class ForwardingGroup final : public raft::Group {
   std::vector<raft::ReadDone> reads_ ABSL_GUARDED_BY(mu_);  // Not empty: a job is queued for them.
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -9,7 +9,7 @@
 #include "kv/etcd/takeover/source_leases.h"
 #include "kv/model/provisional_lease.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 using CopiedLease = v1::SourceLeases::Lease;
@@ -84,4 +84,4 @@ absl::Status RestartLeases(LocalCluster& local, std::uint64_t version) {
   });
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

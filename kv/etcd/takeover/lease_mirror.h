@@ -7,7 +7,7 @@
 
 // Copies etcd's leases, which its watches do not report. Each function fails with errors::FollowConflict()
 // once the FollowState is past `version`.
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Adds and removes leases. Makes one call to etcd for the list, and one for each new lease.
 absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t version);
@@ -16,4 +16,4 @@ absl::Status CopyLeaseTimes(LocalCluster& local, Source& source, std::uint64_t v
 // Gives every lease its whole TTL, as a new leader of etcd does.
 absl::Status RestartLeases(LocalCluster& local, std::uint64_t version);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

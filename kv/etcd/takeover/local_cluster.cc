@@ -12,7 +12,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::size_t kWindowEntries = 512;
@@ -157,4 +157,4 @@ absl::Status ProposalWindow::AwaitOldest() {
   return local_.Await(std::move(result));
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -11,7 +11,7 @@
 #include "kv/model/command.h"
 #include "raft/replica/group.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Blocking access to this member's Raft group and state. As the database's feed, it sees revisions arrive.
 // Thread-safe.
@@ -80,4 +80,4 @@ class ProposalWindow {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

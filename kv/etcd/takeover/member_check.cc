@@ -9,7 +9,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::FunctionRef<absl::Status()> check) {
   if (Sabotaged("takeover-trusts-one-member")) return absl::OkStatus();
@@ -24,7 +24,7 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
   if (cluster.listed && cluster.members.size() == 1 && trusted.empty()) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(compare::CheckVersionsFollowable(cluster));
 
-  node::LogInfo("comparing etcd's members");
+  LogInfo("comparing etcd's members");
   CAIRN_ASSIGN_OR_RETURN(const compare::Comparison result, compare::CompareMembers(cluster, progress));
   const absl::Status followable = compare::CheckFollowable(cluster, result, trusted);
   // Leases are copied again and again, so a load commits to no member's.
@@ -45,15 +45,15 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
   }
 
   for (const std::string& cause : compare::DescribeLeftOut(cluster))
-    node::LogWarning("the comparison of etcd's members may be incomplete", {{"cause", cause}});
+    LogWarning("the comparison of etcd's members may be incomplete", {{"cause", cause}});
   if (!followable.ok()) {
-    node::LogWarning("a cut-over would fail", {{"cause", std::string(MessageOf(followable))}});
+    LogWarning("a cut-over would fail", {{"cause", std::string(MessageOf(followable))}});
   } else if (result.differ()) {
-    node::LogWarning("etcd's members differ; taking the data of --trust-etcd-member",
-                     {{"member", trusted}, {"differences", result.Describe()}});
+    LogWarning("etcd's members differ; taking the data of --trust-etcd-member",
+               {{"member", trusted}, {"differences", result.Describe()}});
   } else {
-    node::LogInfo("found no difference among etcd's members",
-                  {{"compared", compare::NamesOf(result.groups.front())}});
+    LogInfo("found no difference among etcd's members",
+            {{"compared", compare::NamesOf(result.groups.front())}});
   }
   return absl::OkStatus();
 }
@@ -67,4 +67,4 @@ absl::Status RetriedMemberCheck::Run(Source& source, absl::FunctionRef<absl::Sta
   return last_;
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

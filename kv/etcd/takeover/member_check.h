@@ -6,7 +6,7 @@
 
 #include "kv/etcd/takeover/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 enum class CheckBefore : std::uint8_t { kLoad, kCutover };
 
@@ -24,4 +24,4 @@ class RetriedMemberCheck {
   std::chrono::steady_clock::time_point next_;
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -11,7 +11,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 using cairn::v1::MigrationStatus;
@@ -87,4 +87,4 @@ Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, cons
   return std::make_unique<KvResult>(api::ResultOf(status, local.revision()));
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

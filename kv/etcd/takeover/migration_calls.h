@@ -4,7 +4,7 @@
 
 #include "kv/etcd/takeover/forwarder.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // What only this member knows. Either may be empty.
 struct MemberNotes {
@@ -15,4 +15,4 @@ struct MemberNotes {
 // Serves a method of cairn.v1.Migration until cairn has taken over.
 Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Where temporary files go: the arguments of ScratchFile::Open().
 struct Scratch {
@@ -11,4 +11,4 @@ struct Scratch {
   std::uint64_t reserve_bytes = 0;
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 std::uint64_t HashOfRecord(KeyValueView kv) {
@@ -27,9 +27,9 @@ SnapshotKeys::KeyHash SnapshotKeys::HashOfKey(std::string_view key) {
   return {Checksum(key, 1), Checksum(key, 2)};
 }
 
-absl::StatusOr<SnapshotKeys> SnapshotKeys::Read(etcd::Snapshot& snapshot, Revision at) {
+absl::StatusOr<SnapshotKeys> SnapshotKeys::Read(Snapshot& snapshot, Revision at) {
   SnapshotKeys keys;
-  const auto apply = [&](const etcd::Change& change) {
+  const auto apply = [&](const Change& change) {
     if (change.id.main > at) return absl::OkStatus();
     if (change.deletion) {
       keys.records_.erase(HashOfKey(change.kv.key));
@@ -78,4 +78,4 @@ absl::Status ScanKeys(Reader& reader, Revision revision,
   }
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -8,13 +8,13 @@
 #include "kv/etcd/format/etcd_snapshot.h"
 #include "kv/store/reader.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // The live keys of a snapshot as hashes, about 40 bytes each.
 class SnapshotKeys {
  public:
   // Reads the keys as of revision `at`, or of the snapshot's own if that is lower.
-  static absl::StatusOr<SnapshotKeys> Read(etcd::Snapshot& snapshot, Revision at = Revision{INT64_MAX});
+  static absl::StatusOr<SnapshotKeys> Read(Snapshot& snapshot, Revision at = Revision{INT64_MAX});
 
   [[nodiscard]] Revision revision() const { return revision_; }
   [[nodiscard]] bool Contains(std::string_view key) const { return records_.contains(HashOfKey(key)); }
@@ -33,4 +33,4 @@ class SnapshotKeys {
 absl::Status ScanKeys(Reader& reader, Revision revision,
                       absl::FunctionRef<absl::Status(const KeyValueView&)> visit);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

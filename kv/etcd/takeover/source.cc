@@ -9,7 +9,7 @@
 #include "kv/client/failure.h"
 #include "kv/model/errors.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::size_t kConcurrentCalls = 16;
@@ -199,4 +199,4 @@ absl::Status CallConcurrently(std::size_t count, absl::FunctionRef<absl::Status(
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

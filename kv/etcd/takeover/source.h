@@ -16,7 +16,7 @@
 #include "kv/model/revision.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 namespace pb = ::etcdserverpb;
 
@@ -135,4 +135,4 @@ std::string DescribeError(const absl::Status& status);
 // Runs call(0) to call(count - 1) on several threads, until one fails.
 absl::Status CallConcurrently(std::size_t count, absl::FunctionRef<absl::Status(std::size_t)> call);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -9,7 +9,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/checksum.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 // A user or role that is deleted after it was listed.
@@ -109,4 +109,4 @@ std::uint64_t FingerprintOf(const auth::State& state, std::uint64_t seed) {
   return chain;
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -8,7 +8,7 @@
 #include "kv/etcd/takeover/source.h"
 
 // Reads etcd's users and roles through its API, which does not reveal password hashes.
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Lists users and roles; only their names, grants and permissions are set.
 absl::StatusOr<auth::State> ListUsersAndRoles(Source& source);
@@ -20,4 +20,4 @@ absl::StatusOr<bool> HasSameRights(Source& source, const auth::State& copy, cons
 // Covers what the API reveals: whether auth is enabled, the users' roles, and the roles' permissions.
 std::uint64_t FingerprintOf(const auth::State& state, std::uint64_t seed = 0);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

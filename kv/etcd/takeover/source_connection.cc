@@ -12,7 +12,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 absl::StatusOr<std::string> ReadPassword(const std::string& path) {
@@ -48,7 +48,7 @@ absl::StatusOr<client::TlsCredentials> DialCredentialsOf(const std::shared_ptr<t
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SourceConnection>> SourceConnection::Open(const node::FollowSettings& settings,
+absl::StatusOr<std::unique_ptr<SourceConnection>> SourceConnection::Open(const FollowSettings& settings,
                                                                          std::shared_ptr<tls::Source> tls) {
   CAIRN_ASSIGN_OR_RETURN(std::string password, ReadPassword(settings.password_file));
   std::unique_ptr<SourceConnection> connection(
@@ -114,7 +114,7 @@ bool SourceConnection::ReloadPassword() {
     const absl::MutexLock lock(&mu_);
     if (!password.ok() || std::exchange(password_, *password) == *password) return false;
   }
-  node::LogInfo("reloaded --follow-etcd-password-file");
+  LogInfo("reloaded --follow-etcd-password-file");
   Disconnect();
   return true;
 }
@@ -126,4 +126,4 @@ void SourceConnection::Disconnect() {
   client_.swap(next);
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -10,20 +10,20 @@
 #include "kv/config/settings.h"
 #include "kv/tls/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Makes clients of the followed etcd, with the current certificates and password. Thread-safe, except that
 // reloads must not overlap.
 class SourceConnection {
  public:
   // Does not connect. The owner of `tls` reloads its files. If it is null, any TLS files are read once.
-  static absl::StatusOr<std::unique_ptr<SourceConnection>> Open(const node::FollowSettings& settings,
+  static absl::StatusOr<std::unique_ptr<SourceConnection>> Open(const FollowSettings& settings,
                                                                 std::shared_ptr<tls::Source> tls);
 
   // Shared with the calls in flight, which finish on the old connections after a reload.
   [[nodiscard]] std::shared_ptr<client::Client> shared_client() const;
   [[nodiscard]] std::unique_ptr<client::Client> NewClient(std::size_t first) const;
-  [[nodiscard]] const node::FollowSettings& settings() const { return settings_; }
+  [[nodiscard]] const FollowSettings& settings() const { return settings_; }
   [[nodiscard]] client::TlsCredentials tls() const;  // Null without TLS.
   [[nodiscard]] client::ChannelOptions channel_options() const;
   // Rises when the certificates change.
@@ -34,10 +34,10 @@ class SourceConnection {
   void Disconnect();      // The next call connects again.
 
  private:
-  SourceConnection(node::FollowSettings settings, std::shared_ptr<tls::Source> tls, std::string password)
+  SourceConnection(FollowSettings settings, std::shared_ptr<tls::Source> tls, std::string password)
       : settings_(std::move(settings)), tls_(std::move(tls)), password_(std::move(password)) {}
 
-  const node::FollowSettings settings_;
+  const FollowSettings settings_;
   const std::shared_ptr<tls::Source> tls_;
   std::shared_ptr<const tls::Credentials> loaded_;  // What `endpoints_` use.
   std::atomic<std::uint64_t> version_ = 0;
@@ -49,4 +49,4 @@ class SourceConnection {
   std::shared_ptr<client::Client> client_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

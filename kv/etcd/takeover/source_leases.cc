@@ -5,7 +5,7 @@
 
 #include "kv/model/errors.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::int64_t kDeferredRenewal = -1;
@@ -59,4 +59,4 @@ absl::StatusOr<std::vector<std::int64_t>> RenewAtSource(Source& source,
   return ordered;
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

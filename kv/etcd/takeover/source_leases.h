@@ -7,7 +7,7 @@
 
 #include "kv/etcd/takeover/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 absl::StatusOr<pb::LeaseTimeToLiveResponse> ReadTimeToLive(Source& source, std::int64_t lease);
 
@@ -17,4 +17,4 @@ absl::StatusOr<std::vector<std::int64_t>> RenewAtSource(Source& source,
                                                         const std::vector<std::int64_t>& leases,
                                                         absl::Time deadline);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

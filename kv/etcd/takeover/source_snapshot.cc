@@ -8,13 +8,13 @@
 #include "kv/store/range/scratch_file.h"
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 // The kernel would write gigabytes back at once, and the log's syncs would wait behind them.
 constexpr std::uint64_t kWritebackBytes = 4 << 20;
 
-class DownloadedFile final : public BackupBytesInput {
+class DownloadedFile final : public recovery::BackupBytesInput {
  public:
   explicit DownloadedFile(std::unique_ptr<ScratchFile> file) : file_(std::move(file)) {}
 
@@ -39,7 +39,7 @@ Progress LoggedProgress(std::function<absl::Status()> check) {
     checked = now;
     if (now - logged >= absl::Seconds(5)) {
       logged = now;
-      node::LogInfo(
+      LogInfo(
           "working on etcd's snapshot",
           {{"work", std::string(work)}, {"done", std::to_string(done)}, {"total", std::to_string(total)}});
     }
@@ -47,7 +47,7 @@ Progress LoggedProgress(std::function<absl::Status()> check) {
   };
 }
 
-absl::StatusOr<etcd::Snapshot> DownloadSnapshot(Source& source, const Scratch& scratch, Progress progress) {
+absl::StatusOr<Snapshot> DownloadSnapshot(Source& source, const Scratch& scratch, Progress progress) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ScratchFile> file,
                          ScratchFile::Open(scratch.path, scratch.reserve_bytes));
   CAIRN_ASSIGN_OR_RETURN(const std::size_t endpoint, source.CurrentEndpoint());
@@ -59,8 +59,8 @@ absl::StatusOr<etcd::Snapshot> DownloadSnapshot(Source& source, const Scratch& s
     return progress("downloading", file->size(), file->size() + part.remaining_bytes());
   };
   CAIRN_RETURN_IF_ERROR(source.NewClient(endpoint)->maintenance().Snapshot(endpoint, {}, append));
-  return etcd::Snapshot::Open(std::make_unique<DownloadedFile>(std::move(file)), BackupDigest::kRequired,
-                              std::move(progress));
+  return Snapshot::Open(std::make_unique<DownloadedFile>(std::move(file)), recovery::BackupDigest::kRequired,
+                        std::move(progress));
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

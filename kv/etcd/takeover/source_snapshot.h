@@ -6,12 +6,12 @@
 #include "kv/etcd/takeover/scratch.h"
 #include "kv/etcd/takeover/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // Logs the progress of long work every few seconds, and cancels the work once `check` fails.
 Progress LoggedProgress(std::function<absl::Status()> check);
 
 // Downloads a snapshot with everything that etcd acknowledged before this call, into an unlinked file.
-absl::StatusOr<etcd::Snapshot> DownloadSnapshot(Source& source, const Scratch& scratch, Progress progress);
+absl::StatusOr<Snapshot> DownloadSnapshot(Source& source, const Scratch& scratch, Progress progress);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

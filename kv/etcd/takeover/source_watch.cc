@@ -6,7 +6,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/byte_order.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::chrono::milliseconds kWatchPoll{20};
@@ -154,4 +154,4 @@ absl::StatusOr<pb::WatchResponse> SourceWatch::ReadSpooled() {
   return absl::DataLossError("the temporary file of etcd's changes is damaged");
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -10,7 +10,7 @@
 #include "kv/etcd/takeover/source.h"
 #include "kv/store/range/scratch_file.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // One stream of all of etcd's changes. It never resumes: older versions of etcd lose the deletions at the
 // compact revision, so a new stream must start at a revision that is already applied. One thread.
@@ -61,4 +61,4 @@ class SourceWatch {
   std::thread spooler_;
 };
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

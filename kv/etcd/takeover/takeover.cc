@@ -23,17 +23,17 @@
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 namespace {
 
 // The client URLs that need no certificate, if this member presents one to etcd.
-std::vector<std::string> UnguardedListeners(const node::Settings& settings) {
+std::vector<std::string> UnguardedListeners(const Settings& settings) {
   std::vector<std::string> open;
   if (settings.follow->cert_file.empty()) return open;
   const bool checks =
       settings.client_tls && (settings.client_tls->client_cert_auth || !settings.client_tls->ca_file.empty());
   for (const auto* urls : {&settings.listen_client_urls, &settings.listen_client_http_urls}) {
-    for (const node::Url& url : *urls) {
+    for (const Url& url : *urls) {
       if (url.path.empty() && !(url.tls && checks)) open.push_back(EscapeInvalidUtf8(url.text));
     }
   }
@@ -42,8 +42,8 @@ std::vector<std::string> UnguardedListeners(const node::Settings& settings) {
 
 class EtcdTakeover final : public Takeover {
  public:
-  EtcdTakeover(const node::Settings& settings, std::unique_ptr<SourceConnection> connection,
-               raft::Group& group, KvDatabase& database, RevisionFeed& hub, Scratch scratch)
+  EtcdTakeover(const Settings& settings, std::unique_ptr<SourceConnection> connection, raft::Group& group,
+               KvDatabase& database, RevisionFeed& hub, Scratch scratch)
       : unguarded_(UnguardedListeners(settings)),
         connection_(std::move(connection)),
         local_(group, database, hub),
@@ -155,7 +155,7 @@ class EtcdTakeover final : public Takeover {
   absl::Status Probe() {
     if (!warned_of_listeners_ && IsOpenToAll()) {
       warned_of_listeners_ = true;
-      node::LogWarning(Notes().warning);
+      LogWarning(Notes().warning);
     }
     CAIRN_RETURN_IF_ERROR(connection_->ReloadTls());
     absl::Status status = source_.Header().status();
@@ -176,7 +176,7 @@ class EtcdTakeover final : public Takeover {
   absl::Status MirrorPasswords(const FollowState& state) {
     if (!auth_.passwords_may_be_stale()) return absl::OkStatus();
     const Progress progress = LoggedProgress([&] { return local_.CheckLeads(state.version); });
-    CAIRN_ASSIGN_OR_RETURN(etcd::Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
+    CAIRN_ASSIGN_OR_RETURN(Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
     return auth_.CopyPasswords(snapshot, state.version).status();
   }
 
@@ -222,7 +222,7 @@ class EtcdTakeover final : public Takeover {
   Forwarder forwarder_{local_, source_, auth_};
   ForwardingGroup group_{forwarder_};
   ForwardedCalls calls_{forwarder_, [this] { return Notes(); }};
-  node::LimitedWarning warning_{"cannot follow etcd at present"};
+  LimitedWarning warning_{"cannot follow etcd at present"};
   std::vector<std::thread> threads_;
   std::atomic<int> running_jobs_ = 0;
   bool warned_of_listeners_ = false;  // The probe's.
@@ -236,7 +236,7 @@ class EtcdTakeover final : public Takeover {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Takeover>> Takeover::Create(const node::Settings& settings,
+absl::StatusOr<std::unique_ptr<Takeover>> Takeover::Create(const Settings& settings,
                                                            std::shared_ptr<tls::Source> tls,
                                                            raft::Group& group, KvDatabase& database,
                                                            RevisionFeed& hub, const Scratch& scratch) {
@@ -273,4 +273,4 @@ void AddMigrationMetrics(FollowPhase phase, const Takeover* takeover, api::Metri
             state.stalled() || !state.source_error().empty() || state.overdue_fence_seconds() > 0 ? 1 : 0);
 }
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -11,14 +11,14 @@
 #include "kv/etcd/takeover/scratch.h"
 #include "kv/tls/source.h"
 
-namespace cairn::kv::follow {
+namespace cairn::kv::etcd::takeover {
 
 // All that a member runs for --follow-etcd (docs/internals/following.md).
 class Takeover {
  public:
   // The references must outlive it. `hub` gets the revisions that feed() receives.
   // `tls` is null for an etcd without TLS. REQUIRES: settings.follow.
-  static absl::StatusOr<std::unique_ptr<Takeover>> Create(const node::Settings& settings,
+  static absl::StatusOr<std::unique_ptr<Takeover>> Create(const Settings& settings,
                                                           std::shared_ptr<tls::Source> tls,
                                                           raft::Group& group, KvDatabase& database,
                                                           RevisionFeed& hub, const Scratch& scratch);
@@ -43,4 +43,4 @@ class Takeover {
 api::MemberPhase PhaseOfMember(KvDatabase& database, const Takeover* takeover);
 void AddMigrationMetrics(FollowPhase phase, const Takeover* takeover, api::MetricFamilies& out);
 
-}  // namespace cairn::kv::follow
+}  // namespace cairn::kv::etcd::takeover

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 using Fields = std::vector<std::string>;
@@ -85,4 +85,4 @@ CgroupLimits ReadCgroupLimits(const KernelFileReader& read) {
   return limits;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 struct CgroupLimits {
   std::optional<std::uint64_t> memory_bytes = {};
@@ -21,4 +21,4 @@ using KernelFileReader = std::function<std::string(const std::string& path)>;
 // malformed sets no limit, and a limit is never 0.
 CgroupLimits ReadCgroupLimits(const KernelFileReader& read);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

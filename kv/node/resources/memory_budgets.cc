@@ -8,13 +8,13 @@
 
 #include "raft/log/segmented_log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 void MemoryBudgets::Lower(std::size_t& bytes, std::size_t smallest_mib, std::size_t requests) const {
   bytes = std::clamp(requests * request_bytes_, resources_.Scale(smallest_mib << 20, bytes), bytes);
 }
 
-void MemoryBudgets::Fit(kv::ApiOptions& options) const {
+void MemoryBudgets::Fit(ApiOptions& options) const {
   Lower(options.max_request_bytes_in_flight, 8, /*requests=*/3);
   Lower(options.max_response_bytes_in_flight, 40, /*requests=*/4);
   Lower(options.http2_memory_bytes, 64, /*requests=*/8);
@@ -24,7 +24,7 @@ void MemoryBudgets::Fit(kv::ApiOptions& options) const {
   options.max_streams = resources_.Scale(8192, options.max_streams);
 }
 
-void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
+void MemoryBudgets::Fit(DatabaseOptions& options) const {
   Lower(options.store.block_cache_bytes, 8);
   Lower(options.store.memtable_bytes, 12);  // Above max_log_bytes: RocksDB's own flushes delay ours.
   Lower(options.store.key_index_bytes, 6);
@@ -36,7 +36,7 @@ void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
   resources_.EnlargeCaches(options.store);
 }
 
-void MemoryBudgets::Fit(kv::HubOptions& options) const {
+void MemoryBudgets::Fit(HubOptions& options) const {
   Lower(options.ring_bytes, 4);
   Lower(options.previous_bytes, 2);
   Lower(options.response_memory_bytes, 4);
@@ -73,4 +73,4 @@ std::uint64_t LogSegmentBytesOf(const Resources& resources) {
   return std::bit_floor(resources.Scale(16 << 20, raft::LogOptions().segment_bytes));
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -10,7 +10,7 @@
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // Fits the default sizes of caches and budgets to the memory limit (docs/operating/sizing.md).
 //
@@ -23,9 +23,9 @@ class MemoryBudgets {
   MemoryBudgets(const Settings& settings, const Resources& resources)
       : resources_(resources), request_bytes_(settings.max_request_bytes) {}
 
-  void Fit(kv::ApiOptions& options) const;
-  void Fit(kv::DatabaseOptions& options) const;
-  void Fit(kv::HubOptions& options) const;
+  void Fit(ApiOptions& options) const;
+  void Fit(DatabaseOptions& options) const;
+  void Fit(HubOptions& options) const;
   void Fit(raft::ReplicaOptions& options) const;
   void Fit(raft::TransportOptions& options) const;
 
@@ -40,4 +40,4 @@ class MemoryBudgets {
 // Returns the log segment size. It scales with memory, because recovery reads whole segments.
 std::uint64_t LogSegmentBytesOf(const Resources& resources);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

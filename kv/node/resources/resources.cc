@@ -11,7 +11,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 // A request is copied by the client port, the log and the store, and several are in flight.
@@ -44,7 +44,7 @@ std::size_t Resources::Scale(std::size_t smallest, std::size_t full) const {
 
 // Under a third of it: installing a snapshot opens a second store, and the kernel caches the table files.
 // The key index keeps its size, which bounds the time of a restart.
-void Resources::EnlargeCaches(kv::StoreOptions& options) const {
+void Resources::EnlargeCaches(StoreOptions& options) const {
   // The record cache copies its list of blocks for each new one.
   constexpr std::uint64_t kRecordCacheGrowthMax = 1 << 30;
   options.block_cache_bytes += spare_bytes / 4;
@@ -92,4 +92,4 @@ Resources DetectResources(const Settings& settings) {
   return resources;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -10,7 +10,7 @@
 #include "kv/node/resources/cgroup.h"
 #include "kv/store/options.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 
 // The memory and the cores that a member sizes itself for.
 struct Resources {
@@ -24,7 +24,7 @@ struct Resources {
   // A budget that is `smallest` at kSmallestMemoryLimit and grows in proportion to the limit, up to `full`.
   [[nodiscard]] std::size_t Scale(std::size_t smallest, std::size_t full) const;
   // Adds shares of the spare memory to the caches.
-  void EnlargeCaches(kv::StoreOptions& options) const;
+  void EnlargeCaches(StoreOptions& options) const;
 };
 
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);
@@ -32,4 +32,4 @@ Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, 
 // Calls ChooseResources() with this process's limits, and logs the result.
 Resources DetectResources(const Settings& settings);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

@@ -15,7 +15,7 @@
 #include "kv/store/stamps/resolve_time.h"
 #include "raft/base/files.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 absl::Status VisitRestoredKeys(const std::string& path, const KeyRange& range,
@@ -170,4 +170,4 @@ absl::StatusOr<std::unique_ptr<ArchiveReader>> ArchiveReader::Open(std::unique_p
   return reader;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

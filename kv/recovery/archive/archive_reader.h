@@ -16,7 +16,7 @@
 #include "kv/model/range.h"
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Reads keys and changes from one history of an archive, as it was at Open(). OutOfRange names what the
 // archive holds. An error of a callback ends the call and is returned. Not thread-safe.
@@ -63,4 +63,4 @@ class ArchiveReader {
                                      ChangeVisitor visit) = 0;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

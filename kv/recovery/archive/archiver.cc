@@ -9,7 +9,7 @@
 #include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/retention.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 constexpr absl::Duration kCleanupInterval = absl::Minutes(5);
@@ -340,4 +340,4 @@ void Archiver::CleanUpOnce(const Term& before, bool discard_unfinished) {
   if (!cleaned.ok()) ++failures_;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -12,7 +12,7 @@
 #include "kv/recovery/archive/verify.h"
 #include "kv/recovery/backup/backup_schedule.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Writes the archive while this member leads. Changes, base backups and cleanup each have a thread, so that
 // none delays another, and nothing in the member waits for them. Thread-safe.
@@ -120,4 +120,4 @@ class Archiver {
   std::thread cleanup_;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

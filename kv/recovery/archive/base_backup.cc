@@ -5,7 +5,7 @@
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // BackupReader never reads before its previous offset, so a download can serve it.
@@ -124,4 +124,4 @@ absl::Status VerifyBase(ObjectStore& objects, std::uint64_t history, const pb::B
   return reader->VerifyRemaining();
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

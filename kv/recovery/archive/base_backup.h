@@ -14,7 +14,7 @@
 #include "kv/store/schema/schema.h"
 
 // A base is an ordinary backup file, stored as an object.
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 pb::Position PositionOf(const schema::State& state, WallTime time);
 
@@ -32,4 +32,4 @@ absl::StatusOr<std::unique_ptr<BackupReader>> OpenBase(ObjectStore& objects, std
 absl::Status VerifyBase(ObjectStore& objects, std::uint64_t history, const pb::Base& base,
                         const Progress& progress);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

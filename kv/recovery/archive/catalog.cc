@@ -8,7 +8,7 @@
 #include "kv/model/stamp.h"
 #include "kv/recovery/archive/lost_manifests.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // A leader confirms its leadership before each manifest, so a deposed one writes at most one that its
@@ -183,4 +183,4 @@ std::string Describe(const pb::Position& position) {
   return fmt::format("revision {} ({})", position.revision(), FormatWallTime(WallTime{position.time()}));
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -9,7 +9,7 @@
 #include "kv/recovery/archive/format.h"
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // The manifests at a destination.
 struct Catalog {
@@ -36,4 +36,4 @@ absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, const CatalogScope& sc
 // "revision 7 (2026-03-01T14:05:00.000Z)".
 std::string Describe(const pb::Position& position);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

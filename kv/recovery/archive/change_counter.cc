@@ -4,7 +4,7 @@
 
 #include "kv/model/key_value.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 bool ChangeCounter::IsNew(const pb::Record& record) const {
   return IsRow(record) ? record.index() > start_.index() : record.revision() > start_.revision();
@@ -38,4 +38,4 @@ absl::Status ChangeCounter::Reach(const pb::Position& end) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

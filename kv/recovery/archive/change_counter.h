@@ -6,7 +6,7 @@
 
 #include "kv/recovery/archive/format.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Follows the changes after a position, and checks them against the positions that segments end with.
 class ChangeCounter {
@@ -29,4 +29,4 @@ class ChangeCounter {
   std::int64_t keys_;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

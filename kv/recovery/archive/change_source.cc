@@ -14,7 +14,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 constexpr Revision kLatestRevision{INT64_MAX};
@@ -282,4 +282,4 @@ void ChangeSource::DropOldestRow() {
   journal_.pop_front();
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -13,7 +13,7 @@
 #include "kv/store/observer.h"
 #include "kv/store/ordered_kv.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 using Records = std::deque<pb::Record>;
 
@@ -89,4 +89,4 @@ class ChangeSource final : public StoreObserver {
   std::uint64_t journal_after_ ABSL_GUARDED_BY(mu_) = 0;  // It covers all entries above this index.
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -7,7 +7,7 @@
 #include "kv/recovery/archive/catalog.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 constexpr std::uint64_t kMergedBytes = 8 << 20;
@@ -166,4 +166,4 @@ absl::Status CleanUp(ObjectStore& objects, const pb::Manifest& manifest, const I
   return CleanupPass(objects, manifest, catalog, recent).Run(inventory);
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -5,7 +5,7 @@
 
 #include "kv/store/stamps/stamp_clock.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // Bounds the manifest. Times before the oldest are resolved like those of earlier releases.
@@ -107,4 +107,4 @@ std::optional<RevisionCandidates> ClockPeriods::Doubt() const {
   return std::nullopt;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -5,7 +5,7 @@
 #include "kv/recovery/archive/format.h"
 #include "kv/store/stamps/time_search.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Adds a reading of the leader's clock to the manifest's periods, before its end moves there. `stepped` is
 // unknown for the first reading of a leader.
@@ -44,4 +44,4 @@ class ClockPeriods {
   bool credible_ = false;  // The reference lasted a minute, or ends the history and agrees with this clock.
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "kv/recovery/archive/lost_manifests.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // Without a revision, the newest state.
@@ -64,4 +64,4 @@ absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, 
   return *found;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

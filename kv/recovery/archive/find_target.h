@@ -5,7 +5,7 @@
 
 #include "kv/recovery/archive/target.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Finds a moment, or without one the newest state, in the history `id`. An empty `id` suffices if there is
 // only one. OutOfRange and InvalidArgument list what the archive holds. See also FindTime().
@@ -13,4 +13,4 @@ absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, 
                                   const std::optional<Moment>& moment, WallTime now,
                                   const Progress& progress);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -10,7 +10,7 @@
 #include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // Without a clock period, only later segments show that a clock was ahead.
@@ -297,4 +297,4 @@ absl::StatusOr<std::optional<Target>> FindTime(ObjectStore& objects, const pb::M
   return std::nullopt;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -6,7 +6,7 @@
 
 #include "kv/recovery/archive/target.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Finds the state at a time, or nothing if the history does not hold it. The revision is that of TimeSearch.
 // What the leaders saw at their uploads can reject it, and places revisions that have no time, but never
@@ -14,4 +14,4 @@ namespace cairn::kv::archive {
 absl::StatusOr<std::optional<Target>> FindTime(ObjectStore& objects, const pb::Manifest& manifest,
                                                WallTime time, WallTime now, const Progress& progress);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

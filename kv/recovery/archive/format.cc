@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 constexpr std::string_view kFrameMagic = "cairnarc";
@@ -177,4 +177,4 @@ absl::Status ObjectError(const std::string& name, const absl::Status& error) {
   return Annotate(error, absl::IsDataLoss(error) ? name + " is damaged" : name);
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

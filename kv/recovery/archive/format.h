@@ -12,7 +12,9 @@
 #include "kv/model/key_value.h"
 
 // The names and encodings of an archive's objects. See docs/formats/archive.md.
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
+
+namespace pb = kv::archive::pb;
 
 // A segment ends after the record that takes it to this size.
 inline constexpr std::size_t kSegmentBytes = 4 << 20;
@@ -63,4 +65,4 @@ struct SegmentRange {
 // Adds the object's name to an error. A missing object becomes DataLoss.
 absl::Status ObjectError(const std::string& name, const absl::Status& error);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 absl::StatusOr<Inventory> InventoryOfBases(ObjectStore& objects, const std::string& prefix) {
@@ -49,4 +49,4 @@ absl::Status CheckBasePresent(ObjectStore& objects, const pb::Manifest& manifest
   return inventory.CheckBase(manifest, base);
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -7,7 +7,7 @@
 
 #include "kv/recovery/archive/segment_reader.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // The bases and changes of a history that the destination lists. Take it after reading the manifest.
 struct Inventory {
@@ -25,4 +25,4 @@ absl::StatusOr<Inventory> TakeInventory(ObjectStore& objects, std::uint64_t hist
 // Checks only the newest base, with one request.
 absl::Status CheckBasePresent(ObjectStore& objects, const pb::Manifest& manifest);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "kv/recovery/archive/change_counter.h"
 #include "kv/recovery/archive/segment_reader.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 absl::Status ExtendUntilError(SegmentReader& reader, pb::Manifest& manifest) {
@@ -81,4 +81,4 @@ absl::Status CheckEndIsNewest(ObjectStore& objects, const pb::Manifest& manifest
       manifest.history(), revision));
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -5,7 +5,7 @@
 #include "kv/recovery/archive/format.h"
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Moves the end of an outdated manifest over the intact uploads that its run made afterwards.
 absl::Status ExtendManifest(ObjectStore& objects, pb::Manifest& manifest);
@@ -16,4 +16,4 @@ absl::StatusOr<pb::Manifest> ManifestOfBases(ObjectStore& objects, std::uint64_t
 // DataLoss if the manifest is from ManifestOfBases(), and the history has changes after its last base.
 absl::Status CheckEndIsNewest(ObjectStore& objects, const pb::Manifest& manifest);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // How often the destination is used. The defaults are those for a directory. Uploads are considered once a
 // second, so their intervals are half a second short.
@@ -25,4 +25,4 @@ inline constexpr Pace kBucketPace{.upload_ms = 3500,
                                   .check_interval = absl::Seconds(100),
                                   .is_bucket = true};
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

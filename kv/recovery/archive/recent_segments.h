@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Smaller objects are merged.
 inline constexpr std::size_t kMergeBelowBytes = 512 << 10;
@@ -46,4 +46,4 @@ class RecentSegments {
   std::size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

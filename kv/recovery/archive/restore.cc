@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 constexpr std::size_t kReplayIndexBytes = 16 << 20;
@@ -190,4 +190,4 @@ absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catal
       "no intact base backup precedes this moment (`cairnctl archive verify` shows what can be restored)");
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

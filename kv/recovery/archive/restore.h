@@ -10,7 +10,7 @@
 #include "kv/recovery/archive/target.h"
 #include "kv/recovery/backup/restore_store.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 struct ArchiveRestoreOptions {
   Members members = {};
@@ -30,4 +30,4 @@ absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catal
                                                const Target& target, const std::string& directory,
                                                const ArchiveRestoreOptions& options);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // The bases that have outlived the retention of all before them, oldest first.
@@ -65,4 +65,4 @@ bool ExpireBefore(pb::Manifest& manifest, std::uint64_t base_id) {
   return true;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

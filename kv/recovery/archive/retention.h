@@ -7,7 +7,7 @@
 
 #include "kv/recovery/archive/inventory.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Returns the ID of a base before which no moment is within the retention, unless that is the first. It goes
 // by the manifest's age, never by a date. It reads the whole base, because those before it are the only
@@ -21,4 +21,4 @@ absl::StatusOr<std::optional<std::uint64_t>> FindNewFirstBase(ObjectStore& objec
 // Removes from the manifest all that precedes the base. False if the manifest does not list it.
 bool ExpireBefore(pb::Manifest& manifest, std::uint64_t base_id);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // For a lease that began and ended while no member recorded it. Its keys must not become permanent.
@@ -103,4 +103,4 @@ absl::Status InstallRows(Rows rows, Writer& writer, absl::FunctionRef<absl::Stat
   return end_entry();
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

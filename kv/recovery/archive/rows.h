@@ -11,7 +11,7 @@
 #include "kv/store/writer.h"
 
 // The state that changes without a revision: leases, users, roles and the cluster version.
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 using Rows = std::map<std::string, std::string>;
 
@@ -27,4 +27,4 @@ void ApplyRow(const pb::Record& record, Rows& rows);
 // after each change. REQUIRES: the writer's batch is committed.
 absl::Status InstallRows(Rows rows, Writer& writer, absl::FunctionRef<absl::Status()> end_entry);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 absl::StatusOr<std::vector<pb::Segment>> DecodeRange(std::string_view bytes, const SegmentRange& range) {
@@ -105,4 +105,4 @@ std::uint64_t SegmentReader::Skip(std::uint64_t number, std::uint64_t end) const
   return end;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -9,7 +9,7 @@
 #include "kv/recovery/objects/object_store.h"
 #include "kv/recovery/objects/read_ahead.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 struct ChangesObject {
   SegmentRange range;
@@ -54,4 +54,4 @@ class SegmentReader {
   std::vector<pb::Segment> segments_;  // Those of `range_`, or none.
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

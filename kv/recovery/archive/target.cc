@@ -9,7 +9,7 @@
 #include "kv/recovery/archive/segment_reader.h"
 #include "raft/base/assert.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 struct Scan {
@@ -99,4 +99,4 @@ Stamp StampOf(const pb::Record& record) {
   return {.time = WallTime{record.time()}, .user = record.user(), .lease_expiry = record.lease_expiry()};
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

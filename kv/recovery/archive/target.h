@@ -9,7 +9,7 @@
 #include "kv/model/progress.h"
 #include "kv/recovery/archive/catalog.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // A state that an archive holds. It points into a manifest.
 struct Target {
@@ -32,4 +32,4 @@ absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb:
 
 Stamp StampOf(const pb::Record& record);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

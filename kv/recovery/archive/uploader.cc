@@ -10,7 +10,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 // Below the time for which compacted changes are held.
@@ -326,4 +326,4 @@ void Uploader::WriteCopy() {
     copy_outdated_ = !objects_.Put(ManifestCopyName(*stored_), EncodeFrame(*stored_)).ok();
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -15,7 +15,7 @@
 #include "kv/recovery/objects/object_store.h"
 #include "raft/log/entropy.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // Whether the manifest was written by a cluster with one of these data directories, or a copy of one.
 bool SharesMember(const pb::Manifest& manifest, const Members& members);
@@ -120,4 +120,4 @@ class Uploader {
   bool changed_ = true;  // Since the last manifest, other than in time.
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/recovery/archive/target.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 class Verifier {
@@ -148,4 +148,4 @@ absl::StatusOr<Coverage> VerifyHistory(ObjectStore& objects, const pb::Manifest&
   }
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -8,7 +8,7 @@
 #include "kv/recovery/archive/inventory.h"
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // What can be restored from one history.
 struct Coverage {
@@ -33,4 +33,4 @@ enum class VerifyDepth : std::uint8_t { kListing, kContents };
 absl::StatusOr<Coverage> VerifyHistory(ObjectStore& objects, const pb::Manifest& manifest,
                                        const Progress& progress, VerifyDepth depth = VerifyDepth::kContents);
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

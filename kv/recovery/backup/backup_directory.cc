@@ -6,7 +6,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 absl::StatusOr<std::vector<BackupName>> BackupDirectory::List() const {
   std::vector<BackupName> names;
@@ -65,4 +65,4 @@ absl::Status BackupDirectory::Discard() {
   return RemoveFileIfPresent(PartialPath());
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

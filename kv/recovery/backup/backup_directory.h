@@ -13,7 +13,7 @@
 #include "kv/recovery/backup/backup_reader.h"
 #include "kv/recovery/objects/staged_file.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Manages one member's backup files in a directory that may be shared. A backup is written under a temporary
 // name, in steps of a few MiB at most. Not thread-safe.
@@ -63,4 +63,4 @@ class BackupDirectory {
   std::unique_ptr<BackupReader> reader_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

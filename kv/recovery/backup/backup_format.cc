@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr std::string_view kMagic = "cairnbak";
@@ -141,4 +141,4 @@ std::uint64_t BackupBytes(const BackupInfo& info, std::size_t head_bytes) {
   return end + BackupPadding(end);
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

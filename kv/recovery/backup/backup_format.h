@@ -13,7 +13,7 @@
 #include "kv/store/directory/store_directory.h"
 
 // The backup file format. See docs/formats/backup.md.
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // The contents of a backup's header.
 struct BackupInfo {
@@ -71,4 +71,4 @@ std::uint64_t BackupBytes(const BackupInfo& info, std::size_t head_bytes);
 // Returns the number of zero bytes between the last block, which ends at offset `end`, and the SHA-256.
 std::size_t BackupPadding(std::uint64_t end);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

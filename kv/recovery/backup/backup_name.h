@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // The file name of a scheduled backup: PREFIX000042-20260131T120000Z.db.
 struct BackupName {
@@ -36,4 +36,4 @@ struct BackupName {
   }
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

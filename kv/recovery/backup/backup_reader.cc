@@ -9,7 +9,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 class FileInput final : public BackupBytesInput {
@@ -126,4 +126,4 @@ absl::Status BackupReader::CheckEnd() {
   return Corruption(input_->name(), end_, "the SHA-256 does not match the contents");
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

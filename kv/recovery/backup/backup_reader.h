@@ -11,7 +11,7 @@
 #include "kv/recovery/backup/backup_format.h"
 #include "kv/recovery/backup/sha256.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Random access to the bytes of a backup or of an etcd file.
 class BackupBytesInput {
@@ -63,4 +63,4 @@ class BackupReader {
   Sha256 digest_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

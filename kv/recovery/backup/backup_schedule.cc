@@ -8,7 +8,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr absl::Duration kBackupPollInterval = absl::Milliseconds(100);
@@ -102,4 +102,4 @@ absl::StatusOr<BackupTarget::Saved> BackupSchedule::TakeBackup() {
   return saved;
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

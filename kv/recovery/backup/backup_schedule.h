@@ -13,7 +13,7 @@
 #include "kv/recovery/backup/backup_target.h"
 #include "kv/recovery/backup/steady_condition.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Saves a backup to a target every interval on its own thread, and retries failures. Thread-safe.
 class BackupSchedule {
@@ -62,4 +62,4 @@ class BackupSchedule {
   std::thread thread_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

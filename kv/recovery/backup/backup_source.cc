@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 absl::StatusOr<std::unique_ptr<BackupSource>> BackupSource::Open(std::unique_ptr<StoreImage> image,
                                                                  const BackupOrigin& origin) {
@@ -70,4 +70,4 @@ absl::StatusOr<std::string> BackupSource::ReadBlock(const BackupBlock& block) {
   return bytes + EncodeBackupChecksum(chain_);
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

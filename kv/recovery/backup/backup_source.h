@@ -13,7 +13,7 @@
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/schema/schema.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Identifies the program version and the member that take a backup.
 struct BackupOrigin {
@@ -55,4 +55,4 @@ class BackupSource final : public BackupStream {
   Sha256 digest_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // A store image as the bytes of a file, in cairn's or etcd's format. Not thread-safe. The destructor deletes
 // the image, which may block briefly.
@@ -26,4 +26,4 @@ class BackupStream {
   [[nodiscard]] virtual std::string Digest() = 0;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

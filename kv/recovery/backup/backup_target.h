@@ -10,7 +10,7 @@
 
 #include "kv/recovery/backup/backup_source.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Where a BackupSchedule stores its backups: a directory or an archive. Called on the schedule's thread,
 // except for Cancel().
@@ -38,4 +38,4 @@ class BackupTarget {
   virtual void Cancel() = 0;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -3,7 +3,7 @@
 #include "kv/recovery/objects/timed_calls.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 class DirectoryTarget final : public BackupTarget {
@@ -61,4 +61,4 @@ std::unique_ptr<BackupTarget> MakeDirectoryTarget(const BackupDirectory::Options
   return std::make_unique<DirectoryTarget>(options, timeout);
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -16,7 +16,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 // Each block is verified before it is written, and the whole backup before the store is opened.
@@ -83,4 +83,4 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   return RestoredStore{.meta = SnapshotMetaOf(state, options.members), .revision = state.revision};
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -13,8 +13,10 @@
 #include "raft/core/entry.h"
 
 namespace cairn::kv {
-
 class Generation;
+}
+
+namespace cairn::kv::recovery {
 
 // The default revision bump of a restore. It exceeds the revisions that the lost cluster can have added since
 // the backup (100,000 a second for 115 days), yet allows thousands of restores before clients that use
@@ -48,4 +50,4 @@ struct RestoredContents {
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
                                            const RestoreOptions& options);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

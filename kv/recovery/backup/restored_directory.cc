@@ -24,7 +24,7 @@
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 namespace {
 
 namespace fs = std::filesystem;
@@ -135,12 +135,12 @@ absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base) {
   return opened.log->Reset(base);
 }
 
-absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
+absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, BackupReader& backup,
                                                 std::int64_t revision_bump) {
   const auto unpack = [&backup](const std::string& directory,
-                                const kv::RestoreOptions& options) -> absl::StatusOr<kv::RestoredContents> {
-    CAIRN_ASSIGN_OR_RETURN(const kv::RestoredStore store, kv::RestoreStore(backup, directory, options));
-    return kv::RestoredContents{.store = store, .checksum = backup.checksum()};
+                                const RestoreOptions& options) -> absl::StatusOr<RestoredContents> {
+    CAIRN_ASSIGN_OR_RETURN(const RestoredStore store, RestoreStore(backup, directory, options));
+    return RestoredContents{.store = store, .checksum = backup.checksum()};
   };
   return RestoreDirectory(settings, unpack, revision_bump);
 }
@@ -158,7 +158,7 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
     files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
     return contents.status();
   }
-  const kv::RestoredStore& store = contents->store;
+  const RestoredStore& store = contents->store;
   CAIRN_RETURN_IF_ERROR(CreateLogAt(log->path(), store.meta.last));
   const raft::Incarnation incarnation = NewIncarnation();
   const OwnerRecord owner{
@@ -180,4 +180,4 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
   return RestoredMember{.identity = owner.identity, .store = store};
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

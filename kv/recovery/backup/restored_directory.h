@@ -11,11 +11,11 @@
 #include "kv/recovery/backup/backup_reader.h"
 #include "kv/recovery/backup/restore_store.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 struct RestoredMember {
   Identity identity;
-  kv::RestoredStore store;
+  RestoredStore store;
 };
 
 // Creates a data directory (store, log and identity) from a backup, for a cairnd with the same settings. Each
@@ -25,12 +25,12 @@ struct RestoredMember {
 // FailedPrecondition: the data or log directory is not empty. The identity is written last, so cairnd rejects
 // an interrupted restore and the next restore overwrites it. Durable when OK is returned. REQUIRES: no block
 // of `backup` has been read.
-absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
+absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, BackupReader& backup,
                                                 std::int64_t revision_bump);
 
 // As above, but `make_store` creates the store, for example from an etcd snapshot.
-using MakeStore = absl::FunctionRef<absl::StatusOr<kv::RestoredContents>(const std::string& directory,
-                                                                         const kv::RestoreOptions& options)>;
+using MakeStore = absl::FunctionRef<absl::StatusOr<RestoredContents>(const std::string& directory,
+                                                                     const RestoreOptions& options)>;
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
 
@@ -45,4 +45,4 @@ raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t back
 // Creates an empty log that starts after `base`, the store's last applied entry.
 absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

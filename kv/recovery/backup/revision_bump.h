@@ -8,7 +8,7 @@
 
 #include "kv/model/revision.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Applies a restore's revision bump. InvalidArgument unless half of the revision range stays free.
 inline absl::StatusOr<Revision> RaiseRevision(Revision revision, std::int64_t by) {
@@ -19,4 +19,4 @@ inline absl::StatusOr<Revision> RaiseRevision(Revision revision, std::int64_t by
   return Revision{revision.value() + by};
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -2,7 +2,7 @@
 
 #include "raft/base/assert.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // These calls fail only when out of memory, or if OpenSSL was built without SHA-256.
 Sha256::Sha256() : context_(EVP_MD_CTX_new()) {
@@ -24,4 +24,4 @@ std::string Sha256::Finish() {
   return digest;
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Incremental SHA-256.
 class Sha256 {
@@ -26,4 +26,4 @@ class Sha256 {
   std::unique_ptr<EVP_MD_CTX, Free> context_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

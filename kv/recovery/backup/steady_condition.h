@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <condition_variable>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // A condition variable whose timeouts follow the monotonic clock. Abseil's follow the wall clock, so setting
 // that back by an hour makes them an hour longer.
@@ -31,4 +31,4 @@ class SteadyCondition {
   std::condition_variable_any condition_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

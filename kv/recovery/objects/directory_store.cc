@@ -17,7 +17,7 @@
 #include "raft/base/files.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr std::size_t kFilePieceBytes = 1 << 20;
@@ -249,4 +249,4 @@ std::unique_ptr<ObjectStore> MakeDirectoryStore(const std::string& root, const O
   return std::make_unique<DirectoryStore>(root, options);
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

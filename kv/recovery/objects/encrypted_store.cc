@@ -8,7 +8,7 @@
 
 #include "kv/config/object_url.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr std::string_view kEncryptedMagic = "CAIRNXC1";
@@ -215,4 +215,4 @@ std::unique_ptr<ObjectStore> WithEncryption(std::unique_ptr<ObjectStore> inner,
   return std::make_unique<EncryptedStore>(std::move(inner), std::move(key));
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -11,7 +11,7 @@
 #include "raft/base/status.h"
 #include "raft/base/utf8.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr std::size_t kKeyBytes = 32;
@@ -60,4 +60,4 @@ absl::StatusOr<ObjectKey> ReadObjectKey(const std::string& path) {
   return key.ok() ? key : Annotate(key.status(), "key file " + path);
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 struct ObjectKey {
   std::array<unsigned char, 32> secret = {};
@@ -17,4 +17,4 @@ struct ObjectKey {
 absl::StatusOr<ObjectKey> ParseObjectKey(std::string_view bytes);
 absl::StatusOr<ObjectKey> ReadObjectKey(const std::string& path);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

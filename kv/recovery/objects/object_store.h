@@ -11,7 +11,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Destroying it before Commit() discards the object. After an error it can only be destroyed.
 class ObjectWriter {
@@ -106,4 +106,4 @@ struct ObjectStoreOptions {
   std::string essential_folder = {};           // Its objects may use that space.
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -5,7 +5,7 @@
 #include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/s3/s3_store.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(const ObjectUrl url, ParseObjectUrl(options.url));
@@ -18,4 +18,4 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOp
       std::move(key));
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

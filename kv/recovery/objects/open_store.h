@@ -2,9 +2,9 @@
 
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Fails only for a bad URL or key file. It does not touch the destination.
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

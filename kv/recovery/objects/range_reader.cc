@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 class RangeObjectReader final : public ObjectReader {
@@ -35,4 +35,4 @@ absl::StatusOr<std::unique_ptr<ObjectReader>> ReadInRanges(std::string name, Fet
   return std::make_unique<RangeObjectReader>(std::move(name), std::move(fetch), std::move(first));
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

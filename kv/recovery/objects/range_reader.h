@@ -4,7 +4,7 @@
 
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 struct ObjectRange {
   std::string bytes = {};
@@ -17,4 +17,4 @@ using FetchRange = std::function<absl::StatusOr<ObjectRange>(std::uint64_t offse
 // Reads an object with one call for each range, the first at once. Never mixes two versions.
 absl::StatusOr<std::unique_ptr<ObjectReader>> ReadInRanges(std::string name, FetchRange fetch);
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

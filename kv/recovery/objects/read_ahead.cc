@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 constexpr std::uint64_t kReadAheadBytes = 32 << 20;
@@ -36,4 +36,4 @@ absl::StatusOr<std::string> ReadAhead::Get(const std::string& name) {
   return bytes;
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -6,7 +6,7 @@
 
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Gets objects before a sequential reader needs them, each on a thread of its own. It starts with few, so a
 // short read wastes little. The destructor waits for the requests in flight. Not thread-safe.
@@ -32,4 +32,4 @@ class ReadAhead {
   std::size_t gets_ = 0;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -13,7 +13,7 @@
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 // Bounds the dirty pages that a sync of the Raft log on the same disk may wait for.
@@ -89,4 +89,4 @@ absl::Status StagedFile::Sync() {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

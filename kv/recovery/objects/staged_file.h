@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // OK if the file is missing.
 absl::Status RemoveFileIfPresent(const std::string& path);
@@ -39,4 +39,4 @@ class StagedFile {
   std::uint64_t synced_ = 0;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -8,7 +8,7 @@
 #include <set>
 #include <thread>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 struct TimedCalls::Shared {
   absl::Mutex mu;
@@ -55,4 +55,4 @@ absl::Status TimedCalls::Run(absl::AnyInvocable<void()> call) {
   return absl::OkStatus();
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <utility>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // Runs file operations with a timeout. A system call on a hung mount cannot be interrupted, so each call has
 // its own thread. One that times out is detached, and later calls fail until it has returned. Thread-safe.
@@ -41,4 +41,4 @@ class TimedCalls {
   const std::shared_ptr<Shared> shared_;  // Shared with the threads.
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -8,7 +8,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // The corruption that a repair has to remove.
 struct Damage {
@@ -39,4 +39,4 @@ inline Damage DamageOfFinding(const std::string& finding, const std::string& log
   return {.cause = finding, .in_store = !finding.starts_with(log_directory + ": ")};
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -9,10 +9,10 @@
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/recovery/repair/report.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 namespace {
 
-bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+bool WaitForMajority(const KvDatabase& database, const Identity& identity, const RepairHistory& history,
                      const raft::TlsCredentialsFor& tls, const raft::LineageTracker& lineage,
                      const std::stop_token& stop) {
   const raft::NodeId self = identity.member;
@@ -21,9 +21,9 @@ bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, c
   std::unique_lock lock(mutex);
   for (std::condition_variable_any timer; !stop.stop_requested();
        timer.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; })) {
-    const std::shared_ptr<const kv::Members> members = database.members();
-    if (!kv::repair::HasQuorumWithout(members->config, self)) continue;
-    kv::repair::SourceSearch search(self, kv::repair::PeerUrlsWithout(*members, self));
+    const std::shared_ptr<const Members> members = database.members();
+    if (!repair::HasQuorumWithout(members->config, self)) continue;
+    repair::SourceSearch search(self, repair::PeerUrlsWithout(*members, self));
     absl::Status status = CheckBackoff(history);
     if (status.ok()) status = RunOnPeers(search, identity, tls, lineage.known(), stop);
     if (status.ok()) return true;
@@ -34,11 +34,11 @@ bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, c
 
 }  // namespace
 
-MajorityMonitor::MajorityMonitor(const kv::KvDatabase& database, const Identity& identity,
+MajorityMonitor::MajorityMonitor(const KvDatabase& database, const Identity& identity,
                                  const RepairHistory& history, const raft::TlsCredentialsFor& tls,
                                  const raft::LineageTracker& lineage)
     : thread_([this, &database, &identity, &history, tls, &lineage](const std::stop_token& stop) {
         can_repair_ = WaitForMajority(database, identity, history, tls, lineage, stop);
       }) {}
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

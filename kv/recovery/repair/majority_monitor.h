@@ -9,13 +9,13 @@
 #include "raft/lineage/lineage_tracker.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // Polls, on its own thread, until the other members form a healthy majority and the back-off has passed. A
 // quarantined member keeps voting until then. The arguments must outlive this object.
 class MajorityMonitor {
  public:
-  MajorityMonitor(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+  MajorityMonitor(const KvDatabase& database, const Identity& identity, const RepairHistory& history,
                   const raft::TlsCredentialsFor& tls, const raft::LineageTracker& lineage);
 
   [[nodiscard]] bool can_repair() const { return can_repair_; }
@@ -25,4 +25,4 @@ class MajorityMonitor {
   std::jthread thread_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -6,7 +6,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 namespace {
 
 // Closing a TLS connection silently looks like a rejected certificate. No SETTINGS frame comes first, so that
@@ -15,14 +15,14 @@ constexpr std::string_view kGoaway{"\0\0\x08\x07\0\0\0\0\0\0\0\0\0\0\0\0\0", 17}
 
 }  // namespace
 
-OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
+OfflineProbes::OfflineProbes(const ApiOptions& options, Handler handler)
     : handler_(std::move(handler)),
       http_({.max_connections = 256},
-            [this](const kv::api::HttpRequest& request, const kv::api::HttpBody& /*body*/,
-                   const kv::api::HttpServer::Exchange& exchange) { exchange.Respond(Respond(request)); }) {
-  std::vector<kv::ListenAddress> addresses = options.listen;
+            [this](const api::HttpRequest& request, const api::HttpBody& /*body*/,
+                   const api::HttpServer::Exchange& exchange) { exchange.Respond(Respond(request)); }) {
+  std::vector<ListenAddress> addresses = options.listen;
   addresses.insert(addresses.end(), options.listen_probes.begin(), options.listen_probes.end());
-  auto acceptor = kv::api::Acceptor::Bind({.listen = std::move(addresses)});
+  auto acceptor = api::Acceptor::Bind({.listen = std::move(addresses)});
   if (!acceptor.ok()) {
     LogWarning("cannot serve probes while the member is offline",
                {{"reason", std::string(MessageOf(acceptor.status()))}});
@@ -30,20 +30,20 @@ OfflineProbes::OfflineProbes(const kv::ApiOptions& options, Handler handler)
   }
   acceptor_ = *std::move(acceptor);
   acceptor_->Start([this](auto connection) { http_.Refuse(std::move(connection), std::string(kGoaway)); },
-                   std::bind_front(&kv::api::HttpServer::Add, &http_));
+                   std::bind_front(&api::HttpServer::Add, &http_));
 }
 
-kv::api::HttpResponse OfflineProbes::Health(std::string_view problem) {
-  kv::api::HttpResponse response;
+api::HttpResponse OfflineProbes::Health(std::string_view problem) {
+  api::HttpResponse response;
   response.status = problem.empty() ? 200 : 503;
   response.content_type = "application/json";
   response.body = fmt::format(R"({{"health":"{}","reason":"{}"}})", problem.empty(), problem);
   return response;
 }
 
-kv::api::HttpResponse OfflineProbes::Respond(const kv::api::HttpRequest& request) const {
+api::HttpResponse OfflineProbes::Respond(const api::HttpRequest& request) const {
   if (request.path != "/livez" && !request.path.starts_with("/livez/")) return handler_(request);
-  kv::api::HttpResponse response;
+  api::HttpResponse response;
   response.body = "ok\n";
   return response;
 }
@@ -53,10 +53,10 @@ void RepairProbes::Update(const RepairHistory& history) {
   history_ = history;
 }
 
-kv::api::HttpResponse RepairProbes::Respond(const kv::api::HttpRequest& request) {
+api::HttpResponse RepairProbes::Respond(const api::HttpRequest& request) {
   if (request.path != "/metrics") return OfflineProbes::Health("self-repair in progress");
-  kv::api::HttpResponse response;
-  kv::api::MetricFamilies metrics;
+  api::HttpResponse response;
+  api::MetricFamilies metrics;
   metrics.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
   const absl::MutexLock lock(&mu_);
   AddRepairMetrics(history_, /*in_progress=*/true, metrics);
@@ -65,4 +65,4 @@ kv::api::HttpResponse RepairProbes::Respond(const kv::api::HttpRequest& request)
   return response;
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

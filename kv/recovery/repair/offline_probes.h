@@ -11,42 +11,42 @@
 #include "kv/api/port/net/acceptor.h"
 #include "kv/datadir/repair_files.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // Serves the client and metrics ports of a member that is not running yet, so that a liveness probe does not
 // end it. gRPC connections are closed, which makes clients use another member.
 class OfflineProbes {
  public:
   // Responds to every request except /livez. Called on the server's thread.
-  using Handler = std::function<kv::api::HttpResponse(const kv::api::HttpRequest&)>;
+  using Handler = std::function<api::HttpResponse(const api::HttpRequest&)>;
 
-  OfflineProbes(const kv::ApiOptions& options, Handler handler);
+  OfflineProbes(const ApiOptions& options, Handler handler);
 
   // The response of /health. An empty `problem` means healthy.
-  static kv::api::HttpResponse Health(std::string_view problem);
+  static api::HttpResponse Health(std::string_view problem);
 
  private:
-  [[nodiscard]] kv::api::HttpResponse Respond(const kv::api::HttpRequest& request) const;
+  [[nodiscard]] api::HttpResponse Respond(const api::HttpRequest& request) const;
 
   const Handler handler_;
-  kv::api::HttpServer http_;
-  std::unique_ptr<kv::api::Acceptor> acceptor_;  // Null if a port is taken.
+  api::HttpServer http_;
+  std::unique_ptr<api::Acceptor> acceptor_;  // Null if a port is taken.
 };
 
 // Also serves the repair's metrics, so that an alert can fire.
 class RepairProbes {
  public:
-  explicit RepairProbes(const kv::ApiOptions& options)
+  explicit RepairProbes(const ApiOptions& options)
       : probes_(options, std::bind_front(&RepairProbes::Respond, this)) {}
 
   void Update(const RepairHistory& history);
 
  private:
-  kv::api::HttpResponse Respond(const kv::api::HttpRequest& request);
+  api::HttpResponse Respond(const api::HttpRequest& request);
 
   absl::Mutex mu_;
   RepairHistory history_ ABSL_GUARDED_BY(mu_);
   OfflineProbes probes_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -19,7 +19,7 @@
 #include "raft/log/posix_disk.h"
 #include "raft/log/rebuild.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 namespace {
 
 struct OfflineRepair {
@@ -29,12 +29,12 @@ struct OfflineRepair {
   raft::Disk& log;
   const Damage& damage;
   RepairHistory& history;
-  const std::optional<kv::Members> members = ReadRecordedMembers(directory.path());
+  const std::optional<Members> members = ReadRecordedMembers(directory.path());
   const raft::Lineage lineage = ReadLineage(directory);
 
   absl::Status Run(IfRepairFails if_fails, RepairProbes& probes);
   [[nodiscard]] std::vector<std::string> PeerUrls() const;
-  absl::Status Attempt(const kv::repair::Source& source);
+  absl::Status Attempt(const repair::Source& source);
   void SaveHistory() const;
 };
 
@@ -45,11 +45,11 @@ absl::Status OfflineRepair::Run(IfRepairFails if_fails, RepairProbes& probes) {
     probes.Update(history);
     environment.reload_tls();
     // Also before a back-off: the search raises the alarm.
-    kv::repair::SourceSearch search(self, PeerUrls());
+    repair::SourceSearch search(self, PeerUrls());
     absl::Status status = RunOnPeers(search, directory.identity(), environment.peer_credentials, lineage);
     if (absl::IsNotFound(status)) return RemovalError(std::string(MessageOf(status)));
     const bool needs_own_vote =
-        members ? !kv::repair::HasQuorumWithout(members->config, self) : PeerUrls().empty();
+        members ? !repair::HasQuorumWithout(members->config, self) : PeerUrls().empty();
     if (!status.ok() && needs_own_vote && if_fails == IfRepairFails::kRetry) {
       return absl::DataLossError(
           fmt::format("{}; no majority without this member is known, so it cannot repair itself: {}",
@@ -66,7 +66,7 @@ absl::Status OfflineRepair::Run(IfRepairFails if_fails, RepairProbes& probes) {
 
 std::vector<std::string> OfflineRepair::PeerUrls() const {
   std::vector<std::string> urls;
-  if (members) urls = kv::repair::PeerUrlsWithout(*members, directory.identity().member);
+  if (members) urls = repair::PeerUrlsWithout(*members, directory.identity().member);
   for (const ClusterEntry& entry : settings.initial_cluster) {
     for (const std::string& url : entry.urls) {
       if (entry.name != settings.name && std::ranges::count(urls, url) == 0) urls.push_back(url);
@@ -78,22 +78,20 @@ std::vector<std::string> OfflineRepair::PeerUrls() const {
   return urls;
 }
 
-absl::Status OfflineRepair::Attempt(const kv::repair::Source& source) {
+absl::Status OfflineRepair::Attempt(const repair::Source& source) {
   history.AddAttempt(absl::Now(), damage.cause);
   SaveHistory();
   LogInfo("a majority confirms the source of the repair",
           {{"source", source.url}, {"index", fmt::to_string(source.fence.index)}});
-  kv::DiskStoreDirectory store_directory(directory.store_path(), environment.database.store);
+  DiskStoreDirectory store_directory(directory.store_path(), environment.database.store);
   CAIRN_RETURN_IF_ERROR(store_directory.OpenForRepair());
-  kv::repair::Target target{.store_directory = store_directory,
-                            .store_options = environment.database.store,
-                            .log = log,
-                            .open_store = nullptr};
+  repair::Target target{.store_directory = store_directory,
+                        .store_options = environment.database.store,
+                        .log = log,
+                        .open_store = nullptr};
   if (!damage.in_store)
-    target.open_store = [this] {
-      return kv::KvDatabase::Open(directory.store_path(), environment.database, {});
-    };
-  kv::repair::RepairProcedure procedure(source, std::move(target));
+    target.open_store = [this] { return KvDatabase::Open(directory.store_path(), environment.database, {}); };
+  repair::RepairProcedure procedure(source, std::move(target));
   const absl::Status recovered =
       RunOnPeers(procedure, directory.identity(), environment.peer_credentials, lineage);
   const absl::Time began =
@@ -152,4 +150,4 @@ absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment
   return repair.Run(if_fails, probes);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -9,7 +9,7 @@
 #include "kv/recovery/repair/damage.h"
 #include "raft/transport/peer_url.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 enum class IfRepairFails : std::uint8_t {
   kRetry,       // The member cannot run.
@@ -18,8 +18,8 @@ enum class IfRepairFails : std::uint8_t {
 
 // The parts of a member's configuration that an offline repair uses.
 struct RepairEnvironment {
-  kv::ApiOptions api;  // For its listen addresses.
-  kv::DatabaseOptions database;
+  ApiOptions api;  // For its listen addresses.
+  DatabaseOptions database;
   raft::TlsCredentialsFor peer_credentials;
   std::function<void()> reload_tls;
 };
@@ -32,4 +32,4 @@ using OpenRepairEnvironment = std::function<absl::StatusOr<RepairEnvironment>()>
 absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
                            Damage damage, IfRepairFails if_fails, RepairHistory& history);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -7,11 +7,11 @@
 #include "kv/membership/peer_channel.h"
 #include "raft/lineage/lineage.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // Makes the procedure's calls to peer ports until it ends. `stop` is checked between calls.
-absl::Status RunOnPeers(kv::repair::Procedure& procedure, const Identity& self,
+absl::Status RunOnPeers(repair::Procedure& procedure, const Identity& self,
                         const raft::TlsCredentialsFor& tls, const raft::Lineage& lineage = {},
                         const std::stop_token& stop = {});
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

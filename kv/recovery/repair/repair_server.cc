@@ -2,20 +2,20 @@
 
 #include "kv/api/protocol/peer_messages.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 void RepairServer::Serve(raft::UnaryRequest request) {
   constexpr std::size_t kMaxRequestBytes = 4096;
-  kv::v1::RepairRequest parsed;
+  v1::RepairRequest parsed;
   if (request.message.Length() > kMaxRequestBytes ||
-      !parsed.ParseFromString(kv::api::ContentOf(request.message))) {
+      !parsed.ParseFromString(api::ContentOf(request.message))) {
     return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed RepairRequest"}, {});
   }
-  const auto respond = [call = std::make_shared<raft::UnaryRequest>(std::move(request))](
-                           const kv::repair::Response& response) {
-    call->respond(kv::api::ToGrpcStatus(response.status()),
-                  response.ok() ? kv::api::ToByteBuffer(*response) : grpc::ByteBuffer());
-  };
+  const auto respond =
+      [call = std::make_shared<raft::UnaryRequest>(std::move(request))](const repair::Response& response) {
+        call->respond(api::ToGrpcStatus(response.status()),
+                      response.ok() ? api::ToByteBuffer(*response) : grpc::ByteBuffer());
+      };
   if (!Post([this, parsed, respond] { service_.Serve(parsed, respond); }))
     respond(absl::UnavailableError("it is busy or stopping"));
 }
@@ -34,9 +34,9 @@ void RepairServer::Step(std::chrono::steady_clock::time_point now) {
 }
 
 void RepairServer::Stop() {
-  std::unique_ptr<kv::api::Worker> worker;  // Joined after the lock is released.
+  std::unique_ptr<api::Worker> worker;  // Joined after the lock is released.
   const absl::MutexLock lock(&mu_);
   worker = std::move(worker_);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -10,12 +10,12 @@
 #include "kv/integrity/repair/service.h"
 #include "raft/transport/transport.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // Runs the repair service on the peer port, on a thread of its own. Thread-safe, except for Step().
 class RepairServer {
  public:
-  explicit RepairServer(kv::repair::Service::Dependencies dependencies) : service_(std::move(dependencies)) {}
+  explicit RepairServer(repair::Service::Dependencies dependencies) : service_(std::move(dependencies)) {}
 
   void Serve(raft::UnaryRequest request);  // Does not block.
   void Step(std::chrono::steady_clock::time_point now);
@@ -25,11 +25,11 @@ class RepairServer {
  private:
   bool Post(absl::AnyInvocable<void()> job);
 
-  kv::repair::Service service_;
+  repair::Service service_;
   std::chrono::steady_clock::time_point next_sweep_;
   absl::Mutex mu_;
   bool was_called_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<kv::api::Worker> worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<kv::api::Worker>(16);
+  std::unique_ptr<api::Worker> worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<api::Worker>(16);
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -9,9 +9,9 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
-void AddRepairMetrics(const RepairHistory& history, bool in_progress, kv::api::MetricFamilies& out) {
+void AddRepairMetrics(const RepairHistory& history, bool in_progress, api::MetricFamilies& out) {
   out.Counter("cairn_repairs_total", "Completed self-repairs of this data directory.", history.completed);
   out.Gauge("cairn_repair_in_progress", "1 while this member is offline for a self-repair.",
             in_progress ? 1 : 0);
@@ -29,7 +29,7 @@ void DescribeRepairs(const RepairHistory& history, bool enabled, cairn::v1::Memb
   repairs.set_recent_attempts(history.RecentAttempts(now));
   repairs.set_backoff(history.BacksOff(now));
   repairs.set_seconds_since_attempt(absl::ToInt64Seconds(now - history.last_attempt));
-  repairs.set_cause(kv::EscapeInvalidUtf8(history.cause));
+  repairs.set_cause(EscapeInvalidUtf8(history.cause));
 }
 
 absl::Status CheckBackoff(const RepairHistory& history) {
@@ -47,4 +47,4 @@ void RepairWaitLog::Log(const absl::Status& reason) {
   LogWarning("the repair is waiting", {{"reason", std::string(MessageOf(reason))}});
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

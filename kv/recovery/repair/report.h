@@ -6,11 +6,11 @@
 #include "kv/api/admin/metric_families.h"
 #include "kv/datadir/repair_files.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 
 // Reports repairs in the log, the metrics and `cairnctl doctor`.
 
-void AddRepairMetrics(const RepairHistory& history, bool in_progress, kv::api::MetricFamilies& out);
+void AddRepairMetrics(const RepairHistory& history, bool in_progress, api::MetricFamilies& out);
 void DescribeRepairs(const RepairHistory& history, bool enabled, cairn::v1::MemberDetails& details);
 
 // ResourceExhausted, with the time left, while the next attempt is delayed.
@@ -26,4 +26,4 @@ class RepairWaitLog {
   std::chrono::steady_clock::time_point next_;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

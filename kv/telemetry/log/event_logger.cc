@@ -4,7 +4,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 void EventLogger::LogChanges(const raft::GroupStatus& status, std::uint64_t snapshots) {
   if (status.disk_stalled != disk_stalled_) {
@@ -41,4 +41,4 @@ void EventLogger::LogChanges(const raft::GroupStatus& status, std::uint64_t snap
   }
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

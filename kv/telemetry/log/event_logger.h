@@ -9,7 +9,7 @@
 #include "raft/base/types.h"
 #include "raft/replica/group.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // Logs changes of the Raft status: leaders, installed snapshots, disk stalls, lost entries. Not thread-safe.
 class EventLogger {
@@ -31,4 +31,4 @@ class EventLogger {
   std::set<raft::NodeId> logged_lost_;  // Members whose loss of acknowledged entries was logged.
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

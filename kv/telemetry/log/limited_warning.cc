@@ -2,7 +2,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 void LimitedWarning::Log(const std::string& cause, Clock::time_point now) {
   absl::ReleasableMutexLock lock(&mu_);
@@ -20,4 +20,4 @@ void LimitedWarning::Log(const std::string& cause, Clock::time_point now) {
   LogWarning(message_, {{"cause", cause}, {"suppressed", std::to_string(suppressed)}});
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // A rate-limited warning, for events that remote parties can trigger. At most kBurst lines are logged per
 // kWindow; the next line counts those that were dropped. Thread-safe.
@@ -29,4 +29,4 @@ class LimitedWarning {
   std::uint64_t suppressed_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -24,7 +24,7 @@
 #include "kv/model/text.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 std::atomic<LogFormat> line_format{LogFormat::kText};
@@ -46,7 +46,7 @@ spdlog::level::level_enum LevelOf(LogLevel level) {
 }
 
 std::string TextFieldValue(const std::string& value) {
-  std::string escaped = kv::EscapeUnprintable(absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}));
+  std::string escaped = EscapeUnprintable(absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}));
   if (!value.empty() && escaped.find_first_of(" \\") == std::string::npos) return escaped;
   return fmt::format("\"{}\"", escaped);
 }
@@ -94,15 +94,15 @@ const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
 }  // namespace
 
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields) {
-  std::string line = kv::EscapeUnprintable(message);
+  std::string line = EscapeUnprintable(message);
   for (const LogField& field : fields) line += fmt::format(" {}={}", field.key, TextFieldValue(field.value));
   return line;
 }
 
 std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields) {
-  std::string members = "\"msg\":" + kv::JsonString(message);
+  std::string members = "\"msg\":" + JsonString(message);
   for (const LogField& field : fields)
-    members += fmt::format(",{}:{}", kv::JsonString(field.key), kv::JsonString(field.value));
+    members += fmt::format(",{}:{}", JsonString(field.key), JsonString(field.value));
   return members;
 }
 
@@ -147,4 +147,4 @@ void LogError(std::string_view message, std::initializer_list<LogField> fields) 
   Log(spdlog::level::err, message, fields);
 }
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -8,7 +8,7 @@
 
 #include "kv/config/settings.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 
 // A field of a structured log line: `key=value` after the message in text, a separate property in JSON.
 struct LogField {
@@ -33,4 +33,4 @@ void LogError(std::string_view message, std::initializer_list<LogField> fields =
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields);
 std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields);
 
-}  // namespace cairn::node
+}  // namespace cairn::kv

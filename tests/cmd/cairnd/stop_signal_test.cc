@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <thread>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -84,4 +84,4 @@ TEST(StopSignalDeathTest, RaiseIsLikeASignal) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

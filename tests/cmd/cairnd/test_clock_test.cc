@@ -7,7 +7,7 @@
 
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 using std::chrono::milliseconds;
@@ -70,4 +70,4 @@ TEST_F(TestClockTest, ConvertsItsTimeToMachineTime) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

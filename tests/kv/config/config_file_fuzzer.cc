@@ -8,17 +8,17 @@
 #include "raft/base/assert.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  namespace node = cairn::node;
-  const auto file = node::ParseConfigFile(std::string(data, data + size));
+  namespace kv = cairn::kv;
+  const auto file = kv::ParseConfigFile(std::string(data, data + size));
   if (!file.ok()) return 0;
   for (const auto& [name, setting] : file->settings) {
-    CAIRN_ASSERT(node::FindFlag(name) != nullptr, "{} is no flag", name);
+    CAIRN_ASSERT(kv::FindFlag(name) != nullptr, "{} is no flag", name);
     std::vector<std::string> messages;
-    node::ExplainFeatureGates(setting.value, messages, messages);
-    node::ParseByteSize(setting.value);
-    node::ParseNumber(setting.value);
-    node::ParseMilliseconds(setting.value);
-    node::ParseInitialCluster(setting.value).IgnoreError();
+    kv::ExplainFeatureGates(setting.value, messages, messages);
+    kv::ParseByteSize(setting.value);
+    kv::ParseNumber(setting.value);
+    kv::ParseMilliseconds(setting.value);
+    kv::ParseInitialCluster(setting.value).IgnoreError();
   }
   return 0;
 }

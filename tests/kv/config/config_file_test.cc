@@ -9,7 +9,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using FileFlags = std::map<std::string, std::string>;
@@ -166,4 +166,4 @@ TEST(ConfigFile, ErrorsNameTheCause) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using ::testing::ElementsAre;
@@ -329,4 +329,4 @@ TEST(FlagTable, AcceptsJepsensEtcdFlags) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

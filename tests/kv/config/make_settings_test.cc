@@ -7,7 +7,7 @@
 #include "kv/datadir/identity.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using ::testing::ElementsAre;
@@ -370,4 +370,4 @@ TEST(Identity, TokenTellsClustersWithEqualAddressesApart) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

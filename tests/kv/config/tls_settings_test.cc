@@ -3,7 +3,7 @@
 
 #include "kv/config/make_settings.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 absl::StatusOr<Settings> SettingsOfLine(const std::string& line) {
@@ -60,4 +60,4 @@ TEST(TlsSettings, APlaintextMemberStillTakesTheFlagsThatItTookBefore) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 
 #include "tests/sim/sim_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using raft::SimDisk;
@@ -61,4 +61,4 @@ TEST(ChecksummedFile, AnOversizedFileIsNotWritten) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -11,7 +11,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 namespace fs = std::filesystem;
@@ -323,4 +323,4 @@ TEST_F(DataDirectoryTest, RejectedWhenItCannotBeMadeOrUsed) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <string>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 namespace fs = std::filesystem;
@@ -27,4 +27,4 @@ TEST(FindingFile, IsReadAsItWasRecordedAndRejectedIfItWasChanged) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

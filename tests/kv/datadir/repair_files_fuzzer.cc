@@ -11,7 +11,7 @@
 #include "raft/log/posix_disk.h"
 #include "tests/sim/sim_disk.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 void ReadAsLogMetadata(const std::string& input) {
@@ -36,11 +36,11 @@ void ReadAsRepairFiles(const std::string& input) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
-  cairn::node::ReadAsLogMetadata(input);
-  cairn::node::ReadAsRepairFiles(input);
+  cairn::kv::ReadAsLogMetadata(input);
+  cairn::kv::ReadAsRepairFiles(input);
   return 0;
 }

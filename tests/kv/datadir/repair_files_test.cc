@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 TEST(RepairHistory, DelayDoublesUpToALimitAndExpires) {
@@ -41,4 +41,4 @@ TEST(RepairFiles, AreReadBackAndIgnoredIfDamaged) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -14,7 +14,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 namespace fs = std::filesystem;
@@ -126,4 +126,4 @@ TEST_F(SeenPeersTest, ALineOfAnotherKindIsRejected) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -8,7 +8,7 @@
 #include "tests/kv/scripted_group.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using std::chrono::seconds;
@@ -62,4 +62,4 @@ TEST_F(QuarantineTest, TheOnlyVoterKeepsLeadership) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -8,7 +8,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 using std::chrono::milliseconds;
@@ -114,4 +114,4 @@ TEST_F(PublisherTest, ACallbackMayOutliveThePublisher) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -9,7 +9,7 @@
 
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kMiB = 1 << 20;
@@ -163,4 +163,4 @@ TEST(DiskSpace, MatchesTheFileSystem) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 using testing::ElementsAre;
@@ -29,4 +29,4 @@ TEST(AddressLookup, ADnsResponseGivesEveryPointerRecord) {
 }
 
 }  // namespace
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -7,7 +7,7 @@
 #include "kv/tls/protocol.h"
 #include "tests/kv/tls/test_pki.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 namespace {
 
 using testing::HasSubstr;
@@ -169,4 +169,4 @@ TEST_F(TlsSource, ReportsAreRateLimitedAndAllFailuresCounted) {
 }
 
 }  // namespace
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

@@ -8,7 +8,7 @@
 #include "kv/tls/source.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 
 inline KeyPair NewAuthority(const KeyPair* parent = nullptr) {
   return IssueCertificate(
@@ -60,4 +60,4 @@ struct TestPki {
   Policy policy;
 };
 
-}  // namespace cairn::tls
+}  // namespace cairn::kv::tls

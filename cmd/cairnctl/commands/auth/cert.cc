@@ -20,7 +20,7 @@ class CertCommand : public Command {
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
     if (!std::in_range<int>(days_)) return context.Fail(BadArguments("--days is out of range"));
-    const tls::WrittenPaths written = Write(parsed.arguments, directory_, static_cast<int>(days_));
+    const kv::tls::WrittenPaths written = Write(parsed.arguments, directory_, static_cast<int>(days_));
     if (absl::IsInvalidArgument(written.status()))
       return context.Fail(BadArguments(std::string(MessageOf(written.status()))));
     if (!written.ok()) return context.Fail(written.status());
@@ -35,7 +35,7 @@ class CertCommand : public Command {
  private:
   using Words = std::vector<std::string>;
 
-  virtual tls::WrittenPaths Write(const Words& arguments, const std::string& directory, int days) = 0;
+  virtual kv::tls::WrittenPaths Write(const Words& arguments, const std::string& directory, int days) = 0;
   // A note for standard error; standard output lists only the files.
   [[nodiscard]] virtual std::string Note(const Words& arguments, const Words& written) const = 0;
   [[nodiscard]] virtual const char* NoChangeMessage() const { return "has all certificates already"; }
@@ -70,11 +70,11 @@ class CertInitCommand final : public CertCommand {
   }
 
  private:
-  tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                          int days) override {
+  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
+                              int days) override {
     if (hosts_.empty() || !arguments.empty())
       return BadArguments("cert init needs --hosts, separated by commas, and takes no arguments");
-    return tls::WriteClusterCertificates(directory, absl::StrSplit(hosts_, ','), days);
+    return kv::tls::WriteClusterCertificates(directory, absl::StrSplit(hosts_, ','), days);
   }
 
   std::string Note(const std::vector<std::string>& /*arguments*/,
@@ -112,12 +112,12 @@ class CertIssueCommand final : public CertCommand {
   }
 
  private:
-  tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                          int days) override {
+  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
+                              int days) override {
     if (arguments.size() != 1) return BadArguments("cert issue needs one argument, the name of a user");
     std::vector<std::string> hosts;
     if (!hosts_.empty()) hosts = absl::StrSplit(hosts_, ',');
-    return tls::WriteUserCertificate(directory, arguments[0], hosts, days);
+    return kv::tls::WriteUserCertificate(directory, arguments[0], hosts, days);
   }
 
   std::string Note(const std::vector<std::string>& arguments,
@@ -152,9 +152,9 @@ class CertRenewCommand final : public CertCommand {
   const Usage& usage() const override { return kCertRenewUsage; }
 
  private:
-  tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                          int days) override {
-    return tls::RenewCertificates(directory, arguments, days);
+  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
+                              int days) override {
+    return kv::tls::RenewCertificates(directory, arguments, days);
   }
 
   std::string Note(const std::vector<std::string>& /*arguments*/,

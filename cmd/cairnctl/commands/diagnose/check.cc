@@ -152,7 +152,7 @@ class CheckCommand final : public Command {
   }
 
   int CheckFiles(CommandContext& context) const {
-    const absl::StatusOr<node::DirectoryCheck> check = node::CheckDirectory(data_directory_, log_directory_);
+    const absl::StatusOr<kv::DirectoryCheck> check = kv::CheckDirectory(data_directory_, log_directory_);
     if (!check.ok()) return context.Fail(check.status());
     std::string text;
     if (const auto& last = check->last_entry)

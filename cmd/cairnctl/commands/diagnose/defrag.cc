@@ -26,7 +26,7 @@ constexpr Usage kDefragUsage = {
 // fail.
 ExitCode SkipOfflineDefrag(CommandContext& context, const std::string& directory) {
   if (directory.empty()) return context.Fail(absl::InvalidArgumentError("defrag needs --data-dir"));
-  const auto owner = node::LockedDirectory::OwnerOf(directory);
+  const auto owner = kv::LockedDirectory::OwnerOf(directory);
   if (!owner.ok()) return context.Fail(owner.status());
   if (!owner->has_value()) {
     return context.Fail(absl::NotFoundError(fmt::format(
@@ -45,7 +45,7 @@ class DefragCommand final : public Command {
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (!data_directory_.empty() || context.options().program == node::ProgramName::kEtcdutl) {
+    if (!data_directory_.empty() || context.options().program == kv::ProgramName::kEtcdutl) {
       if (context.options().has_etcd_name()) return SkipOfflineDefrag(context, data_directory_);
       return context.Fail(
           BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir"));

@@ -32,7 +32,7 @@ absl::StatusOr<std::unique_ptr<ArchiveTimeline>> ArchiveTimeline::Open(CommandCo
     CAIRN_RETURN_IF_ERROR(CheckNoSignal());
     return lines(step, done, total);
   };
-  kv::archive::ArchiveReader::Options options{.history = flags.history, .progress = progress};
+  kv::recovery::archive::ArchiveReader::Options options{.history = flags.history, .progress = progress};
   kv::WallTime now = kv::WallTimeNow();
   if (cluster != nullptr) {
     const v1::ResolveResponse& present = cluster->present();
@@ -42,7 +42,8 @@ absl::StatusOr<std::unique_ptr<ArchiveTimeline>> ArchiveTimeline::Open(CommandCo
     if (present.now_unix_ms() != 0) now = kv::WallTime{present.now_unix_ms()};
   }
   CAIRN_ASSIGN_OR_RETURN(auto objects, flags.Open());
-  CAIRN_ASSIGN_OR_RETURN(auto reader, kv::archive::ArchiveReader::Open(std::move(objects), options));
+  CAIRN_ASSIGN_OR_RETURN(auto reader,
+                         kv::recovery::archive::ArchiveReader::Open(std::move(objects), options));
   return std::make_unique<ArchiveTimeline>(std::move(reader), now);
 }
 

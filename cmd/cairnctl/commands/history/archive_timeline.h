@@ -17,7 +17,7 @@ class ArchiveTimeline final : public Timeline {
   static absl::StatusOr<std::unique_ptr<ArchiveTimeline>> Open(CommandContext& context,
                                                                const ArchiveFlags& flags,
                                                                ClusterTimeline* cluster);
-  ArchiveTimeline(std::unique_ptr<kv::archive::ArchiveReader> reader, kv::WallTime now)
+  ArchiveTimeline(std::unique_ptr<kv::recovery::archive::ArchiveReader> reader, kv::WallTime now)
       : reader_(std::move(reader)), now_(now) {}
 
   [[nodiscard]] bool is_own() const { return reader_->is_own(); }
@@ -31,7 +31,7 @@ class ArchiveTimeline final : public Timeline {
                              ChangeVisitor visit) override;
 
  private:
-  const std::unique_ptr<kv::archive::ArchiveReader> reader_;
+  const std::unique_ptr<kv::recovery::archive::ArchiveReader> reader_;
   const kv::WallTime now_;
 };
 

@@ -18,7 +18,7 @@ inline bool IsLive(const mvccpb::KeyValue& kv) { return kv.version() != 0; }
 // The past of a key space. An error of a visitor ends the call and is returned.
 class Timeline {
  public:
-  using Gap = kv::archive::ArchiveReader::Gap;
+  using Gap = kv::recovery::archive::ArchiveReader::Gap;
   using KeyVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&)>;
   using ChangeVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&, const kv::Stamp&)>;
 

@@ -10,8 +10,8 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr kv::compare::Series kOldestEtcd = {3, 4};
-constexpr kv::compare::Series kNewestEtcd = {3, 7};
+constexpr kv::etcd::compare::Series kOldestEtcd = {3, 4};
+constexpr kv::etcd::compare::Series kNewestEtcd = {3, 7};
 
 void CheckEtcdDifferences(Readiness& report) {
   if (!report.comparison.differ()) return;
@@ -21,24 +21,24 @@ void CheckEtcdDifferences(Readiness& report) {
        .cause = "etcd's members differ, " + report.comparison.Describe(),
        .advice = fmt::format("Save a snapshot of each member. A swap takes the majority's data, and needs "
                              "--trust-etcd-member if there is none. A live takeover needs {}.",
-                             kv::compare::DescribeChoices(report.cluster, report.comparison))});
+                             kv::etcd::compare::DescribeChoices(report.cluster, report.comparison))});
 }
 
 void CheckEtcdEndpoints(Readiness& report) {
-  for (const std::string& cause : kv::compare::DescribeLeftOut(report.cluster)) {
+  for (const std::string& cause : kv::etcd::compare::DescribeLeftOut(report.cluster)) {
     report.findings.push_back(
         {.check = "not-compared",
          .cause = cause,
          .advice = "Start every member, and give a URL of each to --endpoints and --follow-etcd."});
   }
-  for (const kv::compare::GivenEndpoint& endpoint : report.cluster.endpoints) {
+  for (const kv::etcd::compare::GivenEndpoint& endpoint : report.cluster.endpoints) {
     if (!endpoint.failure.ok()) {
       report.findings.push_back({.check = "endpoint",
                                  .cause = fmt::format("{}: {}", endpoint.url, MessageOf(endpoint.failure)),
                                  .advice = ""});
       continue;
     }
-    const auto advertises = [&](const kv::compare::Member& member) {
+    const auto advertises = [&](const kv::etcd::compare::Member& member) {
       return std::ranges::any_of(member.advertised_urls, [&](const std::string& url) {
         return url == endpoint.url || url.ends_with("://" + endpoint.url);
       });
@@ -58,7 +58,7 @@ void CheckEtcdEndpoints(Readiness& report) {
 
 void CheckEtcdVersions(Readiness& report) {
   std::set<std::string> versions;
-  for (const kv::compare::Member& member : report.cluster.members) {
+  for (const kv::etcd::compare::Member& member : report.cluster.members) {
     if (!member.found()) continue;
     versions.insert(member.status.version());
     if (member.series() >= kOldestEtcd && member.series() <= kNewestEtcd) continue;
@@ -67,7 +67,7 @@ void CheckEtcdVersions(Readiness& report) {
                                .cause = fmt::format("{} runs etcd {}", member.name, member.status.version()),
                                .advice = "cairn migrates from etcd 3.4 to 3.7. Move to one of those first."});
   }
-  if (const absl::Status mix = kv::compare::CheckVersionsFollowable(report.cluster); !mix.ok()) {
+  if (const absl::Status mix = kv::etcd::compare::CheckVersionsFollowable(report.cluster); !mix.ok()) {
     report.findings.push_back({.check = "version",
                                .severity = MigrationFinding::Severity::kCritical,
                                .way = "live",

@@ -45,13 +45,13 @@ class MigrateCheckCommand final : public Command {
   absl::StatusOr<ExitCode> Check(CommandContext& context, const FlagSet::Parsed& parsed) const {
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
     const kv::Progress progress = ProgressLines(context);
-    CAIRN_ASSIGN_OR_RETURN(kv::compare::Membership cluster,
-                           kv::compare::FindMembers(AccessOf(context), progress));
-    for (const kv::compare::Member& member : cluster.members) {
+    CAIRN_ASSIGN_OR_RETURN(kv::etcd::compare::Membership cluster,
+                           kv::etcd::compare::FindMembers(AccessOf(context), progress));
+    for (const kv::etcd::compare::Member& member : cluster.members) {
       if (member.found() && member.connection.etcd->maintenance().Version(0, context.call_options()).ok())
         return absl::FailedPreconditionError("the server is cairn: give --endpoints the URLs of etcd");
     }
-    CAIRN_ASSIGN_OR_RETURN(const auto comparison, kv::compare::CompareMembers(cluster, progress));
+    CAIRN_ASSIGN_OR_RETURN(const auto comparison, kv::etcd::compare::CompareMembers(cluster, progress));
     CAIRN_ASSIGN_OR_RETURN(const auto alarms, context.client().maintenance().Alarms(context.call_options()));
     Readiness report{.cluster = cluster,
                      .comparison = comparison,

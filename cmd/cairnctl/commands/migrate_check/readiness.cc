@@ -19,19 +19,20 @@ const char* SeverityOf(const MigrationFinding& finding) {
   return kNames[static_cast<int>(finding.severity)];
 }
 
-const char* EtcdRoleOf(const kv::compare::Member& member) {
+const char* EtcdRoleOf(const kv::etcd::compare::Member& member) {
   if (member.learner) return "learner";
   if (!member.failure.ok()) return "unreachable";
   return member.status.leader() == member.id ? "leader" : "follower";
 }
 
-std::uint64_t DatabaseBytes(const kv::compare::Member& member) {
+std::uint64_t DatabaseBytes(const kv::etcd::compare::Member& member) {
   return static_cast<std::uint64_t>(member.status.dbsize());
 }
 
 constexpr std::uint64_t kRecordOverhead = 140;  // Besides a copy of the key.
 
-absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::compare::Connection& member, std::int64_t current) {
+absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::etcd::compare::Connection& member,
+                                                std::int64_t current) {
   etcdserverpb::RangeRequest request;
   request.set_key("health");
   request.set_count_only(true);
@@ -47,8 +48,8 @@ absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::compare::Connection& m
 }
 
 // The overhead of the records that the revisions from `first` to `last` wrote.
-absl::StatusOr<std::uint64_t> OverheadOfRevisions(const kv::compare::Connection& member, std::int64_t first,
-                                                  std::int64_t last) {
+absl::StatusOr<std::uint64_t> OverheadOfRevisions(const kv::etcd::compare::Connection& member,
+                                                  std::int64_t first, std::int64_t last) {
   etcdserverpb::WatchRequest request;
   etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
   create.set_key(std::string(1, '\0'));
@@ -79,9 +80,9 @@ absl::StatusOr<std::uint64_t> OverheadOfRevisions(const kv::compare::Connection&
 }
 
 // Extrapolates from the latest revisions, because etcd loads all that a watch has missed into memory.
-absl::StatusOr<double> OverheadOfHistory(const kv::compare::Connection& member) {
+absl::StatusOr<double> OverheadOfHistory(const kv::etcd::compare::Connection& member) {
   constexpr std::int64_t kSampledRevisions = 100;
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t current, kv::compare::ReadRevision(member, {}));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t current, kv::etcd::compare::ReadRevision(member, {}));
   CAIRN_ASSIGN_OR_RETURN(const std::int64_t oldest, OldestEtcdRevision(member, current));
   const std::int64_t sampled = std::min(current - oldest, kSampledRevisions);
   if (sampled == 0) return 0.0;
@@ -93,11 +94,12 @@ absl::StatusOr<double> OverheadOfHistory(const kv::compare::Connection& member) 
 }  // namespace
 
 // The rates are those of "Time and memory" in docs/from-etcd/migration.md.
-MigrationEstimate EstimateMigration(const kv::compare::Membership& cluster,
-                                    const kv::compare::Comparison& comparison) {
+MigrationEstimate EstimateMigration(const kv::etcd::compare::Membership& cluster,
+                                    const kv::etcd::compare::Comparison& comparison) {
   constexpr std::uint64_t kSpareBytes = 256 << 20;
   std::uint64_t file = 0;
-  for (const kv::compare::Member& member : cluster.members) file = std::max(file, DatabaseBytes(member));
+  for (const kv::etcd::compare::Member& member : cluster.members)
+    file = std::max(file, DatabaseBytes(member));
   // A record takes at least 35 bytes and its key in etcd's file. That bounds a skewed or failed sample.
   const double bound = 4 * static_cast<double>(file);
   const auto history = static_cast<std::uint64_t>(
@@ -121,7 +123,7 @@ bool Readiness::ready() const {
 
 std::string Readiness::Text() const {
   std::string text;
-  for (const kv::compare::Member& member : cluster.members) {
+  for (const kv::etcd::compare::Member& member : cluster.members) {
     text += fmt::format("{:>16x}  {:<11}  {:<7}  {:>7}  {}\n", member.id, EtcdRoleOf(member),
                         kv::EscapeUnprintable(member.status.version()),
                         member.found() ? HumanBytes(DatabaseBytes(member)) : "",
@@ -156,7 +158,7 @@ std::string Readiness::Json() const {
                    {"load_ms", estimate.live_load_ms},
                    {"pause_ms", estimate.live_pause_ms}}},
                  {"findings", Object::array()}};
-  for (const kv::compare::Member& member : cluster.members) {
+  for (const kv::etcd::compare::Member& member : cluster.members) {
     json["members"].push_back({{"id", fmt::format("{:x}", member.id)},
                                {"name", member.name},
                                {"role", EtcdRoleOf(member)},

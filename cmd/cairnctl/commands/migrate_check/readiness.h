@@ -35,14 +35,14 @@ struct Readiness {
   [[nodiscard]] std::string Text() const;
   [[nodiscard]] std::string Json() const;
 
-  const kv::compare::Membership& cluster;
-  const kv::compare::Comparison& comparison;
+  const kv::etcd::compare::Membership& cluster;
+  const kv::etcd::compare::Comparison& comparison;
   MigrationEstimate estimate;
   MigrationFindings findings;
 };
 
 // Reads a sample of one member's history.
-MigrationEstimate EstimateMigration(const kv::compare::Membership& cluster,
-                                    const kv::compare::Comparison& comparison);
+MigrationEstimate EstimateMigration(const kv::etcd::compare::Membership& cluster,
+                                    const kv::etcd::compare::Comparison& comparison);
 
 }  // namespace cairn::ctl

@@ -25,11 +25,11 @@ void AddSettingsNotes(const std::vector<std::string>& notes, Readiness& report) 
   }
 }
 
-absl::Status CheckKeyFiles(const node::Settings& settings) {
-  for (const std::optional<tls::Policy>& policy : {settings.client_tls, settings.peer_tls}) {
+absl::Status CheckKeyFiles(const kv::Settings& settings) {
+  for (const std::optional<kv::tls::Policy>& policy : {settings.client_tls, settings.peer_tls}) {
     if (!policy || policy->self_signed) continue;
-    CAIRN_ASSIGN_OR_RETURN(const tls::FileContents contents, tls::ReadPolicyFiles(*policy));
-    CAIRN_RETURN_IF_ERROR(tls::Credentials::Parse(*policy, contents).status());
+    CAIRN_ASSIGN_OR_RETURN(const kv::tls::FileContents contents, kv::tls::ReadPolicyFiles(*policy));
+    CAIRN_RETURN_IF_ERROR(kv::tls::Credentials::Parse(*policy, contents).status());
   }
   return settings.auth.jwt ? kv::auth::JwtSigner::Open(*settings.auth.jwt).status() : absl::OkStatus();
 }
@@ -46,12 +46,12 @@ void CheckSwapSpace(const std::string& directory, Readiness& report) {
 }
 
 absl::Status TryEtcdSettings(std::span<const std::string> arguments, Readiness& report) {
-  CAIRN_ASSIGN_OR_RETURN(node::FlagValues flags, node::ParseFlags(arguments, node::ReadEnvironment()));
+  CAIRN_ASSIGN_OR_RETURN(kv::FlagValues flags, kv::ParseFlags(arguments, kv::ReadEnvironment()));
   AddSettingsNotes(flags.warnings(), report);
   AddSettingsNotes(flags.notices(), report);
-  node::UseEtcdDefaults(flags);
-  CAIRN_ASSIGN_OR_RETURN(const node::Settings settings,
-                         node::MakeSettings(flags, [](const std::string&) { return true; }));
+  kv::UseEtcdDefaults(flags);
+  CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings,
+                         kv::MakeSettings(flags, [](const std::string&) { return true; }));
   AddSettingsNotes(settings.warnings, report);
   if (std::error_code error; !std::filesystem::exists(settings.etcd_directory + "/member", error)) {
     AddSettingsNotes(
@@ -62,7 +62,7 @@ absl::Status TryEtcdSettings(std::span<const std::string> arguments, Readiness& 
     return absl::OkStatus();
   }
   CheckSwapSpace(settings.etcd_directory, report);
-  CAIRN_RETURN_IF_ERROR(node::MemberFolder(settings.etcd_directory).CheckSameVolume());
+  CAIRN_RETURN_IF_ERROR(kv::MemberFolder(settings.etcd_directory).CheckSameVolume());
   return CheckKeyFiles(settings);
 }
 

@@ -6,21 +6,21 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr kv::compare::Series kFirstWithoutV2 = {3, 6};
+constexpr kv::etcd::compare::Series kFirstWithoutV2 = {3, 6};
 
 // False also if the v2 API is off: no client can read such keys.
-absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::compare::Connection& member) {
+absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::etcd::compare::Connection& member) {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::Endpoint endpoint, kv::client::ParseEndpoint(member.url()));
   if (endpoint.target.starts_with("unix:")) return absl::UnimplementedError("the endpoint is a Unix socket");
   const kv::client::TlsOptions& tls = options.tls.options;
-  kv::s3::HttpRequest request;
+  kv::recovery::s3::HttpRequest request;
   request.url = fmt::format("{}://{}/v2/keys/", member.etcd->endpoints().uses_tls(0) ? "https" : "http",
                             endpoint.target);
   request.ca_file = tls.ca_file;
   request.cert_file = tls.cert_file;
   request.key_file = tls.key_file;
   request.use_proxy = false;
-  const auto response = kv::s3::HttpClient(absl::FromChrono(options.command_timeout)).Send(request);
+  const auto response = kv::recovery::s3::HttpClient(absl::FromChrono(options.command_timeout)).Send(request);
   if (absl::IsUnauthenticated(response.status()))
     return absl::UnauthenticatedError("--cacert does not verify the server's certificate");
   CAIRN_RETURN_IF_ERROR(response.status());
@@ -33,7 +33,7 @@ absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::compar
 
 void CheckEtcdV2Keys(const GlobalOptions& options, Readiness& report) {
   absl::Status failure;
-  for (const kv::compare::Member& member : report.cluster.members) {
+  for (const kv::etcd::compare::Member& member : report.cluster.members) {
     if (!member.failure.ok() || member.learner || member.series() >= kFirstWithoutV2) continue;
     const absl::StatusOr<bool> serves =
         member.connection.balanced ? absl::StatusOr<bool>(absl::UnimplementedError("it is behind a proxy"))

@@ -77,14 +77,17 @@ class ArchiveCommand final : public Command {
   }
 
  private:
-  absl::StatusOr<ArchiveReport> Examine(CommandContext& context, kv::ObjectStore& objects) const {
-    CAIRN_ASSIGN_OR_RETURN(const kv::archive::Catalog catalog, kv::archive::ReadCatalog(objects));
+  absl::StatusOr<ArchiveReport> Examine(CommandContext& context, kv::recovery::ObjectStore& objects) const {
+    CAIRN_ASSIGN_OR_RETURN(const kv::recovery::archive::Catalog catalog,
+                           kv::recovery::archive::ReadCatalog(objects));
     CAIRN_ASSIGN_OR_RETURN(const auto histories, catalog.Find(archive_.history));
     ArchiveReport report{.now = kv::WallTimeNow(), .verified = verify_, .problems = catalog.problems};
-    const auto depth = verify_ ? kv::archive::VerifyDepth::kContents : kv::archive::VerifyDepth::kListing;
+    const auto depth = verify_ ? kv::recovery::archive::VerifyDepth::kContents
+                               : kv::recovery::archive::VerifyDepth::kListing;
     for (const auto* history : histories) {
-      CAIRN_ASSIGN_OR_RETURN(const kv::archive::Coverage coverage,
-                             kv::archive::VerifyHistory(objects, *history, ProgressLines(context), depth));
+      CAIRN_ASSIGN_OR_RETURN(
+          const kv::recovery::archive::Coverage coverage,
+          kv::recovery::archive::VerifyHistory(objects, *history, ProgressLines(context), depth));
       report.histories.push_back({.id = catalog.IdOf(*history), .manifest = *history, .coverage = coverage});
       report.problems.insert(report.problems.end(), coverage.problems.begin(), coverage.problems.end());
     }

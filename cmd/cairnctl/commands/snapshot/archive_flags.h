@@ -20,8 +20,8 @@ struct ArchiveFlags {
         .Add("archive-history", &history, "one of the histories that `archive status` lists");
   }
 
-  [[nodiscard]] absl::StatusOr<std::unique_ptr<kv::ObjectStore>> Open() const {
-    return kv::OpenObjectStore({.url = url, .key_file = key_file});
+  [[nodiscard]] absl::StatusOr<std::unique_ptr<kv::recovery::ObjectStore>> Open() const {
+    return kv::recovery::OpenObjectStore({.url = url, .key_file = key_file});
   }
 };
 

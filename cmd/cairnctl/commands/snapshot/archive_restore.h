@@ -10,9 +10,10 @@
 namespace cairn::ctl {
 
 // `snapshot restore --archive`. Without `to`, it restores the newest state.
-absl::StatusOr<node::RestoredMember> RestoreFromArchive(CommandContext& context, const ArchiveFlags& archive,
-                                                        const std::optional<std::string>& to,
-                                                        const node::Settings& settings,
-                                                        std::optional<std::int64_t> revision_bump);
+absl::StatusOr<kv::recovery::RestoredMember> RestoreFromArchive(CommandContext& context,
+                                                                const ArchiveFlags& archive,
+                                                                const std::optional<std::string>& to,
+                                                                const kv::Settings& settings,
+                                                                std::optional<std::int64_t> revision_bump);
 
 }  // namespace cairn::ctl

@@ -297,20 +297,22 @@ absl::StatusOr<std::shared_ptr<kv::client::Client>> ChooseMember(const ClusterTo
   CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn(whole));
   const bool trusts = !side.trusted_member.empty();
   if (is_cairn && !trusts) return nullptr;
-  CAIRN_ASSIGN_OR_RETURN(auto cluster, whole.Annotated(kv::compare::FindMembers(side.access, progress)));
+  CAIRN_ASSIGN_OR_RETURN(auto cluster,
+                         whole.Annotated(kv::etcd::compare::FindMembers(side.access, progress)));
   if (trusts) {
-    const kv::compare::Member* const member = cluster.Find(side.trusted_member);
+    const kv::etcd::compare::Member* const member = cluster.Find(side.trusted_member);
     if (member != nullptr && member->found() && !member->connection.balanced) return member->connection.etcd;
     return absl::FailedPreconditionError(
         fmt::format("--trust-etcd-member {} names no member that responds at a URL of its own",
                     Quoted(side.trusted_member)));
   }
   if (cluster.listed && cluster.members.size() == 1) return nullptr;
-  CAIRN_ASSIGN_OR_RETURN(const auto members, whole.Annotated(kv::compare::CompareMembers(cluster, progress)));
-  for (const std::string& cause : kv::compare::DescribeLeftOut(cluster))
+  CAIRN_ASSIGN_OR_RETURN(const auto members,
+                         whole.Annotated(kv::etcd::compare::CompareMembers(cluster, progress)));
+  for (const std::string& cause : kv::etcd::compare::DescribeLeftOut(cluster))
     result.warnings.push_back(fmt::format("in the {}, {}", side.name, cause));
   if (!members.differ()) return nullptr;
-  const kv::compare::Connection& chosen = members.groups.front().front()->connection;
+  const kv::etcd::compare::Connection& chosen = members.groups.front().front()->connection;
   ++result.differences;
   result.examples.push_back(fmt::format("the {}'s members differ, {}", side.name, members.Describe()));
   result.warnings.push_back(fmt::format(

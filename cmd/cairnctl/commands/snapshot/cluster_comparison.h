@@ -27,7 +27,7 @@ struct ClusterComparison {
 struct ClusterToCompare {
   std::string_view name;
   kv::client::Client& client;
-  kv::compare::Access access;
+  kv::etcd::compare::Access access;
   std::string trusted_member;  // Stands for the cluster, whatever the others hold. May be empty.
 };
 

@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 
 // The cluster of --endpoints. REQUIRES: CommandContext::PrepareClient() returned OK.
-inline kv::compare::Access AccessOf(const CommandContext& context) {
+inline kv::etcd::compare::Access AccessOf(const CommandContext& context) {
   return {.urls = absl::StrSplit(context.options().endpoints, ',', absl::SkipEmpty()),
           .tls = context.tls(),
           .channel = context.channel_options(),

@@ -102,12 +102,13 @@ class FileHashCommand final : public Command {
  private:
   absl::StatusOr<std::string> Hash(CommandContext& context, const std::string& path) const {
     if (!kv::etcd::IsSource(path)) {
-      CAIRN_RETURN_IF_ERROR(kv::OpenBackupFile(path).status());
+      CAIRN_RETURN_IF_ERROR(kv::recovery::OpenBackupFile(path).status());
       return absl::InvalidArgumentError(fmt::format(
           "{} is not in etcd's format; convert a cairn backup with 'cairnctl snapshot export'", path));
     }
-    CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                           kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
+    CAIRN_ASSIGN_OR_RETURN(
+        kv::etcd::Snapshot source,
+        kv::etcd::OpenSource(path, kv::recovery::BackupDigest::kOptional, ProgressLines(context)));
     CAIRN_ASSIGN_OR_RETURN(const FileHash hash, HashHistory(source, revision_));
     return FileHashText(hash, context.options().format);
   }

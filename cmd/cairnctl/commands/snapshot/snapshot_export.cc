@@ -37,7 +37,7 @@ class SnapshotExportCommand final : public Command {
     }
     const InterruptHandler interrupt;
     const absl::StatusOr<kv::Revision> revision =
-        kv::ExportBackup(parsed.arguments[0], output_, ProgressLines(context, interrupt.token()));
+        kv::etcd::ExportBackup(parsed.arguments[0], output_, ProgressLines(context, interrupt.token()));
     if (!revision.ok()) return context.Fail(revision.status());
     MaybePrintSnapshotWarning(context, parsed.arguments[0]);
     return context.Out(

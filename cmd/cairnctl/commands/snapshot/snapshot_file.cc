@@ -43,7 +43,8 @@ SnapshotFile::~SnapshotFile() {
 
 absl::Status SnapshotFile::Append(std::string_view bytes) {
   buffer_.append(bytes);
-  return buffer_.size() < kWriteBytes + kv::Sha256::kBytes ? absl::OkStatus() : Write(kv::Sha256::kBytes);
+  return buffer_.size() < kWriteBytes + kv::recovery::Sha256::kBytes ? absl::OkStatus()
+                                                                     : Write(kv::recovery::Sha256::kBytes);
 }
 
 absl::Status SnapshotFile::Write(std::size_t keep) {
@@ -58,8 +59,9 @@ absl::Status SnapshotFile::Write(std::size_t keep) {
 }
 
 absl::Status SnapshotFile::Finish() {
-  if (buffer_.size() >= kv::Sha256::kBytes) CAIRN_RETURN_IF_ERROR(Write(kv::Sha256::kBytes));
-  if (buffer_.size() != kv::Sha256::kBytes || written_ % kPageBytes != 0) {
+  if (buffer_.size() >= kv::recovery::Sha256::kBytes)
+    CAIRN_RETURN_IF_ERROR(Write(kv::recovery::Sha256::kBytes));
+  if (buffer_.size() != kv::recovery::Sha256::kBytes || written_ % kPageBytes != 0) {
     return absl::DataLossError(fmt::format(
         "the snapshot ended after {} bytes, which are not whole blocks and a checksum: take it once more",
         written_ + buffer_.size()));

@@ -36,8 +36,8 @@ class SnapshotFile {
   const std::string part_;
   std::string buffer_;  // Unwritten bytes, which may end in the digest.
   std::uint64_t written_ = 0;
-  std::uint64_t synced_ = 0;  // The value of written_ at the last sync.
-  kv::Sha256 digest_;         // Covers the written bytes.
+  std::uint64_t synced_ = 0;     // The value of written_ at the last sync.
+  kv::recovery::Sha256 digest_;  // Covers the written bytes.
   bool finished_ = false;
 };
 

@@ -70,7 +70,7 @@ class SnapshotRestoreCommand final : public Command {
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (const absl::Status valid = CheckSource(parsed.arguments.size()); !valid.ok())
       return context.Fail(valid);
-    const absl::StatusOr<node::RestoredMember> member =
+    const absl::StatusOr<kv::recovery::RestoredMember> member =
         archive_.url.empty() ? Restore(context, parsed.arguments[0]) : RestoreArchive(context);
     if (!member.ok()) return context.Fail(member.status());
     if (archive_.url.empty()) MaybePrintSnapshotWarning(context, parsed.arguments[0]);
@@ -95,33 +95,36 @@ class SnapshotRestoreCommand final : public Command {
     return files == 1 ? absl::OkStatus() : BadArguments("snapshot restore requires exactly one argument");
   }
 
-  absl::StatusOr<node::RestoredMember> RestoreArchive(CommandContext& context) {
+  absl::StatusOr<kv::recovery::RestoredMember> RestoreArchive(CommandContext& context) {
     if (context.options().has_etcd_name()) UseEtcdDefaults();
     CAIRN_RETURN_IF_ERROR(CheckBump());
-    CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
+    CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
     return RestoreFromArchive(context, archive_, flags_->IsSet("to") ? std::optional(to_) : std::nullopt,
                               settings, flags_->IsSet("bump-revision") ? std::optional(bump_) : std::nullopt);
   }
 
-  absl::StatusOr<node::RestoredMember> Restore(CommandContext& context, const std::string& path) {
+  absl::StatusOr<kv::recovery::RestoredMember> Restore(CommandContext& context, const std::string& path) {
     const bool from_etcd = kv::etcd::IsSource(path);
     const bool as_etcdutl = context.options().has_etcd_name();
     if (as_etcdutl) UseEtcdDefaults();
     if (from_etcd && (as_etcdutl || !HasBackupLabel(path)) && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
-    CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
-    const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
+    CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
+    const auto digest =
+        skip_hash_check_ ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
     if (from_etcd) {
       CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
                              kv::etcd::OpenSource(path, digest, ProgressLines(context)));
-      const auto convert = [&source](const std::string& directory, const kv::RestoreOptions& options) {
-        return kv::ImportStore(source, directory, options);
+      const auto convert = [&source](const std::string& directory,
+                                     const kv::recovery::RestoreOptions& options) {
+        return kv::etcd::ImportStore(source, directory, options);
       };
-      return node::RestoreDirectory(settings, convert, bump_);
+      return kv::recovery::RestoreDirectory(settings, convert, bump_);
     }
-    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
-    CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::BackupReader::Open(std::move(input), digest));
-    return node::RestoreDirectory(settings, *backup, bump_);
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::recovery::BackupBytesInput> input,
+                           kv::recovery::OpenBackupFile(path));
+    CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::recovery::BackupReader::Open(std::move(input), digest));
+    return kv::recovery::RestoreDirectory(settings, *backup, bump_);
   }
 
   void UseEtcdDefaults() {
@@ -141,7 +144,7 @@ class SnapshotRestoreCommand final : public Command {
   }
 
   // Applies cairnd's validation and defaults.
-  absl::StatusOr<node::Settings> MakeSettings() const {
+  absl::StatusOr<kv::Settings> MakeSettings() const {
     std::vector<std::string> arguments;
     const auto add = [&arguments](const char* flag, const std::string& value) {
       if (!value.empty()) arguments.insert(arguments.end(), {flag, value});
@@ -152,9 +155,9 @@ class SnapshotRestoreCommand final : public Command {
     add("--initial-cluster", initial_cluster_);
     add("--initial-cluster-token", token_);
     add("--initial-advertise-peer-urls", peer_urls_);
-    const absl::StatusOr<node::FlagValues> flags = node::ParseFlags(arguments, {});
+    const absl::StatusOr<kv::FlagValues> flags = kv::ParseFlags(arguments, {});
     if (!flags.ok()) return BadArguments(std::string(MessageOf(flags.status())));
-    absl::StatusOr<node::Settings> settings = node::MakeSettings(*flags);
+    absl::StatusOr<kv::Settings> settings = kv::MakeSettings(*flags);
     if (!settings.ok()) return BadArguments(std::string(MessageOf(settings.status())));
     settings->as_etcd = as_etcd_;
     return settings;
@@ -171,7 +174,7 @@ class SnapshotRestoreCommand final : public Command {
   ArchiveFlags archive_;
   std::string to_;
   bool skip_hash_check_ = false;
-  std::int64_t bump_ = kv::kRevisionBump;
+  std::int64_t bump_ = kv::recovery::kRevisionBump;
   bool mark_compacted_ = true;
 };
 

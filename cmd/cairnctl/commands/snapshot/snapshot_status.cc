@@ -39,8 +39,9 @@ absl::StatusOr<std::int64_t> CountLiveKeys(kv::etcd::Snapshot& source) {
 }
 
 absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                         kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
+  CAIRN_ASSIGN_OR_RETURN(
+      kv::etcd::Snapshot source,
+      kv::etcd::OpenSource(path, kv::recovery::BackupDigest::kOptional, ProgressLines(context)));
   CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
   SnapshotStatus status{.hash = summary.hash,
                         .revision = summary.revision.value(),
@@ -58,9 +59,11 @@ absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const 
 
 absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::string& path) {
   if (kv::etcd::IsSource(path)) return ExamineEtcdFormat(context, path);
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::BackupReader> backup,
-                         kv::BackupReader::Open(std::move(input), kv::BackupDigest::kOptional));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::recovery::BackupBytesInput> input,
+                         kv::recovery::OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::unique_ptr<kv::recovery::BackupReader> backup,
+      kv::recovery::BackupReader::Open(std::move(input), kv::recovery::BackupDigest::kOptional));
   CAIRN_RETURN_IF_ERROR(backup->VerifyRemaining());
   return SnapshotStatus{.hash = static_cast<std::uint32_t>(backup->checksum()),
                         .revision = backup->info().revision.value(),

@@ -8,9 +8,10 @@
 namespace cairn::ctl {
 
 bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path) {
-  auto input = kv::OpenBackupFile(path);
+  auto input = kv::recovery::OpenBackupFile(path);
   if (!input.ok()) return false;
-  const auto backup = kv::BackupReader::Open(*std::move(input), kv::BackupDigest::kOptional);
+  const auto backup =
+      kv::recovery::BackupReader::Open(*std::move(input), kv::recovery::BackupDigest::kOptional);
   if (!backup.ok() || (*backup)->info().warning.empty()) return false;
   context.Err(fmt::format("Warning: {}\n", Printable((*backup)->info().warning)));
   return true;

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-namespace cairn::tls {
+namespace cairn::kv::tls {
 class Source;
 }
 

@@ -58,7 +58,7 @@ absl::StatusOr<std::string> ConfirmStateOrWarn(const Backend& backend) {
     warning += fmt::format("; its log has further entries ({}), which --force-new-cluster would keep",
                            group.last.value() - group.applied.value());
   }
-  node::LogWarning(warning);
+  LogWarning(warning);
   return warning;
 }
 
@@ -112,7 +112,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   void BeginOrWait() {
     counted_ = call_.backend().backups.fetch_add(1) < kMaxBackups;
-    if (counted_) return ReadAhead();
+    if (counted_) return recovery::ReadAhead();
     call_.backend().backups.fetch_sub(1);
     queued_ = true;
     call_.poller().loop().After(kBackupPollInterval, [this] { OnTimer(); });
@@ -135,7 +135,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
     CAIRN_ASSERT(taken, "a backup has one job at a time, and there are {} at most", kMaxBackups);
   }
 
-  void ReadAhead() {
+  void recovery::ReadAhead() {
     reading_ = true;
     OnWorker([this] {
       next_ = ReadPiece();
@@ -144,15 +144,15 @@ class SnapshotStream final : public StreamDriver, private Completion {
   }
 
   // On the worker's thread.
-  absl::StatusOr<std::unique_ptr<BackupStream>> OpenSource() {
+  absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenSource() {
     const Backend& backend = call_.backend();
     CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend));
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, backend.deps.make_image());
-    if (!cairn_format_) return OpenExportStream(std::move(image));
-    return BackupSource::Open(std::move(image), {.program = backend.options.build_version,
-                                                 .cluster_id = backend.deps.identity.cluster_id,
-                                                 .member_id = backend.deps.identity.member_id,
-                                                 .warning = std::move(warning)});
+    if (!cairn_format_) return etcd::OpenExportStream(std::move(image));
+    return recovery::BackupSource::Open(std::move(image), {.program = backend.options.build_version,
+                                                           .cluster_id = backend.deps.identity.cluster_id,
+                                                           .member_id = backend.deps.identity.member_id,
+                                                           .warning = std::move(warning)});
   }
 
   // On the worker's thread. Each job is short, so that backups take turns and end soon when cancelled.
@@ -188,7 +188,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
       if (!next.ok()) return call_.Finish(ToEtcdError(next.status()));
       current_ = *std::move(next);
       sent_ = 0;
-      if (!current_.last) ReadAhead();
+      if (!current_.last) recovery::ReadAhead();
     }
     call_.TrackChunk();
     etcdserverpb::SnapshotResponse message;
@@ -212,7 +212,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.
 
   bool reading_ = false;  // While true, the worker owns the following fields.
-  std::unique_ptr<BackupStream> source_;
+  std::unique_ptr<recovery::BackupStream> source_;
   bool prepared_ = false;
   std::chrono::steady_clock::time_point began_;
   std::optional<absl::StatusOr<Piece>> next_;

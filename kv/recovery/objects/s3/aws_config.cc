@@ -12,7 +12,7 @@
 #include "kv/config/settings_text.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 using Sections = std::map<std::string, Strings>;
@@ -166,4 +166,4 @@ std::string AwsConfig::Path(const std::string& path) const {
   return path.starts_with("~/") ? Variable("HOME") + path.substr(1) : path;
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

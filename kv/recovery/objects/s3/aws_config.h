@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 using Strings = std::map<std::string, std::string>;
 
@@ -37,4 +37,4 @@ struct AwsConfig {
   std::string files = {};  // For messages.
 };
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -10,7 +10,7 @@
 #include "kv/recovery/objects/s3/aws_responses.h"
 #include "kv/recovery/objects/s3/credential_process.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 absl::StatusOr<std::string> ReadToken(const std::string& path) {
@@ -164,4 +164,4 @@ void CredentialChain::Invalidate() {
   refresh_ = absl::InfinitePast();
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

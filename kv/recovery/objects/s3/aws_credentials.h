@@ -4,7 +4,7 @@
 #include "kv/recovery/objects/s3/aws_signature.h"
 #include "kv/recovery/objects/s3/http_client.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 // Takes credentials from the first of: variables, a web identity, the profile, a container agent, the EC2
 // instance profile. Keeps fetched ones until shortly before they expire. Thread-safe.
@@ -28,4 +28,4 @@ class CredentialChain {
   absl::Time refresh_ ABSL_GUARDED_BY(mu_) = absl::InfinitePast();
 };
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -9,7 +9,7 @@
 #include "raft/base/status.h"
 #include "raft/base/url.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 std::string FirstSet(std::initializer_list<std::string> values) {
@@ -117,4 +117,4 @@ std::string CanonicalQuery(const Strings& parameters) {
   return query;
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

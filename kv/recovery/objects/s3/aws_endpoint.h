@@ -2,7 +2,7 @@
 
 #include "kv/recovery/objects/s3/aws_config.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 std::string ConfiguredRegion(const AwsConfig& config);
 
@@ -22,4 +22,4 @@ absl::StatusOr<std::string> InstanceMetadataUrl(const AwsConfig& config);
 std::string UriEncode(std::string_view text, bool keep_slashes);
 std::string CanonicalQuery(const Strings& parameters);
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

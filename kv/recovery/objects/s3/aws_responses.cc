@@ -11,7 +11,7 @@
 
 #include "kv/config/settings_text.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 constexpr const char* kS3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
@@ -180,4 +180,4 @@ std::string DeleteDocument(const std::vector<std::string>& keys) {
   return XmlText(document);
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

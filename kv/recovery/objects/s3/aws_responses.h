@@ -9,7 +9,7 @@
 
 // The documents of S3, STS and the container agents.
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 struct AwsError {
   // Unavailable if a retry may pass. Removes `token` from the message, in case the server repeats it.
@@ -48,4 +48,4 @@ absl::StatusOr<Credentials> ParseContainerCredentials(std::string_view json);
 std::string CompleteUploadDocument(const std::vector<std::string>& etags);
 std::string DeleteDocument(const std::vector<std::string>& keys);
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

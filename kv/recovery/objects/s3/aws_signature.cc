@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <array>
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 std::string DigestOf(std::string_view bytes, const EVP_MD* algorithm) {
@@ -78,4 +78,4 @@ void SignRequest(HttpRequest& request, const Credentials& credentials, const std
 
 std::string ContentMd5(std::string_view body) { return absl::Base64Escape(DigestOf(body, EVP_md5())); }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

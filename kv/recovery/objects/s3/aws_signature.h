@@ -6,7 +6,7 @@
 
 #include "kv/recovery/objects/s3/http_client.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 struct Credentials {
   std::string key_id = {};
@@ -23,4 +23,4 @@ void SignRequest(HttpRequest& request, const Credentials& credentials, const std
 // The value for Content-MD5. Empty if OpenSSL lacks MD5, as it does in FIPS mode.
 std::string ContentMd5(std::string_view body);
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -14,7 +14,7 @@
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 // The command gets its own process group, and none of this process's sockets, locks or signal settings.
@@ -87,4 +87,4 @@ absl::StatusOr<std::string> RunCredentialProcess(HttpClient& http, const std::st
   return AwaitCredentialProcess(http, child, reader);
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -6,9 +6,9 @@
 
 #include "kv/recovery/objects/s3/http_client.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 // Returns what the shell command prints, bounded in time and size. Cancelling `http` ends it.
 absl::StatusOr<std::string> RunCredentialProcess(HttpClient& http, const std::string& command);
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -12,7 +12,7 @@
 
 #include "kv/config/settings_text.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 constexpr std::size_t kLargestResponseBytes = 16 << 20;
@@ -172,4 +172,4 @@ bool HttpClient::PastFinalDeadline() {
   return absl::Now() >= final_deadline_;
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -10,7 +10,7 @@
 
 #include "kv/recovery/objects/s3/aws_config.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 struct HttpRequest {
   std::string method = "GET";
@@ -56,4 +56,4 @@ class HttpClient {
   std::vector<Handle> idle_ ABSL_GUARDED_BY(mu_);  // At most one for each calling thread.
 };
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -10,7 +10,7 @@
 #include "kv/recovery/objects/s3/aws_endpoint.h"
 #include "kv/recovery/objects/s3/aws_responses.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 constexpr const char* kEncryptionHeader = "x-amz-server-side-encryption";
@@ -116,4 +116,4 @@ std::string S3Client::Region(const AwsConfig& config) {
   return bucket_region_.empty() ? ConfiguredRegion(config) : bucket_region_;
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -5,7 +5,7 @@
 #include "kv/recovery/objects/s3/aws_credentials.h"
 #include "kv/recovery/objects/s3/http_client.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 struct Request {
   std::string method = "GET";
@@ -41,4 +41,4 @@ class S3Client {
   std::string bucket_region_ ABSL_GUARDED_BY(mu_);  // Set once the server has corrected the region.
 };
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -8,7 +8,7 @@
 #include "kv/recovery/objects/s3/aws_responses.h"
 #include "kv/recovery/objects/s3/s3_client.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 constexpr std::uint64_t kPartBytes = 8 << 20;
@@ -230,4 +230,4 @@ std::unique_ptr<ObjectStore> MakeStore(const ObjectUrl& url, absl::Duration time
   return std::make_unique<BucketStore>(url, timeout);
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

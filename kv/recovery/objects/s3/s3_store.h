@@ -3,9 +3,9 @@
 #include "kv/config/object_url.h"
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 
 // Stores objects in an existing bucket. REQUIRES: callers pass valid names.
 std::unique_ptr<ObjectStore> MakeStore(const ObjectUrl& url, absl::Duration timeout);
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

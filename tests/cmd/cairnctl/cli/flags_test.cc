@@ -89,9 +89,7 @@ TEST(FlagSet, ErrorsNameTheCause) {
 }
 
 TEST(Duration, ParsesGoSyntax) {
-  const auto parse = [](const char* text) {
-    return node::ParseMilliseconds(text, node::FlagDialect::kClient);
-  };
+  const auto parse = [](const char* text) { return kv::ParseMilliseconds(text, kv::FlagDialect::kClient); };
   EXPECT_EQ(parse("5s"), 5000);
   EXPECT_EQ(parse("1m30s"), 90'000);
   EXPECT_EQ(parse("1.5s"), 1500);

@@ -22,7 +22,7 @@ namespace cairn::kv::test {
 
 // etcd's files in memory, for tests and fuzzers.
 
-class MemoryFile final : public BackupBytesInput {
+class MemoryFile final : public recovery::BackupBytesInput {
  public:
   explicit MemoryFile(std::string_view bytes) : bytes_(bytes) {}
   [[nodiscard]] const std::string& name() const override { return name_; }
@@ -43,11 +43,11 @@ using BoltContents = std::map<std::string, std::map<std::string, std::string>>;
 // Small pages make deep trees of few rows.
 inline constexpr std::size_t kTestPageBytes = 128;
 
-inline bolt::Writer WriterInto(std::string& file) {
-  return bolt::Writer(
+inline etcd::bolt::Writer WriterInto(std::string& file) {
+  return etcd::bolt::Writer(
       [&file](std::uint64_t offset, std::string_view bytes) {
         const std::size_t end = offset + bytes.size();
-        file.resize(std::max(file.size(), end + BackupPadding(end)));
+        file.resize(std::max(file.size(), end + recovery::BackupPadding(end)));
         file.replace(offset, bytes.size(), bytes);
         return absl::OkStatus();
       },
@@ -56,7 +56,7 @@ inline bolt::Writer WriterInto(std::string& file) {
 
 inline std::string WriteBolt(const BoltContents& contents) {
   std::string file;
-  bolt::Writer writer = WriterInto(file);
+  etcd::bolt::Writer writer = WriterInto(file);
   absl::Status status;
   for (const auto& [name, rows] : contents) {
     for (const auto& [key, value] : rows) status.Update(writer.Put(key, value));
@@ -69,7 +69,7 @@ inline std::string WriteBolt(const BoltContents& contents) {
 
 inline absl::StatusOr<BoltContents> ReadBolt(std::string_view bytes) {
   MemoryFile file(bytes);
-  CAIRN_ASSIGN_OR_RETURN(bolt::Reader reader, bolt::Reader::Open(file));
+  CAIRN_ASSIGN_OR_RETURN(etcd::bolt::Reader reader, etcd::bolt::Reader::Open(file));
   BoltContents contents;
   for (const auto& [name, header] : reader.buckets()) {
     auto& rows = contents[name];
@@ -100,7 +100,8 @@ inline BoltContents EtcdContents(std::int64_t last) {
 }
 
 inline absl::StatusOr<etcd::Snapshot> OpenEtcd(std::string_view bytes) {
-  return etcd::Snapshot::Open(std::make_unique<MemoryFile>(bytes), BackupDigest::kOptional, IgnoreProgress);
+  return etcd::Snapshot::Open(std::make_unique<MemoryFile>(bytes), recovery::BackupDigest::kOptional,
+                              IgnoreProgress);
 }
 
 class WalBuilder {

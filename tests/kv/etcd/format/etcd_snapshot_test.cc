@@ -30,7 +30,7 @@ TEST(Bolt, TreesOfEverySizeAreReadBack) {
 TEST(Bolt, ACycleIsRejected) {
   std::string file = WriteBolt(EtcdContents(100));
   MemoryFile input(file);
-  const std::string root = bolt::Reader::Open(input)->buckets().at("key").substr(0, 8);
+  const std::string root = etcd::bolt::Reader::Open(input)->buckets().at("key").substr(0, 8);
   file.replace(FromLittleEndian(root) * kTestPageBytes + 24, 8, root);  // Its first child.
   EXPECT_THAT(ErrorOfSnapshot(file), HasSubstr("do not form a tree"));
 }
@@ -43,7 +43,7 @@ TEST(Bolt, ALoweredElementCountIsRejected) {
 
 TEST(EtcdSnapshot, EveryChangedByteAndEveryTruncationIsRejected) {
   std::string file = WriteBolt(EtcdContents(5));
-  Sha256 digest;
+  recovery::Sha256 digest;
   digest.Add(file);
   file += digest.Finish();
   ASSERT_EQ(ErrorOfSnapshot(file), "");
@@ -52,7 +52,7 @@ TEST(EtcdSnapshot, EveryChangedByteAndEveryTruncationIsRejected) {
     damaged[i] ^= 1;
     EXPECT_NE(ErrorOfSnapshot(damaged), "") << i;
     EXPECT_FALSE(etcd::Snapshot::Open(std::make_unique<MemoryFile>(file.substr(0, i)),
-                                      BackupDigest::kRequired, IgnoreProgress)
+                                      recovery::BackupDigest::kRequired, IgnoreProgress)
                      .ok())
         << i;
   }

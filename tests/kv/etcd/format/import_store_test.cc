@@ -33,18 +33,18 @@ class Migration : public testing::Test {
     return Generation::Open(DiskStoreDirectory(Path(name), {}).OpenCurrent().value(), {}, nullptr).value();
   }
 
-  RestoredContents Import(const BoltContents& contents, const std::string& name,
-                          std::int64_t bump = 0) const {
+  recovery::RestoredContents Import(const BoltContents& contents, const std::string& name,
+                                    std::int64_t bump = 0) const {
     etcd::Snapshot source = OpenEtcd(WriteBolt(contents)).value();
-    return ImportStore(source, Path(name), {.members = OneMember(), .revision_bump = bump},
-                       {.key_index_bytes = 32 << 10})
+    return etcd::ImportStore(source, Path(name), {.members = OneMember(), .revision_bump = bump},
+                             {.key_index_bytes = 32 << 10})
         .value();
   }
 
   [[nodiscard]] BoltContents Export(const std::string& name) const {
     std::string file;
-    bolt::Writer writer = WriterInto(file);
-    EXPECT_EQ(ExportStore(View::Take(Open(name)).value(), writer, IgnoreProgress), absl::OkStatus());
+    etcd::bolt::Writer writer = WriterInto(file);
+    EXPECT_EQ(etcd::ExportStore(View::Take(Open(name)).value(), writer, IgnoreProgress), absl::OkStatus());
     return ReadBolt(file).value();
   }
 
@@ -57,7 +57,7 @@ class Migration : public testing::Test {
 
   // Checks the announced size and the digest.
   static std::string Stream(std::unique_ptr<StoreImage> image) {
-    const auto stream = OpenExportStream(std::move(image)).value();
+    const auto stream = etcd::OpenExportStream(std::move(image)).value();
     while (!stream->Prepare().value()) {
     }
     const std::uint64_t announced = stream->bytes();
@@ -210,8 +210,9 @@ TEST_F(Migration, AnImportCanBeCancelledInEachStep) {
       return step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
     };
     auto source = etcd::Snapshot::Open(std::make_unique<MemoryFile>(WriteBolt(EtcdContents(9))),
-                                       BackupDigest::kOptional, cancel);
-    EXPECT_TRUE(absl::IsCancelled(ImportStore(source.value(), Path(last), {.members = OneMember()}).status()))
+                                       recovery::BackupDigest::kOptional, cancel);
+    EXPECT_TRUE(
+        absl::IsCancelled(etcd::ImportStore(source.value(), Path(last), {.members = OneMember()}).status()))
         << last;
   }
 }
@@ -225,10 +226,11 @@ TEST_F(Migration, AnInterruptedExportLeavesNothing) {
   std::filesystem::create_directory(Path("out"));
   for (const std::string_view last : {"unpacking", "writing", "computing"}) {
     int calls = 0;
-    const auto result = ExportBackup(Path("backup"), Path("out/db"), [&](std::string_view step, auto, auto) {
-      EXPECT_FALSE(std::filesystem::exists(Path("out/db")));
-      return ++calls > 2 && step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
-    });
+    const auto result =
+        etcd::ExportBackup(Path("backup"), Path("out/db"), [&](std::string_view step, auto, auto) {
+          EXPECT_FALSE(std::filesystem::exists(Path("out/db")));
+          return ++calls > 2 && step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
+        });
     EXPECT_TRUE(absl::IsCancelled(result.status())) << result.status();
     EXPECT_TRUE(std::filesystem::is_empty(Path("out"))) << last;
   }

@@ -14,7 +14,7 @@
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 
-namespace cairn::kv {
+namespace cairn::kv::etcd {
 namespace {
 
 absl::Status MakeSnapshot(const std::string& path, std::size_t revisions, std::size_t value_bytes) {
@@ -47,14 +47,14 @@ absl::Status MakeSnapshot(const std::string& path, std::size_t revisions, std::s
   CAIRN_RETURN_IF_ERROR(writer.EndBucket(etcd::kKeyBucket));
   CAIRN_RETURN_IF_ERROR(writer.EndBucket(etcd::kMetaBucket));
   CAIRN_RETURN_IF_ERROR(writer.Finish());
-  CAIRN_ASSIGN_OR_RETURN(const auto written, OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const auto written, recovery::OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::string digest,
                          etcd::DigestOfFile(*written, written->size(), IgnoreProgress));
   return files::Append(path, digest);
 }
 
 }  // namespace
-}  // namespace cairn::kv
+}  // namespace cairn::kv::etcd
 
 int main(int argc, char** argv) {
   std::size_t revisions = 0;
@@ -63,7 +63,7 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "usage: make_etcd_snapshot FILE REVISIONS VALUE_BYTES\n");
     return 2;
   }
-  const absl::Status status = cairn::kv::MakeSnapshot(argv[1], revisions, value_bytes);
+  const absl::Status status = cairn::kv::etcd::MakeSnapshot(argv[1], revisions, value_bytes);
   if (!status.ok()) fmt::print(stderr, "{}\n", cairn::MessageOf(status));
   return status.ok() ? 0 : 1;
 }

@@ -9,7 +9,7 @@
 
 #include "kv/etcd/swap/comparison.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 // Members that restart, miss each other and see outdated states. A store is identified by its
@@ -165,4 +165,4 @@ TEST(Agreement, AnUncommittedRemovalNeedsBothMajorities) {
 
 }  // namespace
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 class Comparisons : public testing::Test {
@@ -77,4 +77,4 @@ TEST_F(Comparisons, TheTrustedMemberMustBeUnambiguousAndPresent) {
 }
 
 }  // namespace
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -3,7 +3,7 @@
 #include "kv/etcd/swap/log_transfer.h"
 #include "tests/kv/etcd/swap/etcd_messages.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 struct TestLog {
@@ -90,4 +90,4 @@ TEST(EtcdLog, OnlyTheLastSegmentMayBeTorn) {
 
 }  // namespace
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -4,7 +4,7 @@
 
 #include "tests/kv/etcd/swap/etcd_messages.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 TEST(EtcdMembers, ChangesThatEtcdRejectsHaveNoEffect) {
@@ -37,4 +37,4 @@ TEST(EtcdMembers, ADamagedSnapshotIsAnError) {
 
 }  // namespace
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

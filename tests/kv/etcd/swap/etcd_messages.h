@@ -7,7 +7,7 @@
 #include "kv/etcd/swap/etcd_log.h"
 #include "tests/kv/etcd/format/etcd_files.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 
 inline std::string Field(std::uint32_t number, std::int64_t value) {
   std::string out;
@@ -43,4 +43,4 @@ inline absl::StatusOr<EtcdLog> ReadLog(const std::vector<std::string_view>& file
   return EtcdLog::Read(std::move(segments));
 }
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -6,7 +6,7 @@
 #include "tests/kv/etcd/swap/etcd_messages.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::node::convert {
+namespace cairn::kv::etcd::swap {
 namespace {
 
 class Replays : public testing::Test {
@@ -170,4 +170,4 @@ TEST_F(Replays, AnUnknownRequestIsAnError) {
 
 }  // namespace
 
-}  // namespace cairn::node::convert
+}  // namespace cairn::kv::etcd::swap

@@ -7,7 +7,8 @@
 namespace cairn::kv::test {
 namespace {
 
-absl::Status CopyPut(follow::ChangeBatcher& batcher, std::int64_t revision, std::string_view value = "v") {
+absl::Status CopyPut(etcd::takeover::ChangeBatcher& batcher, std::int64_t revision,
+                     std::string_view value = "v") {
   CAIRN_RETURN_IF_ERROR(batcher.Add({.key = "k",
                                      .value = value,
                                      .create = Revision{2},
@@ -32,7 +33,7 @@ TEST(FollowCommands, EachPhaseAcceptsWritesFromExactlyOneSide) {
   for (const FollowPhase phase : {kNone, kFollowing, kVerifying, kFencing, kFinishing, kComplete}) {
     FollowingMember f;
     f.AdvanceTo(phase);
-    follow::ChangeBatcher batcher(f.local, 0);
+    etcd::takeover::ChangeBatcher batcher(f.local, 0);
     const bool from_etcd = phase == kFollowing || phase == kVerifying || phase == kFencing;
     EXPECT_EQ(CopyPut(batcher, 2).ok(), from_etcd);
     EXPECT_EQ(f.member.Put("own", "v").ok(), !from_etcd);
@@ -58,7 +59,7 @@ TEST(FollowCommands, TheTakeoverNeedsEtcdsLastRevisionAndIsFinal) {
   FollowState state = f.local.state();
   state.final_revision = Revision{2};
   EXPECT_EQ(f.local.Enter(FollowPhase::kFinishing, state), errors::FollowConflict());
-  follow::ChangeBatcher batcher(f.local, 0);
+  etcd::takeover::ChangeBatcher batcher(f.local, 0);
   ASSERT_TRUE(CopyPut(batcher, 2).ok());
   EXPECT_TRUE(f.local.Enter(FollowPhase::kFinishing, state).ok());
   for (const FollowPhase phase : {FollowPhase::kLoading, FollowPhase::kFollowing, FollowPhase::kUnfencing})
@@ -74,8 +75,8 @@ TEST(FollowCommands, AStoreWithItsOwnKeysDoesNotFollow) {
 TEST(FollowCommands, RepeatedAndSkippedRevisionsAreRejected) {
   FollowingMember f;
   f.AdvanceTo(FollowPhase::kFollowing);
-  follow::ChangeBatcher leader(f.local, 0);
-  follow::ChangeBatcher former_leader(f.local, 0);
+  etcd::takeover::ChangeBatcher leader(f.local, 0);
+  etcd::takeover::ChangeBatcher former_leader(f.local, 0);
   ASSERT_TRUE(CopyPut(leader, 2).ok());
   EXPECT_EQ(CopyPut(former_leader, 2), errors::FollowConflict());
   EXPECT_TRUE(absl::IsInvalidArgument(CopyPut(leader, 4)));
@@ -86,11 +87,11 @@ TEST(FollowCommands, ARevisionInSeveralEntriesIsAtomic) {
   FollowingMember f;
   f.AdvanceTo(FollowPhase::kFollowing);
   f.proposals_left = 4;
-  follow::ChangeBatcher interrupted(f.local, 0);
+  etcd::takeover::ChangeBatcher interrupted(f.local, 0);
   EXPECT_FALSE(CopyPut(interrupted, 2, std::string(3 << 20, 'a')).ok());
   EXPECT_EQ(f.local.revision(), kFirstRevision);
   f.proposals_left = 100;
-  follow::ChangeBatcher next(f.local, 0);
+  etcd::takeover::ChangeBatcher next(f.local, 0);
   const std::string value(1 << 20, 'b');
   ASSERT_TRUE(CopyPut(next, 2, value).ok());
   EXPECT_TRUE(f.member.Get("k").body.kvs(0).value() == value);

@@ -26,7 +26,7 @@ class FollowingMember final : public raft::Group, public RevisionFeed {
   }
 
   void Propose(Payload command, raft::ProposeDone done) override {
-    EXPECT_LE(command.size(), follow::ProposalWindow::kEntryBytes + 64);
+    EXPECT_LE(command.size(), etcd::takeover::ProposalWindow::kEntryBytes + 64);
     if (proposals_left-- <= 0) return done(raft::MakeRaftError(raft::RaftError::kNoLeader, "no leader"));
     done(std::unique_ptr<raft::ApplyResult>(member.Apply(std::move(command))));
   }
@@ -43,7 +43,7 @@ class FollowingMember final : public raft::Group, public RevisionFeed {
   int proposals_left = INT32_MAX;
   MemoryStoreDirectory directory;
   MemberUnderTest member{directory};
-  follow::LocalCluster local{*this, member.database(), *this};
+  etcd::takeover::LocalCluster local{*this, member.database(), *this};
 };
 
 }  // namespace cairn::kv::test

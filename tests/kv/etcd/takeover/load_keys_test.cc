@@ -61,7 +61,7 @@ class RandomEtcd {
 absl::Status LoadInto(FollowingMember& f, etcd::Snapshot snapshot, int proposals = INT32_MAX) {
   f.proposals_left = proposals;
   CAIRN_RETURN_IF_ERROR(f.Enter(FollowPhase::kLoading));
-  return follow::LoadKeys(f.local, f.local.state().version, snapshot, IgnoreProgress);
+  return etcd::takeover::LoadKeys(f.local, f.local.state().version, snapshot, IgnoreProgress);
 }
 
 TEST(LoadKeys, ReachesEtcdsHistoryFromAnyEarlierOrInterruptedLoad) {
@@ -102,7 +102,7 @@ TEST(SnapshotKeys, FindsAChangedAndAMissingKey) {
                                                      .lease = LeaseId{7}}});
     contents["key"][row.key] = row.value;
     etcd::Snapshot snapshot = *OpenEtcd(WriteBolt(contents));
-    return follow::SnapshotKeys::Read(snapshot)->Compare(f.member.reader(), IgnoreProgress);
+    return etcd::takeover::SnapshotKeys::Read(snapshot)->Compare(f.member.reader(), IgnoreProgress);
   };
   EXPECT_EQ(compare_after_put("k", "value"), absl::OkStatus());
   EXPECT_EQ(compare_after_put("k", "other"),

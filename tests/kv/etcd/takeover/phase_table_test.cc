@@ -41,7 +41,7 @@ TEST(PhaseTable, RejectsWhatHasNoRow) {
 TEST(PhaseTable, RelaysExactlyWhatTheUpstreamImplements) {
   for (MethodIndex i = 0; i < kMethods; ++i) {
     EXPECT_EQ(HandlingOf(i, MemberPhase::kFollowing) == Handling::kRelay,
-              follow::ForwardedCalls::Serves(Methods()[i]))
+              etcd::takeover::ForwardedCalls::Serves(Methods()[i]))
         << Methods()[i].Path();
   }
 }

@@ -30,7 +30,7 @@ class WatchEvents : public testing::Test {
   }
 
   FollowingMember f;
-  follow::ChangeBatcher batcher{f.local, 0};
+  etcd::takeover::ChangeBatcher batcher{f.local, 0};
   int keys = 0;
 };
 

@@ -10,7 +10,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   std::vector<std::string> parts = absl::StrSplit(std::string(data, data + size), '|');
   parts.resize(3);
-  const auto limits = cairn::node::ReadCgroupLimits([&parts](const std::string& path) {
+  const auto limits = cairn::kv::node::ReadCgroupLimits([&parts](const std::string& path) {
     if (path == "/proc/self/cgroup") return "0::/" + parts[1];
     return path == "/proc/self/mountinfo" ? "1 1 0:1 / /c rw - cgroup2 none rw\n" + parts[2] : parts[0];
   });

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-namespace cairn::node {
+namespace cairn::kv::node {
 namespace {
 
 constexpr char kUnifiedMount[] = "30 25 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n";
@@ -131,4 +131,4 @@ TEST(Resources, CachesGrowOnlyByTheFlagAndWithinTheCgroup) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv::node

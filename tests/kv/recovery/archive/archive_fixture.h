@@ -13,7 +13,7 @@
 #include "tests/kv/recovery/archive/archived_member.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 inline std::string KeysAndLeases(test::MemberUnderTest& store) {
   std::string text = store.Range(test::All()).body.ShortDebugString();
@@ -147,4 +147,4 @@ class Archive : public ::testing::Test {
   Uploader run_ = Lead(a_);
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -4,7 +4,7 @@
 #include "kv/recovery/archive/archive_reader.h"
 #include "tests/kv/recovery/archive/archive_fixture.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 void ApplyRandomChange(std::mt19937& random, test::MemberUnderTest& store) {
@@ -346,4 +346,4 @@ TEST_F(Archive, TheReaderReturnsKeysAndChangesOfARange) {
 }
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

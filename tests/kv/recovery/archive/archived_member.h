@@ -6,7 +6,7 @@
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // A store on disk with its change source.
 struct ArchivedMember {
@@ -44,4 +44,4 @@ struct ArchivedMember {
   test::MemberUnderTest store{directory.path() + "/store", Observed()};
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -7,7 +7,7 @@
 #include "tests/kv/recovery/archive/archived_member.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 class ArchiverTest : public ::testing::Test {
@@ -83,4 +83,4 @@ TEST_F(ArchiverTest, WritesNothingIfTheStoreIsInAnotherTerm) {
 }
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

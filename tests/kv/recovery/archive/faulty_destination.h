@@ -5,7 +5,7 @@
 #include "raft/base/rng.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 // A destination whose calls fail, lose their responses, or take effect after they have failed.
 class FaultyDestination {
@@ -68,4 +68,4 @@ class FaultyDestination {
   std::vector<std::pair<std::string, std::string>> delayed_;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -6,7 +6,7 @@
 #include "tests/hex_dump.h"
 #include "tests/kv/recovery/archive/parse_anything.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 template <typename Message>
@@ -77,4 +77,4 @@ TEST(ArchiveFormat, ChangedMessagesAreRejectedOrUsable) {
 }
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

@@ -1,7 +1,7 @@
 // Lost and damaged objects.
 #include "tests/kv/recovery/archive/archive_fixture.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 TEST_F(Archive, RetentionKeepsTheBaseBeforeADamagedOne) {
@@ -93,4 +93,4 @@ TEST_F(Archive, SurvivesADamagedBaseAndManifest) {
 }
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

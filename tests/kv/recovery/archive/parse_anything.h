@@ -7,7 +7,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/checksum.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 inline std::string FrameOf(std::string_view message, std::uint64_t version = 1) {
   const std::string frame =
@@ -41,4 +41,4 @@ inline bool ParseAnything(std::string_view bytes) {
   return accepted;
 }
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

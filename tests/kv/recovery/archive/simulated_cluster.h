@@ -11,7 +11,7 @@
 #include "raft/base/rng.h"
 #include "tests/kv/recovery/archive/archived_member.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 
 inline std::string VersionText(std::string_view value, std::int64_t mod, std::int64_t lease) {
   return fmt::format("{}@{}/{}", value, mod, lease);
@@ -187,4 +187,4 @@ class SimulatedCluster {
   std::vector<State> states_;
 };
 
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

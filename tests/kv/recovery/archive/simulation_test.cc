@@ -9,7 +9,7 @@
 #include "tests/kv/recovery/archive/simulated_cluster.h"
 #include "tests/kv/store/stress/seeds.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 class ArchiveSimulation : public ::testing::TestWithParam<std::uint64_t> {
@@ -233,4 +233,4 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveSimulation, stress::SeedRange(4));
 INSTANTIATE_TEST_SUITE_P(Regressions, ArchiveSimulation, ::testing::Values(14U, 16U, 91U, 200U));
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

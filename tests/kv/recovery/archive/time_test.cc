@@ -2,7 +2,7 @@
 #include "kv/store/stamps/resolve_time.h"
 #include "tests/kv/recovery/archive/archive_fixture.h"
 
-namespace cairn::kv::archive {
+namespace cairn::kv::recovery::archive {
 namespace {
 
 TEST_F(Archive, ATimeMeansTheSameRevisionAsInTheClusterThoughTheLeadersClockIsOff) {
@@ -67,4 +67,4 @@ TEST_F(Archive, AChangeWithoutATimeIsPlacedOnlyBetweenTwoUploads) {
 }
 
 }  // namespace
-}  // namespace cairn::kv::archive
+}  // namespace cairn::kv::recovery::archive

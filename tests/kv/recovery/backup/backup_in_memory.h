@@ -11,7 +11,7 @@
 
 namespace cairn::kv::test {
 
-class BytesInput final : public BackupBytesInput {
+class BytesInput final : public recovery::BackupBytesInput {
  public:
   explicit BytesInput(std::string bytes) : bytes_(std::move(bytes)) {}
   [[nodiscard]] const std::string& name() const override { return name_; }
@@ -26,15 +26,15 @@ class BytesInput final : public BackupBytesInput {
   const std::string bytes_;
 };
 
-inline absl::StatusOr<std::unique_ptr<BackupReader>> Read(std::string bytes,
-                                                          BackupDigest digest = BackupDigest::kRequired) {
-  return BackupReader::Open(std::make_unique<BytesInput>(std::move(bytes)), digest);
+inline absl::StatusOr<std::unique_ptr<recovery::BackupReader>> Read(
+    std::string bytes, recovery::BackupDigest digest = recovery::BackupDigest::kRequired) {
+  return recovery::BackupReader::Open(std::make_unique<BytesInput>(std::move(bytes)), digest);
 }
 
 // Returns the complete backup, as a client receives it.
 inline std::string Make(std::unique_ptr<StoreImage> image) {
-  const auto source =
-      BackupSource::Open(std::move(image), {.program = "1.2.3", .cluster_id = 0xc1, .member_id = 0xa1});
+  const auto source = recovery::BackupSource::Open(
+      std::move(image), {.program = "1.2.3", .cluster_id = 0xc1, .member_id = 0xa1});
   EXPECT_TRUE(source.ok()) << source.status();
   std::string bytes;
   while (true) {

@@ -5,6 +5,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string text(data, data + size);
-  if (cairn::kv::BackupName::Parse("a-", text)) CAIRN_ASSERT(text.starts_with("a-"), "accepted {}", text);
+  if (cairn::kv::recovery::BackupName::Parse("a-", text))
+    CAIRN_ASSERT(text.starts_with("a-"), "accepted {}", text);
   return 0;
 }

@@ -53,17 +53,18 @@ class ScheduledBackups : public testing::Test, files::Observer {
   }
 
   [[nodiscard]] absl::Status Verify(const std::string& name) const {
-    CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(directory_.path() + "/" + name));
-    CAIRN_ASSIGN_OR_RETURN(const auto reader, BackupReader::Open(std::move(input), BackupDigest::kRequired));
+    CAIRN_ASSIGN_OR_RETURN(auto input, recovery::OpenBackupFile(directory_.path() + "/" + name));
+    CAIRN_ASSIGN_OR_RETURN(const auto reader,
+                           recovery::BackupReader::Open(std::move(input), recovery::BackupDigest::kRequired));
     return reader->VerifyRemaining();
   }
 
   absl::Status RunOnce() {
     std::promise<absl::Status> result;
     std::future<absl::Status> future = result.get_future();
-    BackupSchedule::Options options = options_;
+    recovery::BackupSchedule::Options options = options_;
     options.on_result = [&result](const auto& path) { result.set_value(path.status()); };
-    BackupSchedule schedule(options, MakeDirectoryTarget(target_, timeout_));
+    recovery::BackupSchedule schedule(options, recovery::MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     absl::Status status = future.get();
     EXPECT_EQ(schedule.stats().failures, status.ok() ? 0U : 1U);
@@ -87,8 +88,8 @@ class ScheduledBackups : public testing::Test, files::Observer {
   }
 
   TempDirectory directory_;
-  BackupSchedule::Options options_;
-  BackupDirectory::Options target_;
+  recovery::BackupSchedule::Options options_;
+  recovery::BackupDirectory::Options target_;
   absl::Duration timeout_ = absl::Minutes(1);
   std::function<absl::Status(std::string_view, const std::string&)> before_;
 };
@@ -171,7 +172,7 @@ TEST_F(ScheduledBackups, ASyncThatEndsAfterItsTimeoutStillPrunes) {
   };
   timeout_ = absl::InfiniteDuration();
   {
-    BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
+    recovery::BackupSchedule schedule(options_, recovery::MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     ASSERT_TRUE(Eventually([&] { return Files().size() == 2 && !Files().contains("a-partial"); }));
   }  // Times the call out.
@@ -223,7 +224,7 @@ TEST_F(ScheduledBackups, AHungDestinationCountsAsFailuresUntilItResponds) {
   const auto hang = HangInFirstWrite();
   options_.interval = absl::Milliseconds(1);
   timeout_ = absl::Milliseconds(500);
-  BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
+  recovery::BackupSchedule schedule(options_, recovery::MakeDirectoryTarget(target_, timeout_));
   schedule.Begin();
   hang->reached.WaitForNotification();
   EXPECT_TRUE(Eventually([&] { return schedule.stats().failures >= 2; }));
@@ -238,7 +239,7 @@ TEST_F(ScheduledBackups, AHungDestinationDoesNotBlockShutdown) {
   const auto hang = HangInFirstWrite();
   timeout_ = absl::InfiniteDuration();
   {
-    BackupSchedule schedule(options_, MakeDirectoryTarget(target_, timeout_));
+    recovery::BackupSchedule schedule(options_, recovery::MakeDirectoryTarget(target_, timeout_));
     schedule.Begin();
     hang->reached.WaitForNotification();
   }

@@ -25,7 +25,7 @@ std::string Small() {
       FakeImage::Content{{"000007.sst", "the keys"}, {"000009.sst", ""}, {"CURRENT", "MANIFEST-000008\n"}}));
 }
 
-absl::Status ReadAll(std::string bytes, BackupDigest digest = BackupDigest::kRequired) {
+absl::Status ReadAll(std::string bytes, recovery::BackupDigest digest = recovery::BackupDigest::kRequired) {
   const auto reader = Read(std::move(bytes), digest);
   return reader.ok() ? (*reader)->VerifyRemaining() : reader.status();
 }
@@ -45,7 +45,7 @@ TEST(Backup, MatchesTheGoldenFile) {
 TEST(Backup, HeaderDescribesTheContents) {
   const auto reader = Read(Small());
   ASSERT_TRUE(reader.ok()) << reader.status();
-  const BackupInfo& info = (*reader)->info();
+  const recovery::BackupInfo& info = (*reader)->info();
   EXPECT_EQ(info.program, "1.2.3");
   EXPECT_EQ(info.cluster_id, 0xc1U);
   EXPECT_EQ(info.member_id, 0xa1U);
@@ -58,8 +58,9 @@ TEST(Backup, HeaderDescribesTheContents) {
 
 TEST(Backup, FilesOfEverySizeRoundTrip) {
   FakeImage::Content files;
-  for (const std::size_t size : {std::size_t{0}, std::size_t{1}, kBackupBlockBytes - 1, kBackupBlockBytes,
-                                 kBackupBlockBytes + 1, 2 * kBackupBlockBytes, std::size_t{0}}) {
+  for (const std::size_t size :
+       {std::size_t{0}, std::size_t{1}, recovery::kBackupBlockBytes - 1, recovery::kBackupBlockBytes,
+        recovery::kBackupBlockBytes + 1, 2 * recovery::kBackupBlockBytes, std::size_t{0}}) {
     std::string bytes(size, static_cast<char>('a' + files.size()));
     files.emplace_back(fmt::format("{}.sst", files.size()), std::move(bytes));
   }
@@ -87,11 +88,11 @@ TEST(Backup, DetectsEveryDamagedByte) {
     ASSERT_FALSE(status.ok()) << "at " << i;
     EXPECT_TRUE(MessageOf(status).starts_with("backup.db: ")) << status;
     // From the version on it is a backup, and what is wrong has a place.
-    EXPECT_TRUE(i < kBackupPreludeBytes || IsCorruption(status)) << i << status;
+    EXPECT_TRUE(i < recovery::kBackupPreludeBytes || IsCorruption(status)) << i << status;
     // The SHA-256 is not needed for that.
-    const std::size_t content = whole.size() - Sha256::kBytes;
+    const std::size_t content = whole.size() - recovery::Sha256::kBytes;
     if (i >= content) continue;
-    EXPECT_FALSE(ReadAll(damaged.substr(0, content), BackupDigest::kOptional).ok()) << i;
+    EXPECT_FALSE(ReadAll(damaged.substr(0, content), recovery::BackupDigest::kOptional).ok()) << i;
   }
 }
 
@@ -104,25 +105,25 @@ TEST(Backup, RejectsAWrongLengthOnOpen) {
 }
 
 TEST(Backup, DetectsReorderedBlocks) {
-  std::string first(kBackupBlockBytes, 'a');
+  std::string first(recovery::kBackupBlockBytes, 'a');
   const std::string whole = Make(std::make_unique<FakeImage>(
-      FakeImage::Content{{"1.sst", first + std::string(kBackupBlockBytes, 'b')}}));
-  const std::size_t head = *BackupHeaderBytes(whole.substr(0, kBackupPreludeBytes));
-  constexpr std::size_t kBlock = kBackupBlockBytes + kBackupChecksumBytes;
+      FakeImage::Content{{"1.sst", first + std::string(recovery::kBackupBlockBytes, 'b')}}));
+  const std::size_t head = *recovery::BackupHeaderBytes(whole.substr(0, recovery::kBackupPreludeBytes));
+  constexpr std::size_t kBlock = recovery::kBackupBlockBytes + recovery::kBackupChecksumBytes;
   const std::string swapped = whole.substr(0, head) + whole.substr(head + kBlock, kBlock) +
                               whole.substr(head, kBlock) +
                               whole.substr(head + 2 * kBlock, whole.size() - head - 2 * kBlock - 32);
-  const absl::Status status = ReadAll(swapped, BackupDigest::kOptional);
+  const absl::Status status = ReadAll(swapped, recovery::BackupDigest::kOptional);
   EXPECT_TRUE(IsCorruption(status)) << status;
   EXPECT_NE(MessageOf(status).find("belong to 1.sst"), std::string::npos) << status;
 }
 
 TEST(Backup, TheTrailingDigestCanBeOptional) {
   std::string bytes = Small();
-  bytes.resize(bytes.size() - Sha256::kBytes);
+  bytes.resize(bytes.size() - recovery::Sha256::kBytes);
   const absl::Status status = ReadAll(bytes);
   EXPECT_NE(MessageOf(status).find("the SHA-256 at its end is missing"), std::string::npos) << status;
-  EXPECT_TRUE(ReadAll(bytes, BackupDigest::kOptional).ok());
+  EXPECT_TRUE(ReadAll(bytes, recovery::BackupDigest::kOptional).ok());
 }
 
 TEST(Backup, NamesOtherFileTypesInItsError) {

@@ -32,10 +32,11 @@ class Restore : public testing::Test {
     return members;
   }
 
-  absl::StatusOr<RestoredStore> Run(const std::string& backup, const std::string& name, std::int64_t bump) {
+  absl::StatusOr<recovery::RestoredStore> Run(const std::string& backup, const std::string& name,
+                                              std::int64_t bump) {
     const auto reader = Read(backup);
     if (!reader.ok()) return reader.status();
-    return RestoreStore(**reader, Path(name), {.members = NewMembers(), .revision_bump = bump});
+    return recovery::RestoreStore(**reader, Path(name), {.members = NewMembers(), .revision_bump = bump});
   }
 
   // Of a store in which k is 1, and `more` was written behind its back.
@@ -126,13 +127,13 @@ TEST_F(Restore, AllMembersBeginWithTheSameHash) {
     old.Compact(50);
     backup = Make(*old.database().MakeImage());
   }
-  ASSERT_TRUE(Run(backup, "one", kRevisionBump).ok());
-  ASSERT_TRUE(Run(backup, "two", kRevisionBump).ok());
+  ASSERT_TRUE(Run(backup, "one", recovery::kRevisionBump).ok());
+  ASSERT_TRUE(Run(backup, "two", recovery::kRevisionBump).ok());
   MemberUnderTest one(Path("one"));
   MemberUnderTest two(Path("two"));
   const auto hash = one.reader().HashKv(Revision{0});
   ASSERT_TRUE(hash.ok()) << hash.status();
-  EXPECT_EQ(hash->hashed, Revision{kRevisionBump + 101});
+  EXPECT_EQ(hash->hashed, Revision{recovery::kRevisionBump + 101});
   EXPECT_EQ(hash->hash, two.reader().HashKv(Revision{0})->hash);
 }
 

@@ -18,7 +18,7 @@
 #include "tests/kv/recovery/backup/backup_in_memory.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::node {
+namespace cairn::kv::recovery {
 namespace {
 
 namespace fs = std::filesystem;
@@ -152,4 +152,4 @@ TEST_F(RestoredDirectory, ARepeatedRestoreReplacesItsOwnSeparateLogAndNoOther) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv::recovery

@@ -11,7 +11,7 @@
 #include "raft/base/files.h"
 #include "tests/kv/store/temp_directory.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 using ::testing::ElementsAre;
@@ -137,4 +137,4 @@ TEST_F(DirectoryObjects, RejectsNamesThatLeaveTheRoot) {
 
 }  // namespace
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -5,7 +5,7 @@
 #include "kv/recovery/objects/open_store.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 using ::testing::HasSubstr;
@@ -72,4 +72,4 @@ TEST(EncryptedObjects, ReadsTheGoldenFile) {
 
 }  // namespace
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -8,7 +8,7 @@
 
 #include "kv/recovery/objects/object_store.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 
 // An ObjectStore in memory. Its pages and pieces are small, so that tests cross their boundaries.
 class MemoryObjects final : public ObjectStore {
@@ -126,4 +126,4 @@ class MemoryObjects final : public ObjectStore {
   std::map<std::string, std::string> objects_;
 };
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -4,7 +4,7 @@
 #include <absl/strings/escaping.h>
 #include <gmock/gmock.h>
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 TEST(ObjectKeys, AreTheSameInEveryForm) {
@@ -32,4 +32,4 @@ TEST(ObjectKeys, DoesNotRepeatAKeyThatWasPassedAsThePath) {
 
 }  // namespace
 
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

@@ -10,7 +10,7 @@
 #include "kv/recovery/objects/open_store.h"
 #include "raft/base/files.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 using nlohmann::json;
@@ -54,15 +54,15 @@ void ServeCalls(ObjectStore& store) {
 }
 
 }  // namespace
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery
 
 int main(int argc, char** argv) {
   if (argc != 4) return 2;
-  const auto store = cairn::kv::OpenObjectStore(
+  const auto store = cairn::kv::recovery::OpenObjectStore(
       {.url = argv[1], .key_file = argv[2], .timeout = absl::Seconds(std::stod(argv[3]))});
   if (!store.ok()) {
     std::cerr << store.status() << "\n";
     return 1;
   }
-  cairn::kv::ServeCalls(**store);
+  cairn::kv::recovery::ServeCalls(**store);
 }

@@ -7,7 +7,7 @@
 
 #include "tests/kv/recovery/objects/memory_objects.h"
 
-namespace cairn::kv {
+namespace cairn::kv::recovery {
 namespace {
 
 class ReadingAhead : public ::testing::Test {
@@ -52,4 +52,4 @@ TEST_F(ReadingAhead, BoundsTheBytes) {
 }
 
 }  // namespace
-}  // namespace cairn::kv
+}  // namespace cairn::kv::recovery

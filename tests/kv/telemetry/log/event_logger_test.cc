@@ -7,7 +7,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 std::string Logged(EventLogger& logger, const raft::GroupStatus& status) {
@@ -32,4 +32,4 @@ TEST(EventLogger, LogsADiskStallAndItsEndOnce) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

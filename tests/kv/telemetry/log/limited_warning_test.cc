@@ -7,7 +7,7 @@
 
 #include "kv/telemetry/log/log.h"
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 TEST(LimitedWarning, LogsABurstAndCountsTheRest) {
@@ -23,4 +23,4 @@ TEST(LimitedWarning, LogsABurstAndCountsTheRest) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace cairn::node {
+namespace cairn::kv {
 namespace {
 
 TEST(Log, TextPutsFieldsBehindTheMessage) {
@@ -46,4 +46,4 @@ TEST(Log, RejectsAFileThatCannotBeOpened) {
 }
 
 }  // namespace
-}  // namespace cairn::node
+}  // namespace cairn::kv

@@ -19,7 +19,7 @@ class SnapshotFileTest : public testing::Test {
  protected:
   static std::string Whole(std::size_t bytes) {
     const std::string content(bytes, 'x');
-    kv::Sha256 digest;
+    kv::recovery::Sha256 digest;
     digest.Add(content);
     return content + digest.Finish();
   }

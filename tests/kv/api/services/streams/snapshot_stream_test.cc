@@ -165,8 +165,8 @@ TEST_F(SnapshotsOfADatabase, HoldTheStateInBlobsWithTheirDigestLast) {
   std::string whole;
   for (const auto& each : parts) left += each.blob().size();
   EXPECT_EQ(left % 512, 32U);
-  left -= Sha256::kBytes;
-  Sha256 digest;
+  left -= recovery::Sha256::kBytes;
+  recovery::Sha256 digest;
   for (std::size_t i = 0; i + 1 < parts.size(); ++i) {
     left -= parts[i].blob().size();
     EXPECT_EQ(parts[i].remaining_bytes(), left);

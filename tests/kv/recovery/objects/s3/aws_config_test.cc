@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 TEST(AwsFiles, AreReadAsPeopleWriteThem) {
@@ -28,4 +28,4 @@ TEST(AwsFiles, ErrorsHaveTheLineButNotItsText) {
 
 }  // namespace
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3

@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-namespace cairn::kv::s3 {
+namespace cairn::kv::recovery::s3 {
 namespace {
 
 std::string UrlOf(const std::string& bucket, const Strings& environment, const Strings& profile = {}) {
@@ -49,4 +49,4 @@ TEST(InstanceMetadata, HasNoDefaultAddress) {
   EXPECT_FALSE(InstanceMetadataUrl({.environment = {{"AWS_EC2_METADATA_SERVICE_ENDPOINT", "true"}}}).ok());
 }
 
-}  // namespace cairn::kv::s3
+}  // namespace cairn::kv::recovery::s3
