@@ -31,44 +31,6 @@ bool IsOutOfSpace(const Writer& writer) {
   return writer.alarms().Has(AlarmType::kNoSpace) || writer.alarms().DisksAreLow(writer.members().config);
 }
 
-absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
-  const Alarms& alarms = writer.alarms();
-  switch (kind) {
-    case CommandKind::kPut:
-    case CommandKind::kLeaseGrant:
-    case CommandKind::kSourceChanges:
-      if (alarms.Has(AlarmType::kCorrupt)) return errors::Corrupt();
-      return IsOutOfSpace(writer) ? errors::NoSpace() : absl::OkStatus();
-    case CommandKind::kDeleteRange:
-    case CommandKind::kTxn:
-    case CommandKind::kCompact:
-    case CommandKind::kLeaseRevoke:
-    case CommandKind::kSessionOpen:
-      return alarms.Has(AlarmType::kCorrupt) ? errors::Corrupt() : absl::OkStatus();
-    case CommandKind::kPublishMember:
-    case CommandKind::kUpdateMember:
-    case CommandKind::kLeaseRenew:
-    case CommandKind::kLeaseExpire:  // Advances cluster time; its handler checks the alarm itself.
-    case CommandKind::kSessionClose:
-    case CommandKind::kSessionRenew:
-    case CommandKind::kInSession:  // The inner command is checked separately.
-    case CommandKind::kAlarm:
-    case CommandKind::kAsUser:
-    case CommandKind::kAuthChange:
-    case CommandKind::kLogin:
-    case CommandKind::kRaiseClusterVersion:
-    case CommandKind::kFollowState:
-    case CommandKind::kSourcePart:
-    case CommandKind::kSourceLeases:
-    case CommandKind::kSourceAuth:
-    case CommandKind::kReportDisk:
-    case CommandKind::kReportDigest:
-    case CommandKind::kReportCorruptionState:
-      break;
-  }
-  return absl::OkStatus();
-}
-
 // Listing alarms is a linearizable read and is never proposed. An unknown action changes nothing.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body) {
   etcdserverpb::AlarmRequest request;

@@ -1,7 +1,7 @@
 #include "kv/apply/authorize.h"
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/request.h"
+#include "kv/apply/command_table.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"
 #include "kv/store/attached_keys.h"
@@ -9,33 +9,10 @@
 #include "raft/base/status.h"
 
 namespace cairn::kv {
-namespace {
-
-// Kinds that members propose for themselves. Renewals are batched across users, so the API authorises them.
-bool NeedsNoUser(CommandKind kind) {
-  switch (kind) {
-    case CommandKind::kAsUser:
-    case CommandKind::kLogin:
-    case CommandKind::kPublishMember:
-    case CommandKind::kLeaseRenew:
-    case CommandKind::kLeaseExpire:
-    case CommandKind::kFollowState:
-    case CommandKind::kSourceChanges:
-    case CommandKind::kSourcePart:
-    case CommandKind::kSourceLeases:
-    case CommandKind::kSourceAuth:
-    case CommandKind::kReportDisk:
-    case CommandKind::kReportDigest:
-    case CommandKind::kReportCorruptionState:
-      return true;
-    default:
-      return false;
-  }
-}
-
-}  // namespace
 
 bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vector<LeaseId>& leases) {
+  if (const auto sender = RulesOf(command.kind).sender; sender != CommandRules::Sender::kPermitted)
+    return sender == CommandRules::Sender::kAnyUser;
   switch (command.kind) {
     case CommandKind::kPut: {
       const std::optional<PutFields> put = DecodePut(command.body);
@@ -55,19 +32,14 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
       if (revoke) leases.emplace_back(revoke->id());
       return revoke.has_value();
     }
-    case CommandKind::kLeaseGrant:
-    case CommandKind::kSessionOpen:
-    case CommandKind::kSessionClose:
-    case CommandKind::kSessionRenew:
-    case CommandKind::kInSession:  // The inner command is authorised separately.
-      return true;
     default:
       return false;
   }
 }
 
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
-  if (NeedsNoUser(command.kind) || Sabotaged("auth-not-checked-at-apply")) return Rejection{};
+  if (RulesOf(command.kind).sender == CommandRules::Sender::kMember || Sabotaged("auth-not-checked-at-apply"))
+    return Rejection{};
   Writer& writer = context.writer;
   const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(writer.auth(), context.principal);
   if (!rights.ok() || rights->unrestricted()) return Rejection{rights.status()};

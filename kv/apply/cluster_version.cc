@@ -5,13 +5,6 @@
 
 namespace cairn::kv {
 
-absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind) {
-  const bool is_auth_command =
-      kind == CommandKind::kAsUser || kind == CommandKind::kAuthChange || kind == CommandKind::kLogin;
-  if (!is_auth_command || writer.cluster_version() >= kClusterVersionWithAuth) return absl::OkStatus();
-  return absl::FailedPreconditionError("etcdserver: not capable");
-}
-
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext& context,
                                                                    std::string_view body) {
   const auto request = ParseBody<v1::RaiseClusterVersion>(body);

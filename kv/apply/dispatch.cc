@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "kv/apply/request.h"
+#include "kv/apply/command_table.h"
+#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -10,65 +11,19 @@ namespace {
 
 constexpr std::uint8_t kCommandVersion = 1;
 
-// Returns null for an unknown kind.
-CommandHandler FindHandler(CommandKind kind) {
-  switch (kind) {
-    case CommandKind::kPut:
-      return ApplyPut;
-    case CommandKind::kDeleteRange:
-      return ApplyDeleteRange;
-    case CommandKind::kTxn:
-      return ApplyTxn;
-    case CommandKind::kCompact:
-      return ApplyCompact;
-    case CommandKind::kPublishMember:
-      return ApplyPublishMember;
-    case CommandKind::kUpdateMember:
-      return ApplyUpdateMember;
-    case CommandKind::kAlarm:
-      return ApplyAlarm;
-    case CommandKind::kReportDisk:
-      return ApplyReportDisk;
-    case CommandKind::kReportDigest:
-      return ApplyReportDigest;
-    case CommandKind::kReportCorruptionState:
-      return ApplyReportCorruptionState;
-    case CommandKind::kLeaseGrant:
-      return ApplyLeaseGrant;
-    case CommandKind::kLeaseRevoke:
-      return ApplyLeaseRevoke;
-    case CommandKind::kLeaseRenew:
-      return ApplyLeaseRenew;
-    case CommandKind::kLeaseExpire:
-      return ApplyLeaseExpire;
-    case CommandKind::kSessionOpen:
-      return ApplySessionOpen;
-    case CommandKind::kSessionClose:
-      return ApplySessionClose;
-    case CommandKind::kSessionRenew:
-      return ApplySessionRenew;
-    case CommandKind::kInSession:
-      return ApplyInSession;
-    case CommandKind::kAsUser:
-      return ApplyAsUser;
-    case CommandKind::kAuthChange:
-      return ApplyAuthChange;
-    case CommandKind::kLogin:
-      return ApplyLogin;
-    case CommandKind::kRaiseClusterVersion:
-      return ApplyRaiseClusterVersion;
-    case CommandKind::kFollowState:
-      return ApplyFollowState;
-    case CommandKind::kSourceChanges:
-      return ApplySourceChanges;
-    case CommandKind::kSourcePart:
-      return ApplySourcePart;
-    case CommandKind::kSourceLeases:
-      return ApplySourceLeases;
-    case CommandKind::kSourceAuth:
-      return ApplySourceAuth;
-  }
-  return nullptr;
+absl::Status CheckAuthority(FollowPhase phase, CommandRules::Following rule) {
+  using enum CommandRules::Following;
+  if (!EtcdIsAuthority(phase))
+    return rule == kOnlyThen || rule == kUnfenced ? errors::FollowConflict() : absl::OkStatus();
+  if (rule == kRejected || rule == kToEtcd) return errors::MemberDoesNotFollow();
+  return rule == kUnfenced && phase == FollowPhase::kFencing ? errors::FollowConflict() : absl::OkStatus();
+}
+
+absl::Status CheckAlarms(const Writer& writer, CommandRules::Alarms rule) {
+  if (rule == CommandRules::Alarms::kIgnored) return absl::OkStatus();
+  if (writer.alarms().Has(AlarmType::kCorrupt)) return errors::Corrupt();
+  return rule == CommandRules::Alarms::kNeedsSpace && IsOutOfSpace(writer) ? errors::NoSpace()
+                                                                           : absl::OkStatus();
 }
 
 Stamp StampOfCommand(const ApplyContext& context, const Command& command) {
@@ -80,8 +35,8 @@ Stamp StampOfCommand(const ApplyContext& context, const Command& command) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command) {
-  const CommandHandler apply = FindHandler(command.kind);
-  if (apply == nullptr || command.version != kCommandVersion) {
+  const CommandRules& rules = RulesOf(command.kind);
+  if (rules.apply == nullptr || command.version != kCommandVersion) {
     // Skipping the entry would make this member diverge from members that know the command.
     return absl::FailedPreconditionError(
         fmt::format("entry {} carries a command of kind {} version {}, which this version of cairn does not "
@@ -89,10 +44,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context,
                     "newer one on this data directory",
                     context.index, static_cast<int>(command.kind), command.version));
   }
-  if (absl::Status rejected = CheckClusterVersion(context.writer, command.kind); !rejected.ok()) {
-    return RejectedResult(context, std::move(rejected));
-  }
-  if (absl::Status rejected = CheckAuthority(context.writer, command.kind); !rejected.ok()) {
+  if (context.writer.cluster_version() < rules.version)
+    return RejectedResult(context, absl::FailedPreconditionError("etcdserver: not capable"));
+  if (absl::Status rejected = CheckAuthority(context.writer.follow().phase, rules.following);
+      !rejected.ok()) {
     return RejectedResult(context, std::move(rejected));
   }
   if (context.writer.auth().enabled) {
@@ -101,11 +56,11 @@ absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context,
   }
   // Alarms are checked at apply time, so that a command proposed before an alarm and applied after it has the
   // same result on every member.
-  if (absl::Status rejected = CheckAlarms(context.writer, command.kind); !rejected.ok()) {
+  if (absl::Status rejected = CheckAlarms(context.writer, rules.alarms); !rejected.ok()) {
     return RejectedResult(context, std::move(rejected));
   }
   context.writer.SetStamp(StampOfCommand(context, command));
-  return apply(context, command.body);
+  return rules.apply(context, command.body);
 }
 
 }  // namespace cairn::kv

@@ -4,7 +4,7 @@
 #include "kv/model/errors.h"
 #include "kv/store/schema/follow_rows.h"
 
-// The phases of a takeover from etcd, and the commands that each allows.
+// The phases of a takeover from etcd.
 namespace cairn::kv {
 namespace {
 
@@ -34,28 +34,6 @@ bool IsTransition(const FollowState& from, const FollowState& to) {
 }
 
 }  // namespace
-
-absl::Status CheckAuthority(const Writer& writer, CommandKind kind) {
-  const bool following = EtcdIsAuthority(writer.follow().phase);
-  switch (kind) {
-    case CommandKind::kPut:
-    case CommandKind::kDeleteRange:
-    case CommandKind::kTxn:
-    case CommandKind::kLeaseGrant:
-    case CommandKind::kLeaseRevoke:
-    case CommandKind::kAuthChange:
-    case CommandKind::kSessionOpen:
-      return following ? errors::MemberDoesNotFollow() : absl::OkStatus();
-    case CommandKind::kSourceChanges:
-    case CommandKind::kSourcePart:
-      return following ? absl::OkStatus() : errors::FollowConflict();
-    case CommandKind::kSourceAuth:  // While fenced, etcd 3.4 and 3.5 let any user change permissions.
-      return following && writer.follow().phase != FollowPhase::kFencing ? absl::OkStatus()
-                                                                         : errors::FollowConflict();
-    default:
-      return absl::OkStatus();
-  }
-}
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyFollowState(ApplyContext& context, std::string_view body) {
   Writer& writer = context.writer;

@@ -20,8 +20,7 @@
 #include "kv/store/writer.h"
 #include "proto/etcd/rpc_fwd.h"
 
-// Command handlers. Each applies one command to the writer. A client error is returned in the result's status
-// and leaves the state unchanged; an error of the handler itself is fatal for the member.
+// The command handlers, and what they share. They run on the applier.
 namespace cairn::kv {
 
 // The inputs and response state for applying one entry.
@@ -69,50 +68,43 @@ inline ClusterTime DeadlineAfter(ClusterTime time, std::int64_t ttl_seconds) {
   return ClusterTime{time.value() + static_cast<std::uint64_t>(ttl_seconds) * 1000};
 }
 
-using CommandHandler = absl::StatusOr<std::unique_ptr<KvResult>> (*)(ApplyContext& context,
-                                                                     std::string_view body);
+// Applies one command. A client error is returned in the result's status and leaves the state unchanged; an
+// error of the handler itself is fatal for the member.
+using CommandHandler = absl::StatusOr<std::unique_ptr<KvResult>>(ApplyContext& context,
+                                                                 std::string_view body);
 
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyDeleteRange(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyCompact(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyPublishMember(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyUpdateMember(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDisk(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDigest(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportCorruptionState(ApplyContext& context,
-                                                                     std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAsUser(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAuthChange(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext& context,
-                                                                   std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyFollowState(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceChanges(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySourcePart(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceLeases(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplySourceAuth(ApplyContext& context, std::string_view body);
+CommandHandler ApplyPut;
+CommandHandler ApplyDeleteRange;
+CommandHandler ApplyTxn;
+CommandHandler ApplyCompact;
+CommandHandler ApplyPublishMember;
+CommandHandler ApplyUpdateMember;
+CommandHandler ApplyLeaseGrant;
+CommandHandler ApplyLeaseRevoke;
+CommandHandler ApplyLeaseRenew;
+CommandHandler ApplyLeaseExpire;
+CommandHandler ApplyAsUser;
+CommandHandler ApplyInSession;
+CommandHandler ApplyAuthChange;
+CommandHandler ApplyLogin;
+CommandHandler ApplySessionOpen;
+CommandHandler ApplySessionClose;
+CommandHandler ApplySessionRenew;
+CommandHandler ApplyAlarm;
+CommandHandler ApplyReportDisk;
+CommandHandler ApplyReportDigest;
+CommandHandler ApplyReportCorruptionState;
+CommandHandler ApplyRaiseClusterVersion;
+CommandHandler ApplyFollowState;
+CommandHandler ApplySourceChanges;
+CommandHandler ApplySourcePart;
+CommandHandler ApplySourceLeases;
+CommandHandler ApplySourceAuth;
 
-// Checks the cluster version, permissions and alarms, then calls the command's handler. Returns
+// Checks the command against its row of the table, then calls its handler. Returns
 // FailedPrecondition for an unknown kind or version.
 absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command);
 
-// Rejects commands that a raised alarm forbids. ApplyTxn() checks NOSPACE itself, because a transaction may
-// contain no puts.
-absl::Status CheckAlarms(const Writer& writer, CommandKind kind);
-// Whether the cluster version allows a command of this kind.
-absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind);
-// While etcd is the authority, only its data is applied; otherwise it never is.
-absl::Status CheckAuthority(const Writer& writer, CommandKind kind);
 // Checks the principal's permission for the command against the auth state at this log index.
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command);
 // Whether NOSPACE is raised or no majority of voters has free disk space.

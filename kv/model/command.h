@@ -12,6 +12,7 @@
 namespace cairn::kv {
 
 // The kinds of replicated commands (docs/formats/commands.md). The values are persisted: never reuse one.
+// kv/apply/README.md says how to add one.
 enum class CommandKind : std::uint8_t {
   kPut = 1,                     // etcdserverpb.PutRequest
   kDeleteRange = 2,             // etcdserverpb.DeleteRangeRequest
@@ -23,9 +24,9 @@ enum class CommandKind : std::uint8_t {
   kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
   kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases
   kLeaseExpire = 19,            // cairn.kv.v1.ExpireLeases
-  kAsUser = 32,                 // Envelope with the user (user_command.h). From cluster version 2 on.
-  kAuthChange = 33,             // cairn.kv.v1.AuthChange. From cluster version 2 on.
-  kLogin = 34,                  // cairn.kv.v1.Login. From cluster version 2 on.
+  kAsUser = 32,                 // Envelope with the user (user_command.h).
+  kAuthChange = 33,             // cairn.kv.v1.AuthChange.
+  kLogin = 34,                  // cairn.kv.v1.Login.
   kSessionOpen = 64,            // cairn.kv.v1.OpenSession
   kSessionClose = 65,           // cairn.kv.v1.CloseSession
   kSessionRenew = 66,           // cairn.kv.v1.RenewSession

@@ -5,7 +5,7 @@
 
 #include "cairn_version.h"
 #include "kv/apply/command_keys.h"
-#include "kv/apply/command_priority.h"
+#include "kv/apply/command_table.h"
 #include "kv/node/revision_clock.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "kv/apply/command_keys.h"
-#include "kv/apply/command_priority.h"
+#include "kv/apply/command_table.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

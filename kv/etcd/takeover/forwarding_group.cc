@@ -4,6 +4,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/apply/authorize.h"
+#include "kv/apply/command_table.h"
 #include "kv/etcd/takeover/source_leases.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
@@ -19,9 +20,8 @@ std::optional<UserCommand> DecodeWithSender(std::string_view payload) {
 }
 
 bool IsForwarded(CommandKind kind) {
-  using enum CommandKind;
-  return kind == kPut || kind == kDeleteRange || kind == kTxn || kind == kCompact || kind == kLeaseGrant ||
-         kind == kLeaseRevoke || kind == kLeaseRenew;
+  const CommandRules::Following rule = RulesOf(kind).following;
+  return rule == CommandRules::Following::kToEtcd || rule == CommandRules::Following::kToBoth;
 }
 
 Forwarded SendCommand(Source& source, const Command& command) {

@@ -1,4 +1,4 @@
-#include "kv/apply/command_priority.h"
+#include "kv/apply/command_table.h"
 
 #include <gtest/gtest.h>
 
