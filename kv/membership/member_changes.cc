@@ -1,6 +1,5 @@
 #include "kv/membership/member_changes.h"
 
-#include <absl/synchronization/notification.h>
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include "kv/membership/plan.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
+#include "raft/replica/awaited_status.h"
 
 namespace cairn::kv {
 namespace {
@@ -21,23 +21,9 @@ namespace {
 // Short, because peers are nearby and shutdown waits for it.
 constexpr std::chrono::milliseconds kLeaderConnectTimeout{500};
 
-// A result that another thread sets. Held by shared_ptr, because the waiter may time out first.
-template <typename T>
-class AwaitedResult {
- public:
-  void Set(T value) {
-    value_ = std::move(value);
-    set_.Notify();
-  }
-  // Returns null on timeout.
-  T* Await(absl::Time deadline) {
-    return set_.WaitForNotificationWithDeadline(deadline) ? &*value_ : nullptr;
-  }
-
- private:
-  std::optional<T> value_;
-  absl::Notification set_;
-};
+absl::Status AwaitUntil(const raft::AwaitedStatus& result, absl::Time deadline) {
+  return result.WaitFor(absl::ToChronoNanoseconds(deadline - absl::Now())).value_or(errors::Timeout());
+}
 
 raft::NodeId RandomId() {
   thread_local std::mt19937_64 generator{std::random_device{}()};
@@ -75,19 +61,17 @@ bool Removes(const v1::MemberChange& change, raft::NodeId id) {
 }  // namespace
 
 absl::Status MemberChanges::AwaitReadBarrier(absl::Time deadline) {
-  const auto result = std::make_shared<AwaitedResult<absl::Status>>();
-  group_.ReadBarrier([result](absl::Status status) { result->Set(std::move(status)); });
-  const absl::Status* status = result->Await(deadline);
-  if (status == nullptr) return errors::Timeout();
+  const raft::AwaitedStatus result;
+  group_.ReadBarrier(result.Setter());
+  const absl::Status status = AwaitUntil(result, deadline);
   // etcd reports a membership change without a quorum as an unhealthy cluster.
-  return raft::RaftErrorOf(*status) == raft::RaftError::kNoLeader ? errors::Unhealthy() : *status;
+  return raft::RaftErrorOf(status) == raft::RaftError::kNoLeader ? errors::Unhealthy() : status;
 }
 
 bool MemberChanges::TransferLeadership(absl::Time deadline) {
-  const auto result = std::make_shared<AwaitedResult<absl::Status>>();
-  group_.TransferLeadership(std::nullopt, [result](absl::Status status) { result->Set(std::move(status)); });
-  const absl::Status* const done = result->Await(deadline);
-  return done != nullptr && done->ok();
+  const raft::AwaitedStatus result;
+  group_.TransferLeadership(std::nullopt, result.Setter());
+  return AwaitUntil(result, deadline).ok();
 }
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange& change,
@@ -188,13 +172,12 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::ExecuteExclusively(const v1::Me
     // A leader that removed itself would lose its requests in flight, so its successor makes the change.
     if (Removes(planned, group_.status().self) && TransferLeadership(deadline)) return errors::NotLeader();
 
-    const auto result = std::make_shared<AwaitedResult<absl::Status>>();
+    const raft::AwaitedStatus result;
     group_.ChangeMembership(std::move(planned),
-                            [result](const auto& applied) { result->Set(applied.status()); });
-    const absl::Status* made = result->Await(deadline);
-    if (made == nullptr) return errors::Timeout();
-    if (WasNotAppended(*made)) continue;  // Another change is in flight, or the leader changed.
-    CAIRN_RETURN_IF_ERROR(*made);
+                            [set = result.Setter()](const auto& applied) { set(applied.status()); });
+    const absl::Status made = AwaitUntil(result, deadline);
+    if (WasNotAppended(made)) continue;  // Another change is in flight, or the leader changed.
+    CAIRN_RETURN_IF_ERROR(made);
     v1::MemberChanged changed;
     if (change.has_add()) changed.set_added(id.value());
     // A joint change is complete once the joint configuration is left. A removed leader cannot wait for that;

@@ -233,7 +233,7 @@ void Member::MakeReplica(raft::RestoredState restored) {
       },
       clock_);
   survey_.emplace(storage_, *replica_, tls_.outbound());
-  as_root_ = ProposingAsRoot(*replica_, database());
+  as_root_ = std::make_unique<RootGroup>(*replica_, database());
   member_changes_ = std::make_unique<MemberChanges>(
       *replica_, [this] { return database().members(); },
       MemberChanges::Options{

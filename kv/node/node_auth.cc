@@ -7,35 +7,6 @@
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
-namespace {
-
-class RootGroup final : public raft::Group {
- public:
-  RootGroup(raft::Group& group, const KvDatabase& database) : group_(group), database_(database) {}
-
-  void Propose(Payload command, raft::ProposeDone done) override {
-    if (database_.cluster_version() >= kClusterVersionWithAuth) {
-      command = EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes());
-    }
-    group_.Propose(std::move(command), std::move(done));
-  }
-  void ReadBarrier(raft::ReadDone done) override { group_.ReadBarrier(std::move(done)); }
-  [[nodiscard]] raft::GroupStatus status() const override { return group_.status(); }
-  [[nodiscard]] bool has_leader() const override { return group_.has_leader(); }
-  void TransferLeadership(std::optional<raft::NodeId> to,
-                          absl::AnyInvocable<void(absl::Status)> done) override {
-    group_.TransferLeadership(to, std::move(done));
-  }
-  void ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) override {
-    group_.ChangeMembership(std::move(change), std::move(done));
-  }
-
- private:
-  raft::Group& group_;
-  const KvDatabase& database_;
-};
-
-}  // namespace
 
 absl::Status NodeAuth::Open(const Settings& settings) {
   options_ = settings.auth;
@@ -113,10 +84,6 @@ absl::Status RequireRoot(const KvDatabase& database, const Principal& principal)
   const std::shared_ptr<const auth::State> state = database.auth();
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(*state, principal));
   return rights.unrestricted() ? absl::OkStatus() : auth::PermissionDenied();
-}
-
-std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const KvDatabase& database) {
-  return std::make_unique<RootGroup>(group, database);
 }
 
 }  // namespace cairn::kv::node

@@ -5,6 +5,7 @@
 
 #include "kv/api/access/access_control.h"
 #include "kv/apply/database.h"
+#include "kv/apply/sender.h"
 #include "kv/config/settings.h"
 #include "raft/replica/group.h"
 
@@ -38,7 +39,16 @@ class NodeAuth {
 
 absl::Status RequireRoot(const KvDatabase& database, const Principal& principal);
 
-// Wraps `group` to propose as root, for the compactions and alarms that the member itself initiates.
-std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const KvDatabase& database);
+// Proposes as root, for the member's background jobs. Thread-safe.
+class RootGroup final : public raft::DelegatingGroup {
+ public:
+  RootGroup(raft::Group& group, const KvDatabase& database) : DelegatingGroup(group), database_(database) {}
+  void Propose(Payload command, raft::ProposeDone done) override {
+    next().Propose(AsRoot(*database_.auth(), std::move(command)), std::move(done));
+  }
+
+ private:
+  const KvDatabase& database_;
+};
 
 }  // namespace cairn::kv::node

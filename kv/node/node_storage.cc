@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <future>
 #include <vector>
 
 #include "kv/datadir/finding_file.h"
@@ -17,6 +16,7 @@
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/recovery.h"
+#include "raft/replica/awaited_status.h"
 #include "raft/replica/reconcile.h"
 #include "raft/replica/replay.h"
 
@@ -159,10 +159,9 @@ void NodeStorage::StartScrub() {
 absl::Status NodeStorage::Defragment(absl::FunctionRef<void()> before_rewrite) {
   // `compaction --physical` waits for one member only. On the others, rows that the compactor has yet to
   // delete would keep their space.
-  const auto compacted = std::make_shared<std::promise<absl::Status>>();
-  database_->WhenCompacted(database_->reader().compacted_revision(),
-                           [compacted](absl::Status done) { compacted->set_value(std::move(done)); });
-  absl::Status status = compacted->get_future().get();
+  const raft::AwaitedStatus compacted;
+  database_->WhenCompacted(database_->reader().compacted_revision(), compacted.Setter());
+  absl::Status status = compacted.Wait();
   if (status.ok()) {
     before_rewrite();
     status = database_->Defragment();

@@ -4,8 +4,9 @@
 #include <absl/strings/numbers.h>
 #include <fmt/format.h>
 
-#include <future>
 #include <string>
+
+#include "raft/replica/awaited_status.h"
 
 namespace cairn::raft {
 namespace {
@@ -54,10 +55,9 @@ std::optional<RaftError> RaftErrorOf(const absl::Status& status) {
 }
 
 absl::Status AwaitReadBarrier(Group& group, std::chrono::milliseconds timeout) {
-  const auto done = std::make_shared<std::promise<absl::Status>>();
-  std::future<absl::Status> result = done->get_future();
-  group.ReadBarrier([done](absl::Status status) { done->set_value(std::move(status)); });
-  if (result.wait_for(timeout) == std::future_status::ready) return result.get();
+  const AwaitedStatus confirmed;
+  group.ReadBarrier(confirmed.Setter());
+  if (const std::optional<absl::Status> status = confirmed.WaitFor(timeout)) return *status;
   return MakeRaftError(RaftError::kTimeout, "no quorum confirmed this member's state in time");
 }
 

@@ -116,6 +116,28 @@ class Group {
   virtual void ChangeMembership(MembershipChange change, ProposeDone done) = 0;
 };
 
+// The base of a group that changes proposals and passes the other calls to `next`.
+class DelegatingGroup : public Group {
+ public:
+  explicit DelegatingGroup(Group& next) : next_(next) {}
+
+  void ReadBarrier(ReadDone done) override { next_.ReadBarrier(std::move(done)); }
+  [[nodiscard]] GroupStatus status() const override { return next_.status(); }
+  [[nodiscard]] bool has_leader() const override { return next_.has_leader(); }
+  void TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable<void(absl::Status)> done) override {
+    next_.TransferLeadership(to, std::move(done));
+  }
+  void ChangeMembership(MembershipChange change, ProposeDone done) override {
+    next_.ChangeMembership(std::move(change), std::move(done));
+  }
+
+ protected:
+  [[nodiscard]] Group& next() const { return next_; }
+
+ private:
+  Group& next_;
+};
+
 // Blocks for the result of Group::ReadBarrier(); kTimeout after `timeout`.
 absl::Status AwaitReadBarrier(Group& group, std::chrono::milliseconds timeout);
 

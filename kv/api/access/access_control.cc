@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "etcd/rpc.pb.h"
+#include "kv/apply/sender.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
@@ -102,13 +103,8 @@ absl::StatusOr<bool> AccessControl::AllowsLease(const auth::Rights& rights, auth
 }
 
 Payload AccessControl::AsUser(const Principal& principal, Payload command) const {
-  // Once there is a user, the cluster version allows the envelope.
-  if (principal.user.empty() || state()->users.all().empty()) return command;
-  return EncodeAsUser(principal, command.bytes());
-}
-
-Payload AccessControl::AsRoot(Payload command) const {
-  return AsUser({.user = std::string(auth::kRoot)}, std::move(command));
+  if (principal.user.empty()) return command;
+  return kv::AsUser(*state(), principal, std::move(command));
 }
 
 std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view request) const {

@@ -70,8 +70,6 @@ class AccessControl {
 
   // Wraps the command with its sender, for the applier to authorize.
   [[nodiscard]] Payload AsUser(const Principal& principal, Payload command) const;
-  // The same for a command that the server initiates.
-  [[nodiscard]] Payload AsRoot(Payload command) const;
 
   // Describes a request for Record(); empty unless the audit log needs it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;

@@ -1,5 +1,6 @@
 #include "kv/api/rpc/unary_call.h"
 
+#include "kv/apply/sender.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
@@ -101,7 +102,7 @@ Awaitable UnaryCall::Propose(CommandKind kind, std::optional<std::string_view> b
   const std::string_view bytes = body.value_or(request_bytes());
   const WallTime now = backend().options.wall_clock();
   if (sender == ProposeAs::kServer)
-    return raft_.Propose(backend().access.AsRoot(EncodeCommand(kind, bytes, now)));
+    return raft_.Propose(AsRoot(*backend().access.state(), EncodeCommand(kind, bytes, now)));
   Payload command = CommandOf(kind, bytes, now);
   if (!body) {  // Otherwise a waiting write would be in memory three times.
     telemetry_.SaveFirstKey();

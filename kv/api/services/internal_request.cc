@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/protocol/errors.h"
+#include "kv/apply/sender.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 
@@ -53,7 +54,7 @@ void InternalRequest::ProposeAsRoot(CommandKind kind, const google::protobuf::Me
                                     Next next) {
   Payload command = EncodeCommand(kind, request.SerializeAsString(), call_.backend().options.wall_clock());
   Submit({.deadline = call_.leader_limit().deadline, .wait = call_.leader_limit().wait},
-         call_.backend().access.AsRoot(std::move(command)), std::move(next));
+         AsRoot(*call_.backend().access.state(), std::move(command)), std::move(next));
 }
 
 void InternalRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
+#include "kv/apply/sender.h"
 #include "kv/apply/space_cost.h"
 #include "kv/model/errors.h"
 
@@ -33,7 +34,7 @@ void RaiseNoSpace(const Backend& backend) {
   const ApiDependencies& deps = backend.deps;
   if (deps.quota->alarm_is_active()) return;
   deps.group.Propose(
-      backend.access.AsRoot(EncodeCommand(CommandKind::kAlarm, deps.quota->EncodeAlarmRequest())),
+      AsRoot(*backend.access.state(), EncodeCommand(CommandKind::kAlarm, deps.quota->EncodeAlarmRequest())),
       [](const auto& /*done*/) {});
 }
 

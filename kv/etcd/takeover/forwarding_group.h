@@ -10,24 +10,15 @@ namespace cairn::kv::etcd::takeover {
 
 // The Raft group as the API sees it. While etcd is the authority, clients' writes and renewals go there, and
 // a read barrier covers both clusters. Locks, elections and the gateway therefore need no code of their own.
-class ForwardingGroup final : public raft::Group {
+class ForwardingGroup final : public raft::DelegatingGroup {
  public:
-  explicit ForwardingGroup(Forwarder& forwarder) : forwarder_(forwarder) {}
+  explicit ForwardingGroup(Forwarder& forwarder)
+      : DelegatingGroup(forwarder.local.group()), forwarder_(forwarder) {}
 
   void Propose(Payload command, raft::ProposeDone done) override;
   void ReadBarrier(raft::ReadDone done) override;
   void Submit(raft::Requests requests) override {
     HasTakenOver(local_.phase()) ? group_.Submit(std::move(requests)) : Group::Submit(std::move(requests));
-  }
-
-  [[nodiscard]] raft::GroupStatus status() const override { return group_.status(); }
-  [[nodiscard]] bool has_leader() const override { return group_.has_leader(); }
-  void TransferLeadership(std::optional<raft::NodeId> to,
-                          absl::AnyInvocable<void(absl::Status)> done) override {
-    group_.TransferLeadership(to, std::move(done));
-  }
-  void ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) override {
-    group_.ChangeMembership(std::move(change), std::move(done));
   }
 
  private:

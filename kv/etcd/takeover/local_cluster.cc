@@ -5,8 +5,8 @@
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/apply/kv_result.h"
+#include "kv/apply/sender.h"
 #include "kv/model/errors.h"
-#include "kv/model/user_command.h"
 #include "kv/store/schema/follow_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -18,14 +18,12 @@ namespace {
 constexpr std::size_t kWindowEntries = 512;
 constexpr std::size_t kWindowBytes = 2 << 20;
 
-std::future<absl::Status> StartProposal(raft::Group& group, Payload command) {
-  std::promise<absl::Status> applied;
-  std::future<absl::Status> future = applied.get_future();
-  group.Propose(std::move(command), [applied = std::move(applied)](
-                                        absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) mutable {
-    applied.set_value(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
+raft::AwaitedStatus StartProposal(raft::Group& group, Payload command) {
+  raft::AwaitedStatus applied;
+  group.Propose(std::move(command), [set = applied.Setter()](const auto& result) {
+    set(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
   });
-  return future;
+  return applied;
 }
 
 }  // namespace
@@ -46,25 +44,21 @@ absl::Status LocalCluster::Compact(Revision revision) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(revision.value());
   const Payload command = EncodeCommand(CommandKind::kCompact, request.SerializeAsString());
-  const absl::Status status =
-      Await(StartProposal(group_, EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes())));
+  const absl::Status status = Await(StartProposal(group_, AsRoot(*database_.auth(), command)));
   return status == errors::Compacted() ? absl::OkStatus() : status;
 }
 
 absl::Status LocalCluster::Barrier() {
-  std::promise<absl::Status> confirmed;
-  std::future<absl::Status> future = confirmed.get_future();
-  group_.ReadBarrier([confirmed = std::move(confirmed)](absl::Status status) mutable {
-    confirmed.set_value(std::move(status));
-  });
-  return Await(std::move(future));
+  const raft::AwaitedStatus confirmed;
+  group_.ReadBarrier(confirmed.Setter());
+  return Await(confirmed);
 }
 
-absl::Status LocalCluster::Await(std::future<absl::Status> result) {
-  while (result.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+absl::Status LocalCluster::Await(const raft::AwaitedStatus& result) {
+  while (!result.WaitFor(std::chrono::milliseconds(50))) {
     if (stopped_) return errors::Stopped();
   }
-  return result.get();
+  return result.Wait();
 }
 
 absl::Status LocalCluster::AwaitRevision(Revision revision, absl::Time deadline) {
@@ -133,9 +127,8 @@ absl::Status ProposalWindow::Add(CommandKind kind, std::string_view body) {
 }
 
 absl::Status ProposalWindow::AddEntry(Payload command) {
-  while (!in_flight_.empty() &&
-         (in_flight_.size() >= kWindowEntries || bytes_ >= kWindowBytes ||
-          in_flight_.front().first.wait_for(std::chrono::seconds(0)) == std::future_status::ready)) {
+  while (!in_flight_.empty() && (in_flight_.size() >= kWindowEntries || bytes_ >= kWindowBytes ||
+                                 in_flight_.front().first.WaitFor({}))) {
     CAIRN_RETURN_IF_ERROR(AwaitOldest());
   }
   const std::size_t size = command.size();
@@ -154,7 +147,7 @@ absl::Status ProposalWindow::AwaitOldest() {
   in_flight_.pop_front();
   CAIRN_ASSERT(bytes_ >= size, "bytes={} size={}", bytes_, size);
   bytes_ -= size;
-  return local_.Await(std::move(result));
+  return local_.Await(result);
 }
 
 }  // namespace cairn::kv::etcd::takeover

@@ -4,11 +4,11 @@
 
 #include <atomic>
 #include <deque>
-#include <future>
 #include <string_view>
 
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
+#include "raft/replica/awaited_status.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -33,7 +33,7 @@ class LocalCluster final : public RevisionFeed {
   absl::Status Compact(Revision revision);
   absl::Status Barrier();
   absl::Status AwaitRevision(Revision revision, absl::Time deadline);
-  absl::Status Await(std::future<absl::Status> result);
+  absl::Status Await(const raft::AwaitedStatus& result);
 
   // Fails with errors::FollowConflict() unless this member leads, and the state has that version.
   [[nodiscard]] absl::Status CheckLeads(std::optional<std::uint64_t> version = std::nullopt) const;
@@ -76,7 +76,7 @@ class ProposalWindow {
   absl::Status AwaitOldest();
 
   LocalCluster& local_;
-  std::deque<std::pair<std::future<absl::Status>, std::size_t>> in_flight_;
+  std::deque<std::pair<raft::AwaitedStatus, std::size_t>> in_flight_;
   std::size_t bytes_ = 0;
 };
 

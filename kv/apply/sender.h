@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "kv/auth/state.h"
+#include "kv/model/user_command.h"
+
+namespace cairn::kv {
+
+// Wraps the command with its sender, for the applier to authorize. Once `state` has a user, the cluster
+// version allows the envelope.
+inline Payload AsUser(const auth::State& state, const Principal& sender, Payload command) {
+  return state.users.all().empty() ? std::move(command) : EncodeAsUser(sender, command.bytes());
+}
+
+// The same for a command that the member itself initiates.
+inline Payload AsRoot(const auth::State& state, Payload command) {
+  return AsUser(state, {.user = std::string(auth::kRoot)}, std::move(command));
+}
+
+}  // namespace cairn::kv
