@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdlib>
 
+#include "kv/telemetry/log/log.h"
 #include "raft/log/segmented_log.h"
 
 namespace cairn::kv::node {
@@ -68,8 +69,10 @@ void MemoryBudgets::Fit(raft::TransportOptions& options) const {
 std::uint64_t LogSegmentBytesOf(const Resources& resources) {
   // For fault injection, where a short run has to rotate and release segments.
   const char* const test_kib = std::getenv("CAIRN_TEST_SEGMENT_KIB");  // NOLINT(concurrency-mt-unsafe)
-  if (std::uint32_t kib = 0; test_kib != nullptr && absl::SimpleAtoi(test_kib, &kib) && kib >= 8)
+  if (std::uint32_t kib = 0; test_kib != nullptr && absl::SimpleAtoi(test_kib, &kib) && kib >= 8) {
+    LogWarning("CAIRN_TEST_SEGMENT_KIB is set: log segments are tiny; never do this in production");
     return std::uint64_t{kib} << 10;
+  }
   return std::bit_floor(resources.Scale(16 << 20, raft::LogOptions().segment_bytes));
 }
 
