@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cairn_version.h"
+#include "kv/membership/peer_channel.h"
 #include "kv/telemetry/log/log.h"
 
 namespace cairn::kv::node {
@@ -28,7 +29,8 @@ NodeTracing::NodeTracing(const Settings& settings, const NodeStorage& storage,
                .cluster = storage.identity().cluster,
                .version = CAIRN_VERSION,
                .peer_urls = [&storage] { return UrlsOfOtherMembers(storage); },
-               .peer_credentials = std::move(peer_credentials),
+               .dial = [tls = std::move(peer_credentials)](
+                           const std::string& url) { return DialMember(url, tls); },
                .on_export_failure = [this](const std::string& cause) { export_failed_.Log(cause); }}) {}
 
 void NodeTracing::Step(std::chrono::steady_clock::time_point now) {

@@ -1,13 +1,16 @@
 #pragma once
 
+#include <absl/status/statusor.h>
+#include <grpcpp/channel.h>
+
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "raft/replica/metrics.h"
-#include "raft/transport/peer_url.h"
 
 namespace cairn::kv::trace {
 
@@ -17,7 +20,7 @@ struct Member {
   raft::ClusterId cluster;
   std::string version;
   std::function<std::vector<std::vector<std::string>>()> peer_urls;  // One list per peer.
-  raft::TlsCredentialsFor peer_credentials;
+  std::function<absl::StatusOr<std::shared_ptr<grpc::Channel>>(const std::string& peer_url)> dial;
   std::function<void(const std::string& cause)> on_export_failure;
 
   [[nodiscard]] bool is_leader() const { return replica.is_leader.load(std::memory_order_relaxed) != 0; }

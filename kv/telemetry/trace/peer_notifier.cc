@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "cairn/traced_entries.pb.h"
-#include "kv/membership/peer_channel.h"
 
 namespace cairn::kv::trace {
 
@@ -26,7 +25,7 @@ void PeerNotifier::Step(std::span<const TracedEntry> entries) {
 
 void PeerNotifier::Send(const Urls& urls, Peer& peer) const {
   if (!peer.sender) {
-    auto channel = DialMember(urls[peer.dials++ % urls.size()], member_.peer_credentials);
+    auto channel = member_.dial(urls[peer.dials++ % urls.size()]);
     if (!channel.ok()) return;
     peer.sender.emplace(*std::move(channel), kTraceEntriesPath);
   }
