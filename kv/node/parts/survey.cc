@@ -1,4 +1,4 @@
-#include "kv/node/node_survey.h"
+#include "kv/node/parts/survey.h"
 
 #include <fmt/format.h>
 #include <pthread.h>

@@ -3,8 +3,8 @@
 #include <atomic>
 #include <memory>
 
-#include "kv/node/node_backups.h"
 #include "kv/node/node_metrics.h"
+#include "kv/node/parts/backups.h"
 #include "kv/recovery/archive/archiver.h"
 
 namespace cairn::kv::node {

@@ -1,4 +1,4 @@
-#include "kv/node/node_archive.h"
+#include "kv/node/parts/archive.h"
 
 #include <algorithm>
 #include <filesystem>

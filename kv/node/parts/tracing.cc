@@ -1,4 +1,4 @@
-#include "kv/node/node_tracing.h"
+#include "kv/node/parts/tracing.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "kv/node/node_backups.h"
+#include "kv/node/parts/backups.h"
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>
