@@ -14,7 +14,7 @@
 #include "kv/model/event.h"
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
-#include "kv/watch/byte_budget.h"
+#include "kv/store/response/byte_budget.h"
 
 namespace cairn::kv {
 

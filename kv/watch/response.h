@@ -9,7 +9,7 @@
 #include "kv/model/bytes.h"
 #include "kv/model/event.h"
 #include "kv/model/revision.h"
-#include "kv/watch/byte_budget.h"
+#include "kv/store/response/byte_budget.h"
 #include "kv/watch/event_ring.h"
 
 namespace cairn::kv {

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "kv/model/revision.h"
+#include "kv/store/response/byte_budget.h"
 #include "kv/store/response/spill_files.h"
-#include "kv/watch/byte_budget.h"
 #include "kv/watch/response.h"
 #include "kv/watch/watcher.h"
 

@@ -10,7 +10,7 @@
 
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
-#include "kv/watch/byte_budget.h"
+#include "kv/store/response/byte_budget.h"
 
 namespace cairn::kv {
 
