@@ -14,7 +14,7 @@ namespace cairn::kv {
 class StoreReader final : public Reader {
  public:
   StoreReader(std::function<std::shared_ptr<Generation>()> generation, std::size_t sort_bytes)
-      : generation_(std::move(generation)), sort_memory_(std::make_shared<SortMemory>(sort_bytes)) {}
+      : generation_(std::move(generation)), sort_memory_(std::make_shared<ByteBudget>(sort_bytes)) {}
 
   [[nodiscard]] Revision current_revision() const override;
   [[nodiscard]] Revision compacted_revision() const override;
@@ -37,7 +37,7 @@ class StoreReader final : public Reader {
 
  private:
   std::function<std::shared_ptr<Generation>()> generation_;
-  const std::shared_ptr<SortMemory> sort_memory_;  // Shared with cursors.
+  const std::shared_ptr<ByteBudget> sort_memory_;  // Shared with cursors.
 };
 
 }  // namespace cairn::kv

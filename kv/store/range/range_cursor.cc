@@ -42,27 +42,6 @@ absl::Status TooLargeToSort(std::size_t sort_bytes) {
                   sort_bytes));
 }
 
-// A scoped reservation of SortMemory.
-class SortReservation {
- public:
-  SortReservation(std::shared_ptr<SortMemory> memory, std::size_t bytes)
-      : memory_(std::move(memory)), bytes_(memory_->TryReserve(bytes) ? bytes : 0) {}
-  ~SortReservation() { memory_->Release(bytes_); }
-  SortReservation(const SortReservation&) = delete;
-  SortReservation& operator=(const SortReservation&) = delete;
-
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // 0 if the reservation failed.
-  void ShrinkTo(std::size_t bytes) {
-    if (bytes >= bytes_) return;
-    memory_->Release(bytes_ - bytes);
-    bytes_ = bytes;
-  }
-
- private:
-  const std::shared_ptr<SortMemory> memory_;
-  std::size_t bytes_;
-};
-
 // The state common to all orders: the view, the scan and the piece being built.
 class CursorBase : public RangeCursor {
  public:
@@ -241,7 +220,7 @@ class KeyOrderCursor final : public CursorBase {
 class DescendingCursor final : public CursorBase {
  public:
   DescendingCursor(Generations generation, const RangeRequest& request, const StreamLimits& limits,
-                   std::unique_ptr<SortReservation> reservation)
+                   ByteCharge reservation)
       : CursorBase(std::move(generation), request, limits),
         reservation_(std::move(reservation)),
         block_keys_(std::clamp<std::size_t>(HalfBudget() / sizeof(RevisionId) / 4, 1, kBlockKeys)) {}
@@ -257,7 +236,7 @@ class DescendingCursor final : public CursorBase {
       more_ = limit_ > 0 && seen_ > limit_;
       left_ = more_ ? limit_ : seen_;
       // Releases unused memory, since the client may be slow.
-      reservation_->ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
+      reservation_.ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
     }
     while (left_ > 0) {
       if (!block_is_read_) {
@@ -281,7 +260,7 @@ class DescendingCursor final : public CursorBase {
     while (begin_bytes_ > HalfBudget() && begins_.size() > 1) {
       CAIRN_PROBE("range_cursor_descends_in_larger_blocks");
       block_keys_ *= 2;
-      if (block_keys_ * sizeof(RevisionId) > HalfBudget()) return TooLargeToSort(reservation_->bytes());
+      if (block_keys_ * sizeof(RevisionId) > HalfBudget()) return TooLargeToSort(reservation_.bytes());
       DropEverySecond();
     }
     return true;
@@ -320,9 +299,9 @@ class DescendingCursor final : public CursorBase {
 
   static std::size_t BytesOf(const std::string& begin) { return sizeof(begin) + begin.size(); }
   // Block boundaries and the current block each get half of the reservation.
-  [[nodiscard]] std::size_t HalfBudget() const { return reservation_->bytes() / 2; }
+  [[nodiscard]] std::size_t HalfBudget() const { return reservation_.bytes() / 2; }
 
-  const std::unique_ptr<SortReservation> reservation_;
+  ByteCharge reservation_;
   std::size_t block_keys_;
   bool counted_ = false;
   std::uint64_t seen_ = 0;           // Keys that pass the filters.
@@ -337,11 +316,11 @@ class DescendingCursor final : public CursorBase {
 class SortingCursor final : public CursorBase {
  public:
   SortingCursor(const Generations& generation, const RangeRequest& request, const StreamLimits& limits,
-                std::unique_ptr<SortReservation> reservation)
+                ByteCharge reservation)
       : CursorBase(generation, request, limits),
         reservation_(std::move(reservation)),
         sorts_all_(SortsAll(request)),
-        runs_(SortOptionsOf(*generation(), request, reservation_->bytes())) {}
+        runs_(SortOptionsOf(*generation(), request, reservation_.bytes())) {}
 
  private:
   enum class Phase : std::uint8_t { kCollecting, kSorting, kSending };
@@ -360,7 +339,7 @@ class SortingCursor final : public CursorBase {
       if (!sorted && budget().IsCancelled()) return errors::WouldBlock();
       if (!sorted) return Progress::kPaused;
       phase_ = Phase::kSending;
-      reservation_->ShrinkTo(runs_.bytes());  // The client may be slow.
+      reservation_.ShrinkTo(runs_.bytes());  // The client may be slow.
     }
     for (const SortKey* key = runs_.front(); key != nullptr && (limit_ == 0 || sent_ < limit_);
          key = runs_.front()) {
@@ -383,7 +362,7 @@ class SortingCursor final : public CursorBase {
     return true;
   }
 
-  const std::unique_ptr<SortReservation> reservation_;
+  ByteCharge reservation_;
   const bool sorts_all_;
   SortedRuns runs_;
   Phase phase_ = Phase::kCollecting;
@@ -400,24 +379,16 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> MakeCursor(Arguments&&... arguments
 
 }  // namespace
 
-bool SortMemory::TryReserve(std::size_t bytes) {
-  std::size_t left = left_.load(std::memory_order_relaxed);
-  do {
-    if (left < bytes) return false;
-  } while (!left_.compare_exchange_weak(left, left - bytes, std::memory_order_relaxed));
-  return true;
-}
-
 absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRangeCursor(
-    std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<SortMemory> memory,
+    std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<ByteBudget> memory,
     const RangeRequest& request, const StreamLimits& limits) {
   if (request.count_only() || IsInKeyOrder(request)) {
     return MakeCursor<KeyOrderCursor>(std::move(generation), request, limits);
   }
   const bool by_key = request.sort_target() == RangeRequest::KEY;
-  auto reservation = std::make_unique<SortReservation>(
-      std::move(memory), by_key ? limits.sort_bytes / kDescendingDivisor : limits.sort_bytes);
-  if (reservation->bytes() == 0) return errors::TooManyRequests();
+  const std::size_t bytes = by_key ? limits.sort_bytes / kDescendingDivisor : limits.sort_bytes;
+  ByteCharge reservation(std::move(memory));
+  if (bytes == 0 || !reservation.MaybeRaiseTo(bytes)) return errors::TooManyRequests();
   if (by_key)
     return MakeCursor<DescendingCursor>(std::move(generation), request, limits, std::move(reservation));
   return MakeCursor<SortingCursor>(std::move(generation), request, limits, std::move(reservation));

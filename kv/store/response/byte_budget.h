@@ -29,7 +29,7 @@ class ByteBudget {
 };
 
 // One owner's share of a budget, released on destruction. It keeps the budget alive, because a message in
-// flight may outlive the hub.
+// flight may outlive its source. Not thread-safe.
 class ByteCharge {
  public:
   explicit ByteCharge(std::shared_ptr<ByteBudget> budget) : budget_(std::move(budget)) {}
@@ -46,6 +46,9 @@ class ByteCharge {
     if (!budget_->MaybeTake(bytes - bytes_)) return false;
     bytes_ = bytes;
     return true;
+  }
+  void ShrinkTo(std::size_t bytes) {
+    if (bytes < bytes_) budget_->Release(std::exchange(bytes_, bytes) - bytes);
   }
   void Release() { budget_->Release(std::exchange(bytes_, 0)); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }

@@ -72,7 +72,7 @@ TEST(Generation, AStreamedReadHoldsNoRecordsInMemoryBetweenItsPieces) {
   etcdserverpb::RangeRequest all;
   all.set_key("a");
   all.set_range_end(std::string(1, '\0'));
-  const auto memory = std::make_shared<SortMemory>(0);
+  const auto memory = std::make_shared<ByteBudget>(0);
   const auto cursor = OpenRangeCursor([&] { return std::shared_ptr(generation); }, memory, all, {});
   ASSERT_TRUE(cursor.ok()) << cursor.status();
   EXPECT_EQ(holders(), others);
