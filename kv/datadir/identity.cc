@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "raft/base/byte_order.h"
+
 namespace cairn::kv {
 namespace {
 
@@ -13,9 +15,7 @@ namespace {
 std::uint64_t ShortHash(std::string_view bytes) {
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
   SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
-  std::uint64_t value = 0;
-  for (int i = 0; i < 8; ++i) value = value << 8 | digest[static_cast<std::size_t>(i)];
-  return value;
+  return FromBigEndian({reinterpret_cast<const char*>(digest.data()), 8});
 }
 
 }  // namespace
@@ -30,11 +30,7 @@ raft::NodeId MemberIdOf(const std::vector<std::string>& sorted_peer_urls, std::s
 raft::ClusterId ClusterIdOf(std::vector<raft::NodeId> members) {
   std::sort(members.begin(), members.end());
   std::string bytes;
-  for (const raft::NodeId member : members) {
-    for (int shift = 56; shift >= 0; shift -= 8) {
-      bytes.push_back(static_cast<char>(member.value() >> shift & 0xff));
-    }
-  }
+  for (const raft::NodeId member : members) bytes += BigEndian64(member.value());
   return raft::ClusterId{ShortHash(bytes)};
 }
 

@@ -91,9 +91,7 @@ absl::StatusOr<bool> Compactor::ScanRecords() {
 
 absl::Status Compactor::VisitRecord(RevisionId id, const schema::Change& change, WriteBatch& batch) {
   const std::optional<KeyValueView> kv = DecodeKeyValue(change.record);
-  if (!kv)
-    return absl::DataLossError(
-        fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+  if (!kv) return schema::MalformedRecord(id);
   CAIRN_ASSERT(id.main >= progress_->done || progress_->done < Revision{0},
                "scanned {} below the compact revision {}", id.main, progress_->done);
   const bool dead_itself =

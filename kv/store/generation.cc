@@ -48,7 +48,7 @@ class RetiredStore {
 absl::StatusOr<KeyValueView> RecordIn(const schema::Change& change, RevisionId id) {
   const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
   if (record) return *record;
-  return absl::DataLossError(fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+  return schema::MalformedRecord(id);
 }
 
 }  // namespace

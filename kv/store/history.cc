@@ -38,9 +38,7 @@ absl::Status ForEachChange(const View& view, RevisionId from, Revision to, Take&
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
     const std::optional<KeyValueView> kv = DecodeKeyValue(change.record);
-    if (!kv)
-      return absl::DataLossError(
-          fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+    if (!kv) return schema::MalformedRecord(id);
     CAIRN_ASSIGN_OR_RETURN(const bool proceed, take(id, change, *kv));
     if (!proceed) return absl::OkStatus();
   }

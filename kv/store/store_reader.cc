@@ -31,12 +31,6 @@ std::int64_t RemainingSeconds(const Lease& lease, ClusterTime time) {
   return static_cast<std::int64_t>((lease.deadline.value() - time.value() - 1) / 1000);
 }
 
-std::optional<Payload> Own(std::string_view bytes) {
-  auto owner = std::make_shared<const std::string>(bytes);
-  const std::string_view record = *owner;
-  return Payload::FromParts(std::move(owner), record, Checksum(record));
-}
-
 }  // namespace
 
 Revision StoreReader::current_revision() const { return generation_()->current(); }
@@ -118,14 +112,14 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
     const auto cache = generation->records().Pin();
     if (const std::string_view row = cache->Find(replaced); !row.empty()) {
       CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row));
-      return Own(change.record);
+      return std::optional(Payload::FromString(std::string(change.record)));
     }
   }
   CAIRN_ASSIGN_OR_RETURN(const auto pinned,
                          generation->kv().Get(Family::kRevisions, schema::RevisionKey(replaced)));
   if (pinned == nullptr) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(pinned->bytes()));
-  if (replaced.main < revision) return Own(change.record);
+  if (replaced.main < revision) return std::optional(Payload::FromString(std::string(change.record)));
   const std::optional<KeyValueView> made = DecodeKeyValue(change.record);
   if (!made) return absl::DataLossError("store: a record is not a key and value");
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
@@ -134,7 +128,7 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
   if (!before) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const std::optional<FoundRecord> record, view.Record(before->id));
   if (!record) return std::nullopt;
-  return Own(record->bytes());
+  return std::optional(Payload::FromString(std::string(record->bytes())));
 }
 
 absl::StatusOr<Reader::Hash> StoreReader::HashKv(Revision revision) {

@@ -38,12 +38,12 @@ absl::StatusOr<bool> BackupDirectory::VerifyNext() {
   return !block.has_value();
 }
 
-absl::StatusOr<BackupDirectory::Published> BackupDirectory::Publish(absl::Time taken) {
+absl::StatusOr<BackupTarget::Saved> BackupDirectory::Publish(absl::Time taken) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   std::string path = PathOf({.sequence = names.empty() ? 1 : names.back().sequence + 1, .time = taken});
   CAIRN_RETURN_IF_ERROR(files::Rename(PartialPath(), path));
   absl::Status synced = files::Sync(options_.path);
-  if (synced.ok()) return Published{.path = std::move(path), .pruned = Prune()};
+  if (synced.ok()) return BackupTarget::Saved{.name = std::move(path), .pruned = Prune()};
   // A power loss may take this name away, so it must not displace a durable backup. It is the newest data
   // though, and replaces the previous such file.
   if (files::Rename(path, UnsyncedPath()).ok())

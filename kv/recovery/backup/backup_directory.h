@@ -11,6 +11,7 @@
 
 #include "kv/recovery/backup/backup_name.h"
 #include "kv/recovery/backup/backup_reader.h"
+#include "kv/recovery/backup/backup_target.h"
 #include "kv/recovery/objects/staged_file.h"
 
 namespace cairn::kv::recovery {
@@ -26,11 +27,6 @@ class BackupDirectory {
     std::uint64_t keep_free_bytes = 0;  // See StagedFile.
   };
 
-  struct Published {
-    std::string path;
-    absl::Status pruned;
-  };
-
   explicit BackupDirectory(Options options)
       : options_(std::move(options)), partial_(PartialPath(), options_.keep_free_bytes) {}
 
@@ -43,7 +39,7 @@ class BackupDirectory {
   absl::Status Append(std::string_view bytes) { return partial_.Append(bytes); }
   absl::StatusOr<bool> VerifyNext();  // True when the whole file has been read back.
   // Renames the backup and deletes older ones. A single step, because no step runs after a timeout.
-  absl::StatusOr<Published> Publish(absl::Time taken);
+  absl::StatusOr<BackupTarget::Saved> Publish(absl::Time taken);
 
   // Removes the temporary file, if there is one.
   absl::Status Discard();

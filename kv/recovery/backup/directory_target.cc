@@ -36,9 +36,7 @@ class DirectoryTarget final : public BackupTarget {
       CAIRN_RETURN_IF_ERROR(job.check());
       CAIRN_ASSIGN_OR_RETURN(verified, calls_.Call(&BackupDirectory::VerifyNext, directory_));
     }
-    CAIRN_ASSIGN_OR_RETURN(const auto published,
-                           calls_.Call(&BackupDirectory::Publish, directory_, job.time));
-    return Saved{.name = published.path, .pruned = published.pruned};
+    return calls_.Call(&BackupDirectory::Publish, directory_, job.time);
   }
 
   absl::Status CopyStore(const Job& job) {

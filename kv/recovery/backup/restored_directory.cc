@@ -10,7 +10,6 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
-#include <random>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -21,6 +20,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
+#include "raft/log/entropy.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
 
@@ -28,12 +28,6 @@ namespace cairn::kv::recovery {
 namespace {
 
 namespace fs = std::filesystem;
-
-raft::Incarnation NewIncarnation() {
-  std::random_device device;
-  const std::uint64_t value = std::uint64_t{device()} << 32 | device();
-  return raft::Incarnation{value == 0 ? 1 : value};
-}
 
 std::string MarkerPath(const std::string& path) { return path + "/" + LockedDirectory::kRestoring; }
 
@@ -160,7 +154,7 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
   }
   const RestoredStore& store = contents->store;
   CAIRN_RETURN_IF_ERROR(CreateLogAt(log->path(), store.meta.last));
-  const raft::Incarnation incarnation = NewIncarnation();
+  const raft::Incarnation incarnation{RandomNonZero()};
   const OwnerRecord owner{
       .identity = {.cluster = RestoredClusterId(bootstrap, contents->checksum, revision_bump, incarnation),
                    .member = bootstrap.self,

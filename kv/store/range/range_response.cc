@@ -44,7 +44,7 @@ std::uint64_t LimitOf(const RangeRequest& request) {
 
 absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id) {
   if (const std::optional<KeyValueView> kv = DecodeKeyValue(record.bytes())) return *kv;
-  return absl::DataLossError(fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+  return schema::MalformedRecord(id);
 }
 
 absl::StatusOr<SortKey> SortKeyOf(const View& view, const RangeRequest& request, const VersionInfo& info,

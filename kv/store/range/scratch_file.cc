@@ -11,6 +11,7 @@
 #include <system_error>
 #include <tuple>
 
+#include "raft/base/errno_text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
@@ -19,8 +20,7 @@ namespace {
 
 absl::Status ScratchFailed(std::string_view doing, const std::string& path) {
   const int error = errno;
-  const std::string text = fmt::format("cannot {} a temporary file at {}: {}", doing, path,
-                                       std::generic_category().message(error));
+  const std::string text = fmt::format("cannot {} a temporary file at {}: {}", doing, path, ErrnoText(error));
   return error == ENOSPC || error == EDQUOT ? absl::ResourceExhaustedError(text) : absl::InternalError(text);
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "kv/store/range/scratch_file.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -92,8 +93,7 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
     CAIRN_RETURN_IF_ERROR(WriteMemoryPieces(message, *file));
     void* const address = ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file->descriptor(), 0);
     if (address == MAP_FAILED) {
-      return absl::ResourceExhaustedError("cannot map a temporary file: " +
-                                          std::generic_category().message(errno));
+      return absl::ResourceExhaustedError("cannot map a temporary file: " + ErrnoText(errno));
     }
     {
       const absl::MutexLock lock(&mu_);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kv/model/wire.h"
+#include "raft/base/byte_order.h"
 
 namespace cairn::kv::schema {
 namespace {
@@ -43,9 +44,7 @@ std::string EncodeLease(const Lease& lease) {
 
 absl::StatusOr<DecodedLease> DecodeLease(std::string_view row, std::string_view value) {
   if (row.size() != kHeadBytes || row.front() != kLease) return DamagedLease(row, value);
-  std::uint64_t bits = 0;
-  for (const char byte : row.substr(1)) bits = bits << 8 | static_cast<std::uint8_t>(byte);
-  DecodedLease named{.id = LeaseId{static_cast<std::int64_t>(bits)}, .lease = {}};
+  DecodedLease named{.id = LeaseId{static_cast<std::int64_t>(FromBigEndian(row.substr(1)))}, .lease = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedLease(row, value);

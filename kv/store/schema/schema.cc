@@ -8,6 +8,7 @@
 
 #include "kv/model/wire.h"
 #include "raft/base/assert.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::schema {
@@ -28,12 +29,6 @@ void AppendBigEndian(std::string& out, std::uint64_t value, std::size_t bytes) {
   out.append(all.data() + all.size() - bytes, bytes);
 }
 
-std::uint64_t BigEndian(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<std::uint8_t>(byte);
-  return value;
-}
-
 void AppendId(std::string& out, RevisionId id) {
   CAIRN_ASSERT(id.sub >= 0 && id.sub <= kSubMax, "sub revision {} of {}", id.sub, id.main);
   AppendBigEndian(out, static_cast<std::uint64_t>(id.main.value()), 8);
@@ -41,8 +36,8 @@ void AppendId(std::string& out, RevisionId id) {
 }
 
 RevisionId IdOf(std::string_view bytes) {
-  return {.main = Revision{static_cast<std::int64_t>(BigEndian(bytes.substr(0, 8)))},
-          .sub = static_cast<std::int64_t>(BigEndian(bytes.substr(8, 4)))};
+  return {.main = Revision{static_cast<std::int64_t>(FromBigEndian(bytes.substr(0, 8)))},
+          .sub = static_cast<std::int64_t>(FromBigEndian(bytes.substr(8, 4)))};
 }
 
 absl::Status Damaged(std::string_view what, std::string_view value) {
@@ -110,6 +105,10 @@ absl::StatusOr<Change> DecodeChange(std::string_view value) {
     change.record.remove_prefix(kRevisionBytes);
   }
   return change;
+}
+
+absl::Status MalformedRecord(RevisionId id) {
+  return absl::DataLossError(fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
 }
 
 absl::Status MissingRecord(RevisionId id) {
@@ -221,7 +220,7 @@ std::string EncodeRevision(Revision revision) {
 
 absl::StatusOr<Revision> DecodeRevision(std::string_view value) {
   if (value.size() != 8) return Damaged("revision", value);
-  return Revision{static_cast<std::int64_t>(BigEndian(value))};
+  return Revision{static_cast<std::int64_t>(FromBigEndian(value))};
 }
 
 std::string EncodeCompaction(const Compaction& compaction) {
@@ -234,8 +233,8 @@ std::string EncodeCompaction(const Compaction& compaction) {
 
 absl::StatusOr<Compaction> DecodeCompaction(std::string_view value) {
   if (value.size() != 16 + kRevisionBytes) return Damaged("compaction row", value);
-  return Compaction{.done = Revision{static_cast<std::int64_t>(BigEndian(value.substr(0, 8)))},
-                    .target = Revision{static_cast<std::int64_t>(BigEndian(value.substr(8, 8)))},
+  return Compaction{.done = Revision{static_cast<std::int64_t>(FromBigEndian(value.substr(0, 8)))},
+                    .target = Revision{static_cast<std::int64_t>(FromBigEndian(value.substr(8, 8)))},
                     .next = IdOf(value.substr(16))};
 }
 

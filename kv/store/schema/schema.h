@@ -46,8 +46,9 @@ struct Change {
 enum class ChangeKind : std::uint8_t { kPut, kDeletion };
 std::string ChangeHead(ChangeKind kind, std::optional<RevisionId> previous);
 absl::StatusOr<Change> DecodeChange(std::string_view value);
-// The DataLoss error for an index entry without a record.
+// The DataLoss errors for an index entry without a record, and for a record that is not a key and value.
 absl::Status MissingRecord(RevisionId id);
+absl::Status MalformedRecord(RevisionId id);
 
 // --- index: user key -> its newest version; versions: (user key, descending id) -> an older one ---
 

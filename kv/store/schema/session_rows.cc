@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kv/model/wire.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::schema {
@@ -20,12 +21,6 @@ constexpr std::uint32_t kSessionIdField = 8;  // In the journal.
 
 void AppendNumber(std::string& row, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) row.push_back(static_cast<char>(number >> shift));
-}
-
-std::uint64_t NumberAt(std::string_view row, std::size_t at) {
-  std::uint64_t number = 0;
-  for (const char byte : row.substr(at, kNumberBytes)) number = number << 8 | static_cast<std::uint8_t>(byte);
-  return number;
 }
 
 CursorBounds AllOf(char kind) {
@@ -55,7 +50,8 @@ std::string EncodeSession(const SessionState& session) {
 absl::StatusOr<DecodedSession> DecodeSession(std::string_view row, std::string_view value) {
   if (row.size() != 1 + kNumberBytes || row.front() != kSession)
     return DamagedSession("the row of a session", row);
-  DecodedSession named{.id = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))}, .session = {}};
+  DecodedSession named{.id = SessionId{static_cast<std::int64_t>(FromBigEndian(row.substr(1, kNumberBytes)))},
+                       .session = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedSession("a session", value);
@@ -146,8 +142,9 @@ absl::StatusOr<ResponseRowId> DecodeResponsesRow(std::string_view row) {
   if (row.size() != 1 + 2 * kNumberBytes || row.front() != kResponses) {
     return DamagedSession("the key of a row of cached responses", row);
   }
-  return ResponseRowId{.session = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))},
-                       .number = NumberAt(row, 1 + kNumberBytes)};
+  return ResponseRowId{
+      .session = SessionId{static_cast<std::int64_t>(FromBigEndian(row.substr(1, kNumberBytes)))},
+      .number = FromBigEndian(row.substr(1 + kNumberBytes, kNumberBytes))};
 }
 
 CursorBounds ResponsesRows() { return AllOf(kResponses); }

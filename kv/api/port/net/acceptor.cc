@@ -278,11 +278,8 @@ void Acceptor::ReadFirstBytes(int fd) {
   const auto connection = by_fd_.at(fd);
   std::array<char, kReadBytes> buffer;
   const ssize_t got = ::recv(fd, buffer.data(), buffer.size(), 0);
-  if (got < 0) {
-    if (errno != EAGAIN && errno != EINTR) Take(connection);
-    return;
-  }
-  if (got == 0) {
+  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  if (got <= 0) {
     Take(connection);
     return;
   }
