@@ -13,7 +13,7 @@
 #include "kv/recovery/objects/object_store.h"
 #include "kv/store/schema/schema.h"
 
-// A base is an ordinary backup file, stored as an object.
+// A base is an ordinary backup file, stored as an object. Calls with an ObjectStore block; any thread.
 namespace cairn::kv::recovery::archive {
 
 pb::Position PositionOf(const schema::State& state, WallTime time);

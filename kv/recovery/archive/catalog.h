@@ -31,6 +31,7 @@ struct CatalogScope {
   // Replaces lost manifests by their copies. Without `cluster`, a history's bases are the last resort.
   bool recover = true;
 };
+// Lists and reads the manifests. Blocks; any thread.
 absl::StatusOr<Catalog> ReadCatalog(ObjectStore& objects, const CatalogScope& scope = {});
 
 // "revision 7 (2026-03-01T14:05:00.000Z)".

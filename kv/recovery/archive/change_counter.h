@@ -9,6 +9,7 @@
 namespace cairn::kv::recovery::archive {
 
 // Follows the changes after a position, and checks them against the positions that segments end with.
+// DataLoss if a revision is missing or repeated, or the number of keys differs. Not thread-safe.
 class ChangeCounter {
  public:
   explicit ChangeCounter(const pb::Position& start)

@@ -16,7 +16,7 @@ void ExpireClockPeriods(pb::Manifest& manifest, std::uint64_t index);
 
 // What a history's clock periods say about one time. The longest period that contains the time is the
 // reference. If it is credible, it overrules shorter periods that do not contain it, so a clock that was
-// briefly wrong does not put the whole archive in doubt. The manifest must outlive this.
+// briefly wrong does not put the whole archive in doubt. The manifest must outlive this. Immutable.
 class ClockPeriods {
  public:
   ClockPeriods(const pb::Manifest& manifest, WallTime time, WallTime now);

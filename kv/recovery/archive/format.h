@@ -11,7 +11,7 @@
 #include "cairn/archive.pb.h"
 #include "kv/model/key_value.h"
 
-// The names and encodings of an archive's objects. See docs/formats/archive.md.
+// The names and encodings of an archive's objects. See docs/formats/archive.md. Pure functions.
 namespace cairn::kv::recovery::archive {
 
 namespace pb = kv::archive::pb;

@@ -20,6 +20,7 @@ struct Inventory {
   // DataLoss if the newest base, or a change after it, is lost.
   [[nodiscard]] absl::Status CheckNewest(const pb::Manifest& manifest) const;
 };
+// Lists the history's objects without reading them. Blocks; any thread.
 absl::StatusOr<Inventory> TakeInventory(ObjectStore& objects, std::uint64_t history);
 
 // Checks only the newest base, with one request.

@@ -5,6 +5,7 @@
 #include "kv/recovery/archive/format.h"
 #include "kv/recovery/objects/object_store.h"
 
+// Rebuilds lost manifests in memory, without writing to the destination. Calls block; any thread.
 namespace cairn::kv::recovery::archive {
 
 // Moves the end of an outdated manifest over the intact uploads that its run made afterwards.

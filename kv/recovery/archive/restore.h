@@ -25,7 +25,8 @@ struct ArchiveRestoreOptions {
   std::function<void(const absl::Status&)> on_retry = {};
 };
 
-// RestoreStore() for a state in an archive. Equal targets give equal stores and checksums.
+// RestoreStore() for a state in an archive. Equal targets give equal stores and checksums. Blocks; the
+// callbacks run on the caller's thread.
 absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog,
                                                const Target& target, const std::string& directory,
                                                const ArchiveRestoreOptions& options);

@@ -24,7 +24,7 @@ absl::StatusOr<Rows> ReadRows(OrderedKv& kv, const KvSnapshot* snapshot);
 void ApplyRow(const pb::Record& record, Rows& rows);
 
 // Replaces the store's rows and ends its sessions. Leases restart with their full TTL. `end_entry` is called
-// after each change. REQUIRES: the writer's batch is committed.
+// after each change. On the writer's thread. REQUIRES: the writer's batch is committed.
 absl::Status InstallRows(Rows rows, Writer& writer, absl::FunctionRef<absl::Status()> end_entry);
 
 }  // namespace cairn::kv::recovery::archive

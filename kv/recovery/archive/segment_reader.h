@@ -30,7 +30,8 @@ absl::StatusOr<ChangesListing> ListChanges(ObjectStore& objects, std::uint64_t h
 absl::StatusOr<std::vector<pb::Segment>> ReadSegments(ObjectStore& objects, std::uint64_t history,
                                                       const SegmentRange& range);
 
-// Reads segments by number, also while the leader merges them. It decodes one object at a time.
+// Reads segments by number, also while the leader merges them. It decodes one object at a time. Not
+// thread-safe.
 class SegmentReader {
  public:
   // Both must outlive the reader.

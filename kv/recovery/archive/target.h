@@ -25,7 +25,7 @@ struct Target {
 std::vector<const pb::Base*> BasesFor(const Target& target);
 
 // Visits the records from `base` to the target, and checks that no revision is missing. DataLoss names the
-// object and the last revision before it.
+// object and the last revision before it. Blocks; any thread.
 absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
                            const Progress& progress,
                            absl::FunctionRef<absl::Status(const pb::Record&)> visit);

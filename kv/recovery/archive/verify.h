@@ -29,7 +29,7 @@ absl::StatusOr<Coverage> ListedCoverage(ObjectStore& objects, const pb::Manifest
 
 enum class VerifyDepth : std::uint8_t { kListing, kContents };
 
-// Fails only if the destination does, or `progress`.
+// Fails only if the destination does, or `progress`. Blocks; any thread.
 absl::StatusOr<Coverage> VerifyHistory(ObjectStore& objects, const pb::Manifest& manifest,
                                        const Progress& progress, VerifyDepth depth = VerifyDepth::kContents);
 

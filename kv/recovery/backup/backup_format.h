@@ -12,7 +12,7 @@
 #include "kv/model/revision.h"
 #include "kv/store/directory/store_directory.h"
 
-// The backup file format. See docs/formats/backup.md.
+// The backup file format. See docs/formats/backup.md. No I/O and no shared state.
 namespace cairn::kv::recovery {
 
 // The contents of a backup's header.

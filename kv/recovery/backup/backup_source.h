@@ -23,7 +23,7 @@ struct BackupOrigin {
   std::string warning = {};  // See BackupInfo.
 };
 
-// Streams a store image in the backup format.
+// Streams a store image in the backup format. Not thread-safe.
 class BackupSource final : public BackupStream {
  public:
   static absl::StatusOr<std::unique_ptr<BackupSource>> Open(std::unique_ptr<StoreImage> image,

@@ -46,7 +46,8 @@ struct RestoredContents {
 // revision and marks all earlier ones as compacted.
 //
 // All members must use the same backup and options, so that their stores are equal. Durable when OK is
-// returned; until then the directory has no current store. REQUIRES: no block of `backup` has been read.
+// returned; until then the directory has no current store. Blocks; any thread. REQUIRES: no block of `backup`
+// has been read.
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
                                            const RestoreOptions& options);
 

@@ -23,8 +23,8 @@ struct RestoredMember {
 // `revision_bump`.
 //
 // FailedPrecondition: the data or log directory is not empty. The identity is written last, so cairnd rejects
-// an interrupted restore and the next restore overwrites it. Durable when OK is returned. REQUIRES: no block
-// of `backup` has been read.
+// an interrupted restore and the next restore overwrites it. Durable when OK is returned. Blocks; any thread.
+// REQUIRES: no block of `backup` has been read.
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, BackupReader& backup,
                                                 std::int64_t revision_bump);
 

@@ -9,7 +9,7 @@
 
 namespace cairn::kv::recovery {
 
-// Incremental SHA-256.
+// Incremental SHA-256. Not thread-safe.
 class Sha256 {
  public:
   static constexpr std::size_t kBytes = 32;

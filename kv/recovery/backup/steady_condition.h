@@ -9,7 +9,7 @@
 namespace cairn::kv::recovery {
 
 // A condition variable whose timeouts follow the monotonic clock. Abseil's follow the wall clock, so setting
-// that back by an hour makes them an hour longer.
+// that back by an hour makes them an hour longer. Thread-safe.
 class SteadyCondition {
  public:
   // Returns `done()`. Whoever makes that true must call SignalAll().

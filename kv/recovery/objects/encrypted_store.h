@@ -8,7 +8,7 @@
 namespace cairn::kv::recovery {
 
 // Encrypts and authenticates the objects of `inner` (docs/formats/archive.md). Without a key it stores them
-// as they are, and rejects encrypted ones. Either way it rejects invalid names.
+// as they are, and rejects encrypted ones. Either way it rejects invalid names. Thread-safe.
 std::unique_ptr<ObjectStore> WithEncryption(std::unique_ptr<ObjectStore> inner, std::optional<ObjectKey> key);
 
 }  // namespace cairn::kv::recovery

@@ -8,6 +8,7 @@
 
 namespace cairn::kv::recovery {
 
+// The key of --archive-key-file. The functions return InvalidArgument for a bad key or file; any thread.
 struct ObjectKey {
   std::array<unsigned char, 32> secret = {};
   std::string id;  // Eight bytes that tell keys apart and reveal nothing of them.

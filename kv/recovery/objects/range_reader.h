@@ -14,7 +14,8 @@ struct ObjectRange {
 
 using FetchRange = std::function<absl::StatusOr<ObjectRange>(std::uint64_t offset)>;
 
-// Reads an object with one call for each range, the first at once. Never mixes two versions.
+// Reads an object with one call for each range, the first at once. Never mixes two versions: Aborted if
+// the object is replaced. `fetch` runs on the reader's thread.
 absl::StatusOr<std::unique_ptr<ObjectReader>> ReadInRanges(std::string name, FetchRange fetch);
 
 }  // namespace cairn::kv::recovery

@@ -14,7 +14,8 @@ namespace cairn::kv::recovery {
 absl::Status RemoveFileIfPresent(const std::string& path);
 
 // Writes a private file under a temporary name, for the caller to rename. It leaves free space and few dirty
-// pages, because a member's data may share the disk. It holds no descriptor, whose close() could hang.
+// pages, because a member's data may share the disk. It holds no descriptor, whose close() could hang. Not
+// thread-safe.
 class StagedFile {
  public:
   // `keep_free_bytes` is raised to 512 MiB, or to half of a file system below 1 GiB. Unset, none is kept.

@@ -33,7 +33,7 @@ class OfflineProbes {
   std::unique_ptr<api::Acceptor> acceptor_;  // Null if a port is taken.
 };
 
-// Also serves the repair's metrics, so that an alert can fire.
+// Also serves the repair's metrics, so that an alert can fire. Thread-safe.
 class RepairProbes {
  public:
   explicit RepairProbes(const ApiOptions& options)

@@ -9,7 +9,8 @@
 
 namespace cairn::kv::recovery {
 
-// Makes the procedure's calls to peer ports until it ends. `stop` is checked between calls.
+// Makes the procedure's calls to peer ports until it ends. `stop` is checked between calls. Blocks; any
+// thread.
 absl::Status RunOnPeers(repair::Procedure& procedure, const Identity& self,
                         const raft::TlsCredentialsFor& tls, const raft::Lineage& lineage = {},
                         const std::stop_token& stop = {});

@@ -16,7 +16,7 @@ void DescribeRepairs(const RepairHistory& history, bool enabled, cairn::v1::Memb
 // ResourceExhausted, with the time left, while the next attempt is delayed.
 absl::Status CheckBackoff(const RepairHistory& history);
 
-// Logs why a repair waits: when the kind of reason changes, and otherwise every 30 s.
+// Logs why a repair waits: when the kind of reason changes, and otherwise every 30 s. Not thread-safe.
 class RepairWaitLog {
  public:
   void Log(const absl::Status& reason);

@@ -13,6 +13,7 @@
 namespace cairn::kv::api {
 
 // A Socket as one of Beast's AsyncStreams. Each handler must keep it alive. Internal to kv/api/port/http.
+// Used on its loop's thread only.
 class BeastSocket {
  public:
   using executor_type = boost::asio::io_context::executor_type;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+// Compresses and decompresses whole messages in memory. Pure functions.
 namespace cairn::kv::api {
 
 std::string Gzip(std::string_view bytes);

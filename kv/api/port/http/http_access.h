@@ -7,7 +7,8 @@
 
 namespace cairn::kv::api {
 
-// The browser access policy of --host-whitelist and --cors. Entries match exactly; "*" matches anything.
+// The browser access policy of --host-whitelist and --cors. Entries match exactly; "*" matches anything. Any
+// thread may read it.
 struct HttpAccess {
   std::vector<std::string> hosts = {"*"};    // Names or addresses, without ports.
   std::vector<std::string> origins = {"*"};  // As in http://example.com:8080.

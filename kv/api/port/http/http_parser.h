@@ -12,7 +12,8 @@ namespace cairn::kv::api {
 // Parses one request incrementally with Boost.Beast. Adds our limits, and what RFC 9112 §2.2 allows and Beast
 // rejects: empty lines before a request, and lines of the head that end in a bare LF. Safe for any bytes.
 //
-// Each call removes from `input` what it has parsed. After kMore, call again with more bytes appended.
+// Each call removes from `input` what it has parsed. After kMore, call again with more bytes appended. Not
+// thread-safe.
 class HttpParser {
  public:
   enum class Result : std::uint8_t { kMore, kDone, kBad, kBodyTooLarge };

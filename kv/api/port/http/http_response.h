@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+// Responses and their HTTP/1.1 encoding. Pure functions.
 namespace cairn::kv::api {
 
 // A handler's response, before encoding.

@@ -6,7 +6,8 @@
 
 namespace cairn::kv::api {
 
-// Common to the connections of one HttpServer; outlives them. Internal to kv/api/port/http.
+// Common to the connections of one HttpServer; outlives them. Internal to kv/api/port/http. Only its thread
+// uses `table`.
 struct HttpShared {
   const HttpServerOptions options;
   const HttpHandler handler;

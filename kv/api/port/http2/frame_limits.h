@@ -6,6 +6,7 @@
 namespace cairn::kv::api {
 
 // Limits the frames of one connection that cost work but carry no request. Each Allow method counts a frame.
+// Not thread-safe.
 class FrameLimits {
  public:
   using Clock = std::chrono::steady_clock;

@@ -21,7 +21,7 @@ std::optional<std::chrono::nanoseconds> ParseGrpcTimeout(std::string_view text);
 std::string EncodeGrpcMessage(std::string_view text);
 std::string MessagePrefix(std::size_t message_bytes);
 
-// Splits a stream's bytes into length-prefixed messages.
+// Splits a stream's bytes into length-prefixed messages. Not thread-safe.
 class MessageReader {
  public:
   struct Prefix {

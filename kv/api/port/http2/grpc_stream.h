@@ -8,7 +8,8 @@
 
 namespace cairn::kv::api {
 
-// A gRPC call, which `receiver` gets in the connection's turn unless its head is rejected.
+// A gRPC call, which `receiver` gets in the connection's turn unless its head is rejected. Used on its loop's
+// thread only.
 std::unique_ptr<Http2Stream> MakeGrpcStream(Http2Session& session, Http2Session::StreamId id,
                                             const RequestHead& head,
                                             const std::shared_ptr<ClientConnection>& client,

@@ -29,7 +29,7 @@ struct Http2Loop {
 };
 
 // One client connection. Each turn does a bounded amount of work: it reads, passes requests to their streams,
-// and writes all that is ready together. Internal to kv/api/port/http2.
+// and writes all that is ready together. Internal to kv/api/port/http2. Used on its loop's thread only.
 class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
  public:
   using Clock = Http2Session::Clock;

@@ -9,7 +9,7 @@ namespace cairn::kv::api {
 
 class HttpServer;
 
-// What the HTTP/2 connections of all loops share; outlives them.
+// What the HTTP/2 connections of all loops share; outlives them. Thread-safe.
 struct Http2Port {
   HttpServer& http;  // Gets the requests that are not gRPC.
   const std::size_t loops = 1;

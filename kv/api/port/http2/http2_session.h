@@ -12,7 +12,7 @@
 namespace cairn::kv::api {
 
 // The part of a connection that its streams use: nghttp2's state, the receive window, the memory account, and
-// the events that await the connection's turn. Internal to kv/api/port/http2.
+// the events that await the connection's turn. Internal to kv/api/port/http2. Used on its loop's thread only.
 class Http2Session {
  public:
   using Clock = std::chrono::steady_clock;

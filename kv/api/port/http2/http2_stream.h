@@ -9,7 +9,7 @@
 namespace cairn::kv::api {
 
 // One request and its response: flow control, output and closing. Its connection owns it, and destroys it
-// after OnClosed(). Internal to kv/api/port/http2.
+// after OnClosed(). Internal to kv/api/port/http2. Used on its loop's thread only.
 class Http2Stream {
  public:
   using Clock = Http2Session::Clock;

@@ -16,6 +16,7 @@ struct HttpStreamOrigin {
 };
 
 // A request that is not gRPC. The port's HttpServer handles it like one of HTTP/1.1, with the same limits.
+// Used on its loop's thread only.
 std::unique_ptr<Http2Stream> MakeHttpStream(Http2Session& session, Http2Session::StreamId id,
                                             const RequestHead& head, const HttpStreamOrigin& origin);
 

@@ -8,6 +8,7 @@
 namespace cairn::kv::api {
 
 // The unsent bytes of a stream. The first small pieces are copied; others are referenced until they are sent.
+// Not thread-safe.
 class OutputQueue {
  public:
   void Append(std::string_view bytes);

@@ -7,7 +7,8 @@
 
 namespace cairn::kv::api {
 
-// The header fields of the request that is arriving. Reused, so that a request allocates nothing.
+// The header fields of the request that is arriving. Reused, so that a request allocates nothing. Not
+// thread-safe.
 class RequestHead {
  public:
   static constexpr std::size_t kMaxBytes = 64 << 10;

@@ -10,7 +10,7 @@ struct RemoteAddress {
   std::string with_port;  // "10.0.0.1:4000", "[::1]:4000".
 };
 
-// Nullopt for a Unix socket, or one that is no longer connected.
+// Nullopt for a Unix socket, or one that is no longer connected. No DNS lookup; any thread.
 std::optional<RemoteAddress> RemoteAddressOf(int socket);
 
 }  // namespace cairn::kv::api

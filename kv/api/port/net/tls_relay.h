@@ -7,8 +7,8 @@
 
 namespace cairn::kv::api {
 
-// Relays TLS connections to socket pairs, for the gRPC library on the peer port (ADR 21). It buffers one read
-// in each direction, so backpressure passes through.
+// Relays TLS connections to socket pairs, for the gRPC library on the peer port (ADR 21). Its thread buffers
+// one read in each direction, so backpressure passes through.
 class TlsRelay {
  public:
   TlsRelay();

@@ -20,6 +20,7 @@ absl::StatusOr<std::map<std::string, Strings>> ParseAwsFile(std::string_view byt
 // HOME and the AWS_* variables of this process.
 Strings AwsEnvironment();
 
+// A copy of AWS's variables and one profile, as of Load(). Any thread may read it.
 struct AwsConfig {
   // Reads the files that `environment` selects.
   static absl::StatusOr<AwsConfig> Load(const Strings& environment);

@@ -2,6 +2,7 @@
 
 #include "kv/recovery/objects/s3/aws_config.h"
 
+// Derives regions and URLs from the configuration, without sending a request. Any thread.
 namespace cairn::kv::recovery::s3 {
 
 std::string ConfiguredRegion(const AwsConfig& config);

@@ -9,6 +9,7 @@
 
 // The documents of S3, STS and the container agents.
 
+// Pure functions.
 namespace cairn::kv::recovery::s3 {
 
 struct AwsError {

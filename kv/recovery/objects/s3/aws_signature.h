@@ -15,7 +15,7 @@ struct Credentials {
   absl::Time expiry = absl::InfiniteFuture();
 };
 
-// Adds the headers of Signature Version 4 for S3.
+// Adds the headers of Signature Version 4 for S3. Any thread.
 // REQUIRES: the URL has a path and is in canonical form, and the headers' names are in lower case.
 void SignRequest(HttpRequest& request, const Credentials& credentials, const std::string& region,
                  absl::Time now);

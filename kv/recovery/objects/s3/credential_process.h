@@ -8,7 +8,8 @@
 
 namespace cairn::kv::recovery::s3 {
 
-// Returns what the shell command prints, bounded in time and size. Cancelling `http` ends it.
+// Returns what the shell command prints, bounded in time and size. Cancelling `http` ends it. Blocks; any
+// thread.
 absl::StatusOr<std::string> RunCredentialProcess(HttpClient& http, const std::string& command);
 
 }  // namespace cairn::kv::recovery::s3

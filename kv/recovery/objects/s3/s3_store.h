@@ -5,7 +5,7 @@
 
 namespace cairn::kv::recovery::s3 {
 
-// Stores objects in an existing bucket. REQUIRES: callers pass valid names.
+// Stores objects in an existing bucket. Thread-safe. REQUIRES: callers pass valid names.
 std::unique_ptr<ObjectStore> MakeStore(const ObjectUrl& url, absl::Duration timeout);
 
 }  // namespace cairn::kv::recovery::s3
