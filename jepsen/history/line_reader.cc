@@ -11,6 +11,7 @@
 
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -23,8 +24,7 @@ std::string_view EncodingProblem(std::string_view head) {
       head.starts_with("\x28\xB5\x2F\xFD")) {
     return "is compressed; unpack it first";
   }
-  if (head.starts_with("\xFF\xFE") || head.starts_with("\xFE\xFF") ||
-      head.substr(0, 4).find('\0') != std::string_view::npos) {
+  if (HasUtf16ByteOrderMark(head) || head.substr(0, 4).find('\0') != std::string_view::npos) {
     return "is UTF-16, UTF-32 or binary; save it as UTF-8 (iconv -f UTF-16 -t UTF-8)";
   }
   return "";
@@ -69,7 +69,7 @@ bool LineReader::NextVerbatim() {
     break;
   }
   // Strip byte order marks from any line, since files get concatenated.
-  while (line_.starts_with("\xEF\xBB\xBF")) line_.remove_prefix(3);
+  line_ = SkipByteOrderMarks(line_);
   ++number_;
   return true;
 }

@@ -11,11 +11,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdint>
-#include <fstream>
-#include <system_error>
 
+#include "raft/base/errno_text.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::auth {
@@ -57,17 +56,14 @@ const unsigned char* BytesOf(std::string_view text) {
 unsigned char* WritableBytesOf(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 
 absl::StatusOr<std::string> ReadKeyFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file)
-    return absl::InvalidArgumentError(
-        fmt::format("cannot read {}: {}", path, std::generic_category().message(errno)));
-  std::string bytes(kMaxKeyFileBytes + 1, '\0');
-  bytes.resize(static_cast<std::size_t>(file.read(bytes.data(), std::ssize(bytes)).gcount()));
-  if (bytes.empty() || bytes.size() > kMaxKeyFileBytes) {
+  const files::FileHead file = files::ReadHead(path, kMaxKeyFileBytes + 1);
+  if (!file.opened)
+    return absl::InvalidArgumentError(fmt::format("cannot read {}: {}", path, ErrnoText(file.error)));
+  if (file.error != 0 || file.bytes.empty() || file.bytes.size() > kMaxKeyFileBytes) {
     return absl::InvalidArgumentError(
         fmt::format("{} must be a file of 1 to {} bytes", path, kMaxKeyFileBytes));
   }
-  return bytes;
+  return file.bytes;
 }
 
 enum class KeyHalf : std::uint8_t { kPrivate, kPublic };

@@ -6,9 +6,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cmath>
-#include <fstream>
 #include <map>
 #include <set>
 
@@ -16,6 +14,7 @@
 #include "kv/config/flag_table.h"
 #include "kv/config/yaml_document.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -163,13 +162,11 @@ absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text) {
 }
 
 absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path) {
-  std::string text(kMaxYamlBytes, '\0');
-  std::ifstream file(path, std::ios::binary);
-  if (file.read(text.data(), std::ssize(text)))
+  const files::FileHead file = files::ReadHead(path, kMaxYamlBytes);
+  if (file.error != 0) return absl::InvalidArgumentError(ErrnoText(file.error));
+  if (file.bytes.size() == kMaxYamlBytes)
     return absl::InvalidArgumentError("the file must be smaller than 1 MiB");
-  if (!file.eof()) return absl::InvalidArgumentError(ErrnoText(errno));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return ParseConfigFile(text);
+  return ParseConfigFile(file.bytes);
 }
 
 }  // namespace cairn::kv

@@ -3,33 +3,27 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
-#include <fcntl.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 
-#include "raft/base/unique_fd.h"
+#include "raft/base/files.h"
 #include "raft/base/utf8.h"
 
 namespace cairn::kv {
 
 absl::StatusOr<std::string> ReadSettingsFile(const std::string& path) {
-  const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.valid()) return absl::ErrnoToStatus(errno, "cannot open " + path);
-  std::array<char, 4096> buffer;
-  for (std::string bytes; bytes.size() <= 4 << 20;) {
-    const ssize_t got = ::read(file.get(), buffer.data(), buffer.size());
-    if (got == 0) return bytes;
-    if (got < 0 && errno != EINTR) return absl::ErrnoToStatus(errno, "cannot read " + path);
-    if (got > 0) bytes.append(buffer.data(), static_cast<std::size_t>(got));
-  }
-  return absl::InvalidArgumentError(path + " is larger than 4 MiB");
+  constexpr std::size_t kMaxSettingsBytes = 4 << 20;
+  const files::FileHead file = files::ReadHead(path, kMaxSettingsBytes + 1);
+  if (file.error != 0)
+    return absl::ErrnoToStatus(file.error, (file.opened ? "cannot read " : "cannot open ") + path);
+  if (file.bytes.size() > kMaxSettingsBytes)
+    return absl::InvalidArgumentError(path + " is larger than 4 MiB");
+  return file.bytes;
 }
 
 std::vector<std::string> TextLines(std::string_view bytes) {
   std::string text;
-  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
+  if (HasUtf16ByteOrderMark(bytes)) {
     const std::size_t high = bytes[0] == '\xff' ? 1 : 0;
     const auto byte = [&](std::size_t i) { return char32_t{static_cast<unsigned char>(bytes[i])}; };
     for (std::size_t i = 0; i + 1 < bytes.size(); i += 2)
@@ -37,7 +31,7 @@ std::vector<std::string> TextLines(std::string_view bytes) {
   } else {
     text = bytes;
   }
-  absl::StrReplaceAll({{"\ufeff", ""}, {"\u00a0", " "}, {"\r\n", "\n"}}, &text);
+  absl::StrReplaceAll({{kByteOrderMark, ""}, {"\u00a0", " "}, {"\r\n", "\n"}}, &text);
   return absl::StrSplit(text, absl::ByAnyChar("\r\n"));
 }
 

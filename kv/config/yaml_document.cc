@@ -220,7 +220,7 @@ absl::Status ErrorInLine(int line, std::string_view cause) {
 
 absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_view bytes) {
   CAIRN_ASSIGN_OR_RETURN(std::string text, YamlAsUtf8(bytes));
-  if (text.starts_with("\ufeff")) text.erase(0, 3);
+  text = std::string(SkipByteOrderMarks(text));
   // The line breaks of YAML 1.1, which etcd reads. For yaml-cpp a comment would continue after them.
   text = absl::StrReplaceAll(
       text, {{"\r\n", "\n"}, {"\r", "\n"}, {"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}});
@@ -231,7 +231,7 @@ absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_vi
   try {
     // The byte order mark turns off the parser's detection of encodings. Without the end marker, yaml-cpp 0.7
     // misses some unclosed quotes.
-    std::istringstream stream("\ufeff" + text + "\n...\n");
+    std::istringstream stream(kByteOrderMark + text + "\n...\n");
     YAML::Parser parser(stream);
     while (parser.HandleNextDocument(builder)) {
     }

@@ -1,6 +1,5 @@
 #include "kv/tls/pem.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
@@ -10,13 +9,12 @@
 #include <openssl/pem.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstdio>
 #include <optional>
 
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/files.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::kv::tls {
 namespace {
@@ -105,27 +103,16 @@ std::string WriteToString(const Write& write) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadTlsFile(const std::string& path) {
-  const auto failed = [&path](std::string_view why) {
-    return absl::InvalidArgumentError(fmt::format("cannot read {}: {}", path, why));
-  };
-  std::FILE* const file = std::fopen(path.c_str(), "rbe");
-  if (file == nullptr) return failed(ErrnoText(errno));
-  const absl::Cleanup close_file = [file] { std::fclose(file); };
-  std::string content;
-  std::array<char, 4096> buffer{};
-  while (std::feof(file) == 0) {
-    const std::size_t count = std::fread(buffer.data(), 1, buffer.size(), file);
-    if (std::ferror(file) != 0) return failed(ErrnoText(errno));
-    content.append(buffer.data(), count);
-    if (content.size() > kMaxFileBytes) return failed("it is larger than 16 MiB");
-  }
-  return content;
+  const files::FileHead file = files::ReadHead(path, kMaxFileBytes + 1);
+  if (file.error == 0 && file.bytes.size() <= kMaxFileBytes) return file.bytes;
+  const std::string why = file.error != 0 ? ErrnoText(file.error) : "it is larger than 16 MiB";
+  return absl::InvalidArgumentError(fmt::format("cannot read {}: {}", path, why));
 }
 
 PemText SplitPem(std::string_view text) {
   // Concatenated files may have byte order marks, or no line break between them.
   const std::string lines = absl::StrReplaceAll(
-      {text.data(), text.size()}, {{"\xEF\xBB\xBF", ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
+      {text.data(), text.size()}, {{kByteOrderMark, ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
   PemSplitter splitter;
   std::string_view line;
   for (absl::string_view raw : absl::StrSplit(lines, absl::ByAnyChar("\r\n"))) {

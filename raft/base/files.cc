@@ -6,12 +6,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <filesystem>
-#include <limits>
 #include <system_error>
 
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
@@ -20,7 +21,7 @@ namespace {
 
 absl::Status Failed(std::string_view doing, const std::string& path) {
   const int error = errno;
-  const std::string text = fmt::format("{} {}: {}", doing, path, std::generic_category().message(error));
+  const std::string text = fmt::format("{} {}: {}", doing, path, ErrnoText(error));
   if (error == ENOENT) return absl::NotFoundError(text);
   if (error == ENOSPC || error == EDQUOT) return absl::ResourceExhaustedError(text);
   return absl::InternalError(text);
@@ -62,6 +63,20 @@ absl::Status ReadAt(const std::string& path, std::uint64_t offset, std::size_t l
   const UniqueFd file = OpenFile(path, O_RDONLY);
   if (!file.valid()) return Failed("cannot open", path);
   return ReadAt(file.get(), offset, length, out) ? absl::OkStatus() : Failed("cannot read", path);
+}
+
+FileHead ReadHead(const std::string& path, std::size_t limit) {
+  const UniqueFd file = OpenFile(path, O_RDONLY);
+  if (!file.valid()) return {.error = errno};
+  FileHead head{.opened = true};
+  std::array<char, 4096> buffer{};
+  while (head.error == 0 && head.bytes.size() < limit) {
+    const ssize_t got = ::read(file.get(), buffer.data(), std::min(buffer.size(), limit - head.bytes.size()));
+    if (got == 0) break;
+    if (got < 0 && errno != EINTR) head.error = errno;
+    if (got > 0) head.bytes.append(buffer.data(), static_cast<std::size_t>(got));
+  }
+  return head;
 }
 
 absl::StatusOr<std::string> ReadAll(const std::string& path) {

@@ -10,6 +10,14 @@
 // File operations with a fault injection hook. Errors include the path.
 namespace cairn::files {
 
+struct FileHead {
+  std::string bytes = {};
+  bool opened = false;
+  int error = 0;  // The errno of a failed open or read; `bytes` is then incomplete.
+};
+// Reads up to `limit` bytes. Unlike ReadAll(), it also reads pipes and /proc files, which report no size.
+FileHead ReadHead(const std::string& path, std::size_t limit);
+
 absl::StatusOr<std::string> ReadAll(const std::string& path);  // NotFound if it is not there.
 // Both return fewer bytes only at the end of the file.
 absl::Status ReadAt(const std::string& path, std::uint64_t offset, std::size_t length, std::string& out);

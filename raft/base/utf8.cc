@@ -62,4 +62,13 @@ void AppendUtf8(std::string& out, char32_t point) {
   }
 }
 
+std::string_view SkipByteOrderMarks(std::string_view text) {
+  while (text.starts_with(kByteOrderMark)) text.remove_prefix(sizeof(kByteOrderMark) - 1);
+  return text;
+}
+
+bool HasUtf16ByteOrderMark(std::string_view bytes) {
+  return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF");
+}
+
 }  // namespace cairn

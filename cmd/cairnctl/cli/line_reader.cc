@@ -3,15 +3,15 @@
 #include <fmt/format.h>
 
 #include <cerrno>
-#include <system_error>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::ctl {
 
 std::optional<std::string> LineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   if (!status_.ok()) return std::nullopt;
   ++number_;
   std::string line;
@@ -21,15 +21,14 @@ std::optional<std::string> LineReader::Next() {
     if (line.size() == kMaxLineBytes) return Fail("is longer than 128 MiB");
     line += static_cast<char>(c);
   }
-  if (std::ferror(file_) != 0) return Fail("cannot be read: " + std::generic_category().message(errno));
+  if (std::ferror(file_) != 0) return Fail("cannot be read: " + ErrnoText(errno));
   if (c == EOF && line.empty()) return std::nullopt;
   if (mode_ == Mode::kRaw) return line;
-  if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF") || line.find('\0') != std::string::npos) {
+  if (HasUtf16ByteOrderMark(line) || line.find('\0') != std::string::npos) {
     return Fail("is UTF-16 or binary: save the input as UTF-8");
   }
-  std::string_view text = line;
   // On any line, because files get concatenated.
-  while (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  std::string_view text = SkipByteOrderMarks(line);
   while (text.ends_with('\r')) text.remove_suffix(1);
   if (text.find('\r') != std::string_view::npos) {
     return Fail("contains a carriage return: save the input with LF or CRLF line ends");

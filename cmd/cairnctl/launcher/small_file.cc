@@ -8,16 +8,13 @@
 #include <system_error>
 
 #include "raft/base/errno_text.h"
+#include "raft/base/files.h"
 
 namespace cairn::ctl {
 
 std::string ReadSmallFile(const std::filesystem::path& path) {
-  std::string text(64 << 10, '\0');
-  std::ifstream file(path);
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  text.resize(text.find_last_not_of("\r\n") + 1);
-  return text;
+  const files::FileHead file = files::ReadHead(path.string(), 64 << 10);
+  return file.error != 0 ? "" : file.bytes.substr(0, file.bytes.find_last_not_of("\r\n") + 1);
 }
 
 absl::Status WriteSmallFile(const std::filesystem::path& path, const std::string& text) {
