@@ -1,7 +1,5 @@
 // cairn-torture failover: measures write unavailability after a leader failure.
 
-#include <fmt/format.h>
-
 #include <CLI/CLI.hpp>
 #include <string>
 

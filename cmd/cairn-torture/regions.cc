@@ -18,6 +18,7 @@
 #include "jepsen/cluster/interrupt.h"
 #include "kv/client/endpoint.h"
 #include "kv/client/proto.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::torture {
@@ -65,7 +66,7 @@ class Region {
   absl::Status Signal(int number) const {
     if (kill(process_, number) == 0) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        fmt::format("cannot signal process {}: {}", process_, std::generic_category().message(errno)));
+        fmt::format("cannot signal process {}: {}", process_, ErrnoText(errno)));
   }
 
  private:

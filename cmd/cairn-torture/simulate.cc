@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <string>
 
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/model/simulated_store.h"

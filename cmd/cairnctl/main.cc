@@ -5,7 +5,6 @@
 #include <openssl/crypto.h>
 
 #include <cstdio>
-#include <cstdlib>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +15,7 @@
 #include "cmd/cairnctl/cli/grpc_log.h"
 #include "cmd/cairnctl/cli/help.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/environment.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -60,11 +60,12 @@ bool TakesValue(const Commands& commands, std::string_view argument) {
   return found;
 }
 
-bool IsCommand(const Commands& commands, std::string_view path) {
+// Null if there is none.
+Command* FindCommand(const Commands& commands, std::string_view path) {
   for (const auto& command : commands) {
-    if (command->usage().path == path) return true;
+    if (command->usage().path == path) return command.get();
   }
-  return false;
+  return nullptr;
 }
 
 bool IsGroup(const Commands& commands, std::string_view path) {
@@ -99,9 +100,9 @@ Invocation SplitInvocation(const Commands& commands, const FlagSet& global, bool
       if (abbreviations && !invocation.unknown) longer = ExpandAbbreviation(commands, longer);
       if (invocation.path.empty() && argument == "help") {
         invocation.help = true;
-      } else if (IsCommand(commands, longer) || IsGroup(commands, longer)) {
+      } else if (FindCommand(commands, longer) != nullptr || IsGroup(commands, longer)) {
         invocation.path = longer;
-        complete = IsCommand(commands, longer) && !IsGroup(commands, longer);  // "check", "check perf"
+        complete = !IsGroup(commands, longer);  // "check", "check perf"
       } else {
         invocation.rest.push_back(argument);
         if (!invocation.unknown.has_value()) invocation.unknown = argument;
@@ -124,22 +125,15 @@ int Print(std::string_view text) { return CommandContext(GlobalOptions()).Out(te
 int Help(const std::string& name, const Commands& commands, const Invocation& invocation) {
   std::string text = ProgramHelp(commands);
   if (!invocation.path.empty()) text = GroupHelp(invocation.path, commands);
-  for (const auto& command : commands) {
-    if (command->usage().path == invocation.path) text = CommandHelp(*command);
-  }
+  if (Command* const command = FindCommand(commands, invocation.path)) text = CommandHelp(*command);
   return Print(absl::StrReplaceAll(text, {{"\tcairnctl ", "\t" + name + " "}}));
-}
-
-std::optional<std::string> Getenv(const std::string& name) {
-  const char* value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no thread has started yet.
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
 int RunCommand(Command& command, const std::vector<std::string>& arguments, GlobalOptions& options,
                FlagSet& flags) {
   const std::string_view path = command.usage().path;
   const absl::Status environment = SetFromEnvironment(
-      flags, options.has_etcd_name() ? EtcdEnvironment(options.program, path, Getenv) : Getenv);
+      flags, options.has_etcd_name() ? EtcdEnvironment(options.program, path, kv::Getenv) : kv::Getenv);
   if (!environment.ok()) return Fail(MessageOf(environment), "It comes from an environment variable.");
   command.AddFlags(flags);
   const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(arguments);
@@ -155,7 +149,7 @@ int RunCommand(Command& command, const std::vector<std::string>& arguments, Glob
 }
 
 int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
-  if (program == kv::ProgramName::kEtcdctl && Getenv("ETCDCTL_API") == "2")
+  if (program == kv::ProgramName::kEtcdctl && kv::Getenv("ETCDCTL_API") == "2")
     return Fail("cairn does not support etcd's v2 API", "Unset ETCDCTL_API, or set it to 3.");
   const std::string name(kv::ClientName(program));
   const Commands commands = AllCommands(program);
@@ -171,10 +165,8 @@ int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
   const std::string asked = invocation.PathWith(invocation.unknown.value_or(""));
   if (options.has_etcd_name() && !WhyUnsupported(asked).empty())
     return Fail(fmt::format("cairn does not support '{} {}'", name, asked), WhyUnsupported(asked));
-  for (const auto& command : commands) {
-    if (command->usage().path == invocation.path)
-      return RunCommand(*command, invocation.rest, options, flags);
-  }
+  if (Command* const command = FindCommand(commands, invocation.path))
+    return RunCommand(*command, invocation.rest, options, flags);
   if (!invocation.unknown.has_value()) return Help(name, commands, invocation);
   return Fail(fmt::format("unknown command \"{}\" for \"{}{}{}\"", *invocation.unknown, name,
                           invocation.path.empty() ? "" : " ", invocation.path),

@@ -2,12 +2,20 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 namespace cairn::kv {
+
+// REQUIRES: no other thread changes the environment.
+inline std::optional<std::string> Getenv(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): see above.
+  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+}
 
 // The variables of this process, for ParseFlags().
 inline std::vector<std::pair<std::string, std::string>> ReadEnvironment() {

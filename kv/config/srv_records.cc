@@ -1,6 +1,5 @@
 #include "kv/config/srv_records.h"
 
-#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <netdb.h>
@@ -10,6 +9,7 @@
 #include <array>
 #include <map>
 
+#include "kv/config/settings_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -20,11 +20,7 @@ constexpr int kSrvPortOffset = 4;
 constexpr int kSrvTargetOffset = 6;
 
 // The root, which means "no such service", is not a host name.
-bool IsHostName(std::string_view name) {
-  return !name.empty() && std::ranges::all_of(name, [](unsigned char c) {
-    return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
-  });
-}
+bool IsHostName(std::string_view name) { return !name.empty() && IsAlphanumericOr(name, "-_."); }
 
 absl::StatusOr<std::vector<std::string>> QuerySrv(const std::string& name) {
   struct __res_state resolver = {};

@@ -1,10 +1,10 @@
 #include "kv/config/tls_settings.h"
 
-#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "kv/config/urls.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -45,8 +45,7 @@ bool IsGiven(const FlagValues& flags, const PortFlags& names, std::string_view f
 
 absl::StatusOr<std::vector<std::string>> NameList(const FlagValues& flags, std::string_view flag) {
   const std::string text = flags.Text(flag, "");
-  std::vector<std::string> names = absl::StrSplit(text, ',', absl::SkipWhitespace());
-  for (std::string& name : names) absl::StripAsciiWhitespace(&name);
+  std::vector<std::string> names = SplitAtCommas(text);
   // An empty list would allow everything.
   if (names.empty() && !text.empty())
     return absl::InvalidArgumentError(fmt::format("--{} lists no name", flag));

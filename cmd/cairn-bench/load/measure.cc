@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <thread>
-#include <utility>
 
 #include "cmd/cairn-bench/kubernetes/control_plane.h"
 #include "cmd/cairn-bench/load/closed_loop.h"

@@ -24,7 +24,7 @@ class Command {
  public:
   virtual ~Command() = default;
   virtual const Usage& usage() const = 0;
-  virtual void AddFlags(FlagSet& flags) = 0;
+  virtual void AddFlags(FlagSet& /*flags*/) {}
   // Returns the exit code. Reports errors through CommandContext::Fail().
   virtual int Run(CommandContext& context, const FlagSet::Parsed& parsed) = 0;
 };

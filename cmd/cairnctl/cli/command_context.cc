@@ -6,10 +6,10 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <system_error>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/srv_records.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -99,8 +99,7 @@ ExitCode CommandContext::Out(std::string_view text) {
     }
   }
   if (error == 0) return kSuccess;
-  return Fail(absl::UnavailableError(
-      fmt::format("cannot write to standard output: {}", std::generic_category().message(error))));
+  return Fail(absl::UnavailableError(fmt::format("cannot write to standard output: {}", ErrnoText(error))));
 }
 
 void CommandContext::Err(std::string_view text) {

@@ -1,3 +1,4 @@
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
@@ -5,7 +6,6 @@
 #include <set>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/rows.h"
 
 namespace cairn::ctl {
 namespace {
@@ -59,11 +59,11 @@ class CompletionTables {
       const std::string name = "--" + flag.name;
       flags_[path].insert(name);
       if (!std::holds_alternative<bool*>(flag.target)) valued_.insert(name);
-      if (!flag.values.empty()) values_[name] = Join(flag.values, " ");
+      if (!flag.values.empty()) values_[name] = absl::StrJoin(flag.values, " ");
       if (flag.short_name == 0) continue;
       const std::string short_name = std::string("-") + flag.short_name;
       if (!std::holds_alternative<bool*>(flag.target)) valued_.insert(short_name);
-      if (!flag.values.empty()) values_[short_name] = Join(flag.values, " ");
+      if (!flag.values.empty()) values_[short_name] = absl::StrJoin(flag.values, " ");
     }
     flags_[path];  // Registers commands without flags too.
   }
@@ -90,9 +90,7 @@ class CompletionTables {
   static constexpr char kGlobal[] = "(global)";
 
  private:
-  static std::string Words(const std::set<std::string>& words) {
-    return Join({words.begin(), words.end()}, " ");
-  }
+  static std::string Words(const std::set<std::string>& words) { return absl::StrJoin(words, " "); }
   // Keys begin with a dot, because the root path is empty and bash rejects an empty subscript.
   static std::string Line(std::string_view table, std::string_view key, std::string_view words) {
     return fmt::format("__cairnctl_{}[\".{}\"]=\"{}\"\n", table, key, words);
@@ -107,7 +105,6 @@ class CompletionTables {
 class CompletionCommand final : public Command {
  public:
   const Usage& usage() const override { return kCompletionUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1 || parsed.arguments[0] != "bash") {

@@ -1,7 +1,5 @@
 #include "cmd/cairnctl/cli/endpoint_set.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <numeric>
 #include <thread>

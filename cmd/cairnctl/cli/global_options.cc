@@ -1,7 +1,7 @@
 #include "cmd/cairnctl/cli/global_options.h"
 
-#include <cctype>
-#include <vector>
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 
 namespace cairn::ctl {
 
@@ -37,20 +37,13 @@ void GlobalOptions::AddTo(FlagSet& flags) {
 }
 
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) {
-  std::vector<std::string> names;
   for (const FlagSet::Flag& flag : flags.flags()) {
-    names.push_back(flag.name);
-  }
-  for (const std::string& name : names) {
-    std::string variable;
-    for (const char c : name) {
-      variable += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-    }
+    const std::string variable = absl::StrReplaceAll(absl::AsciiStrToUpper(flag.name), {{"-", "_"}});
     for (const char* prefix : {"CAIRNCTL_", "ETCDCTL_"}) {
       const std::optional<std::string> value = environment(prefix + variable);
       // As in etcdctl, an empty variable counts as unset.
       if (!value.has_value() || value->empty()) continue;
-      if (absl::Status status = flags.Set(name, *value); !status.ok()) return status;
+      if (absl::Status status = flags.Set(flag.name, *value); !status.ok()) return status;
       break;
     }
   }

@@ -19,7 +19,6 @@ constexpr Usage kVersionUsage = {
 class VersionCommand final : public Command {
  public:
   const Usage& usage() const override { return kVersionUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed&) override {
     if (!context.options().has_etcd_name()) return context.Out(VersionText());

@@ -1,8 +1,6 @@
 #include "cmd/cairnctl/launcher/launcher_command.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/numbers.h>
-#include <absl/strings/str_replace.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -14,6 +12,7 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "kv/config/environment.h"
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -22,11 +21,10 @@ namespace cairn::ctl {
 namespace {
 
 absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
-  const char* state =
-      std::getenv("XDG_STATE_HOME");       // NOLINT(concurrency-mt-unsafe): nothing sets variables.
-  const char* home = std::getenv("HOME");  // NOLINT(concurrency-mt-unsafe): nothing sets variables.
-  if (state != nullptr && *state == '/') return ResolvedPath(fmt::format("{}/cairn", state));
-  if (home != nullptr && *home == '/') return ResolvedPath(fmt::format("{}/.local/state/cairn", home));
+  const std::string state = kv::Getenv("XDG_STATE_HOME").value_or("");
+  const std::string home = kv::Getenv("HOME").value_or("");
+  if (state.starts_with('/')) return ResolvedPath(state + "/cairn");
+  if (home.starts_with('/')) return ResolvedPath(home + "/.local/state/cairn");
   return BadArguments("HOME is not set; give --dir");
 }
 
@@ -38,16 +36,13 @@ constexpr std::array kInheritedSettings = {"_LOG_LEVEL",           "_LOG_FORMAT"
 
 // Any other setting may name the files or addresses of a real member, so local nodes must not inherit it.
 void UnsetMemberSettings() {
-  std::vector<std::string> names;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string_view variable = *entry;
-    const std::string_view name = variable.substr(0, variable.find('='));
+  for (const auto& variable : kv::ReadEnvironment()) {
+    const std::string& name = variable.first;
     if (!name.starts_with("ETCD_") && !name.starts_with("CAIRN_")) continue;
-    const auto matches = [&](const char* part) { return name.find(part) != std::string_view::npos; };
-    if (std::ranges::none_of(kInheritedSettings, matches)) names.emplace_back(name);
+    const auto matches = [&](const char* part) { return name.find(part) != std::string::npos; };
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread has started yet.
+    if (std::ranges::none_of(kInheritedSettings, matches)) unsetenv(name.c_str());
   }
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread has started yet.
-  for (const std::string& name : names) unsetenv(name.c_str());
 }
 
 }  // namespace

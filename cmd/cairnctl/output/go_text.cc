@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/output/go_text.h"
 
+#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -24,33 +25,10 @@ bool IsPrintable(char32_t point) {
 }
 
 void AppendEscaped(std::string& out, char32_t point) {
-  switch (point) {
-    case '\a':
-      out += "\\a";
-      return;
-    case '\b':
-      out += "\\b";
-      return;
-    case '\f':
-      out += "\\f";
-      return;
-    case '\n':
-      out += "\\n";
-      return;
-    case '\r':
-      out += "\\r";
-      return;
-    case '\t':
-      out += "\\t";
-      return;
-    case '\v':
-      out += "\\v";
-      return;
-    default:
-      break;
-  }
   const auto value = static_cast<std::uint32_t>(point);
-  if (value < 0x20 || value == 0x7f) {
+  if (point >= U'\a' && point <= U'\r') {
+    out += {'\\', "abtnvfr"[point - U'\a']};
+  } else if (value < 0x20 || value == 0x7f) {
     out += fmt::format("\\x{:02x}", value);
   } else if (value < 0x10000) {
     out += fmt::format("\\u{:04x}", value);
@@ -85,17 +63,12 @@ std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char by
 }
 
 // Parses exactly `digits` digits at the start of `text`.
-std::optional<std::uint32_t> Digits(std::string_view text, std::size_t digits, std::uint32_t base) {
+std::optional<std::uint32_t> Digits(std::string_view text, std::size_t digits, int base) {
   if (text.size() < digits) return std::nullopt;
   std::uint32_t value = 0;
-  for (const char c : text.substr(0, digits)) {
-    std::uint32_t digit = 99;
-    if (c >= '0' && c <= '9') digit = static_cast<std::uint32_t>(c - '0');
-    if (c >= 'a' && c <= 'f') digit = static_cast<std::uint32_t>(c - 'a' + 10);
-    if (c >= 'A' && c <= 'F') digit = static_cast<std::uint32_t>(c - 'A' + 10);
-    if (digit >= base) return std::nullopt;
-    value = value * base + digit;
-  }
+  const char* const end = text.data() + digits;
+  const auto [stop, error] = std::from_chars(text.data(), end, value, base);
+  if (error != std::errc() || stop != end) return std::nullopt;
   return value;
 }
 
@@ -245,20 +218,6 @@ std::string HexBytes(std::string_view bytes) {
   return out;
 }
 
-std::string Base64(std::string_view bytes) {
-  constexpr char kDigits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    for (std::size_t k = 0; k < 3; ++k) {
-      group = group << 8 | (k < count ? static_cast<unsigned char>(bytes[i + k]) : 0u);
-    }
-    for (std::size_t k = 0; k < 4; ++k) {
-      out += k <= count ? kDigits[group >> (18 - 6 * k) & 0x3f] : '=';
-    }
-  }
-  return out;
-}
+std::string Base64(std::string_view bytes) { return absl::Base64Escape({bytes.data(), bytes.size()}); }
 
 }  // namespace cairn::ctl

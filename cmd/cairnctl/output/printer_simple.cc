@@ -1,3 +1,4 @@
+#include <absl/strings/str_join.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -137,7 +138,8 @@ class SimplePrinter final : public Printer {
 
   static std::string Lines(const Rows& rows) {
     std::string out;
-    for (const std::vector<std::string>& row : rows.rows) out += PrintableName(Join(row, ", ")) + "\n";
+    for (const std::vector<std::string>& row : rows.rows)
+      out += PrintableName(absl::StrJoin(row, ", ")) + "\n";
     return out;
   }
 

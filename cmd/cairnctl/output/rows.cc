@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/output/rows.h"
 
+#include <absl/strings/str_join.h>
 #include <fmt/format.h>
 
 #include <cmath>
@@ -11,11 +12,6 @@ namespace cairn::ctl {
 namespace {
 
 std::string Bool(bool value) { return value ? "true" : "false"; }
-
-std::string JoinAll(const google::protobuf::RepeatedPtrField<std::string>& parts,
-                    std::string_view separator) {
-  return Join({parts.begin(), parts.end()}, separator);
-}
 
 // Quotes the bytes as Go does, but only if they need escaping.
 std::string Cell(const std::string& bytes) {
@@ -67,7 +63,7 @@ std::vector<Column> ColumnsOf(const EndpointStatus& endpoint, bool since_36) {
           {"raft term", std::to_string(status.raftterm())},
           {"raft index", std::to_string(status.raftindex())},
           {"raft applied index", std::to_string(status.raftappliedindex())},
-          {"errors", JoinAll(status.errors(), ", ")},
+          {"errors", absl::StrJoin(status.errors(), ", ")},
           {"downgrade target version", status.downgradeinfo().targetversion(), since_36},
           {"downgrade enabled", Bool(status.downgradeinfo().enabled()), since_36},
           {"cairn version", versions.server, has_versions},
@@ -108,15 +104,6 @@ Rows ShownColumns(const std::vector<Item>& items, Dialect dialect) {
 
 }  // namespace
 
-std::string Join(const std::vector<std::string>& parts, std::string_view separator) {
-  std::string out;
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    if (i > 0) out += separator;
-    out += parts[i];
-  }
-  return out;
-}
-
 Rows KeyValueRows(const google::protobuf::RepeatedPtrField<mvccpb::KeyValue>& kvs) {
   Rows rows{.header = KeyValueHeader(), .rows = {}};
   for (const mvccpb::KeyValue& kv : kvs) rows.rows.push_back(KeyValueRow(kv));
@@ -145,7 +132,7 @@ Rows LeaseTimeRows(const LeaseTime& time) {
     std::vector<std::string> keys;
     for (const std::string& key : left.keys()) keys.push_back(Cell(key));
     rows.header.emplace_back("keys");
-    rows.rows.front().push_back(Join(keys, " "));
+    rows.rows.front().push_back(absl::StrJoin(keys, " "));
   }
   return rows;
 }
@@ -176,8 +163,8 @@ Rows MemberRows(const pb::MemberListResponse& response) {
   Rows rows{.header = {"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, .rows = {}};
   for (const pb::Member& member : response.members()) {
     rows.rows.push_back({fmt::format("{:x}", member.id()), member.name().empty() ? "unstarted" : "started",
-                         member.name(), JoinAll(member.peerurls(), ","), JoinAll(member.clienturls(), ","),
-                         Bool(member.islearner())});
+                         member.name(), absl::StrJoin(member.peerurls(), ","),
+                         absl::StrJoin(member.clienturls(), ","), Bool(member.islearner())});
   }
   return rows;
 }

@@ -26,6 +26,4 @@ Rows SnapshotRows(const SnapshotStatus& snapshot, Dialect dialect);
 // Extracts the member list from a membership response. REQUIRES: it has the fields `header` and `members`.
 pb::MemberListResponse MembersOf(const google::protobuf::Message& response);
 
-std::string Join(const std::vector<std::string>& parts, std::string_view separator);
-
 }  // namespace cairn::ctl

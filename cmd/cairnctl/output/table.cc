@@ -1,6 +1,8 @@
 #include "cmd/cairnctl/output/table.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 
 #include <algorithm>
 #include <limits>
@@ -35,12 +37,7 @@ std::string Centred(const std::string& text, std::size_t width) {
 }  // namespace
 
 std::vector<std::string> BreakLines(std::string_view text, std::size_t width) {
-  std::vector<std::string> words;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find(' '), text.size());
-    if (end > 0) words.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  const std::vector<std::string> words = absl::StrSplit(std::string(text), ' ', absl::SkipEmpty());
   if (words.empty()) return {""};
   for (const std::string& word : words) width = std::max(width, Width(word));
   // Minimum-raggedness wrapping: cost[i] is the least sum of squared slack for the words from i on. The last
@@ -64,9 +61,8 @@ std::vector<std::string> BreakLines(std::string_view text, std::size_t width) {
   }
   std::vector<std::string> lines;
   for (std::size_t i = 0; i < count; i = next[i]) {
-    lines.push_back(Join({words.begin() + static_cast<std::ptrdiff_t>(i),
-                          words.begin() + static_cast<std::ptrdiff_t>(next[i])},
-                         " "));
+    lines.push_back(absl::StrJoin(words.begin() + static_cast<std::ptrdiff_t>(i),
+                                  words.begin() + static_cast<std::ptrdiff_t>(next[i]), " "));
   }
   return lines;
 }

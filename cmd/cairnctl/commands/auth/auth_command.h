@@ -22,7 +22,6 @@ class AuthCommand : public Command {
   AuthCommand(const Usage& usage, const Arity& arity) : usage_(usage), arity_(arity) {}
 
   const Usage& usage() const final { return usage_; }
-  void AddFlags(FlagSet& /*flags*/) override {}
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
     const Arguments& arguments = parsed.arguments;
     if (arguments.size() < arity_.min || arguments.size() > arity_.max)

@@ -20,7 +20,6 @@ constexpr Usage kAlarmDisarmUsage = {
 class AlarmDisarmCommand final : public Command {
  public:
   const Usage& usage() const override { return kAlarmDisarmUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty()) {

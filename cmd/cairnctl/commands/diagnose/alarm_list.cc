@@ -14,7 +14,6 @@ constexpr Usage kAlarmListUsage = {
 class AlarmListCommand final : public Command {
  public:
   const Usage& usage() const override { return kAlarmListUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty()) {

@@ -1,7 +1,5 @@
 #include <fmt/format.h>
 
-#include <optional>
-
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "raft/base/status.h"

@@ -3,12 +3,12 @@
 #include <cerrno>
 #include <cstdio>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/put_file.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "raft/base/errno_text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -37,8 +37,7 @@ absl::StatusOr<std::string> ReadAll(std::FILE* file) {
   char buffer[64 << 10];
   while (const std::size_t count = std::fread(buffer, 1, sizeof(buffer), file)) text.append(buffer, count);
   if (std::ferror(file) != 0) {
-    return BadArguments(
-        fmt::format("cannot read the value from standard input: {}", std::generic_category().message(errno)));
+    return BadArguments(fmt::format("cannot read the value from standard input: {}", ErrnoText(errno)));
   }
   return text;
 }

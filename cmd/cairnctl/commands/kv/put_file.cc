@@ -5,11 +5,11 @@
 
 #include <cerrno>
 #include <deque>
-#include <system_error>
 #include <utility>
 
 #include "cmd/cairnctl/commands/kv/put_line.h"
 #include "kv/client/pipeline.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -32,7 +32,7 @@ struct Progress {
 };
 
 absl::Status InputError(std::string_view what) {
-  return BadArguments(fmt::format("cannot {}: {}", what, std::generic_category().message(errno)));
+  return BadArguments(fmt::format("cannot {}: {}", what, ErrnoText(errno)));
 }
 
 absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,

@@ -92,17 +92,13 @@ absl::StatusOr<pb::RangeRequest> GetFlags::Request(const std::vector<std::string
   if (keys_only && count_only) {
     return BadArguments("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
   }
-  if (absl::Status status = CheckConsistency(consistency); !status.ok()) return status;
+  CAIRN_RETURN_IF_ERROR(CheckConsistency(consistency));
   if (arguments.size() > 1 && (prefix || from_key)) return BadArguments(kTooManyArguments);
   if (arguments.size() > 2) return BadArguments(fmt::format("unexpected argument {}", Quoted(arguments[2])));
-  const absl::StatusOr<pb::RangeRequest::SortOrder> sort_order = SortOrder(order);
-  if (!sort_order.ok()) return sort_order.status();
-  const absl::StatusOr<pb::RangeRequest::SortTarget> sort_target = SortTarget(sort_by);
-  if (!sort_target.ok()) return sort_target.status();
-  if (absl::Status status = CheckBounds("create", min_create_revision, max_create_revision); !status.ok())
-    return status;
-  if (absl::Status status = CheckBounds("mod", min_mod_revision, max_mod_revision); !status.ok())
-    return status;
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeRequest::SortOrder sort_order, SortOrder(order));
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeRequest::SortTarget sort_target, SortTarget(sort_by));
+  CAIRN_RETURN_IF_ERROR(CheckBounds("create", min_create_revision, max_create_revision));
+  CAIRN_RETURN_IF_ERROR(CheckBounds("mod", min_mod_revision, max_mod_revision));
 
   KeySpan span{.key = arguments[0], .end = arguments.size() > 1 ? arguments[1] : ""};
   if (prefix) span = PrefixSpan(arguments[0]);
@@ -116,8 +112,8 @@ absl::StatusOr<pb::RangeRequest> GetFlags::Request(const std::vector<std::string
   request.set_max_create_revision(Bound(max_create_revision));
   request.set_min_mod_revision(Bound(min_mod_revision));
   request.set_max_mod_revision(Bound(max_mod_revision));
-  request.set_sort_order(*sort_order);
-  request.set_sort_target(*sort_target);
+  request.set_sort_order(sort_order);
+  request.set_sort_target(sort_target);
   request.set_serializable(consistency == "s");
   request.set_keys_only(keys_only);
   request.set_count_only(count_only);
@@ -141,12 +137,11 @@ absl::StatusOr<pb::PutRequest> PutFlags::Request(const std::vector<std::string>&
     return BadArguments(
         fmt::format("unexpected argument {}: a value with spaces needs quotes", Quoted(arguments[2])));
   }
-  const absl::StatusOr<std::int64_t> lease_id = LeaseId(lease);
-  if (!lease_id.ok()) return lease_id.status();
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease_id, LeaseId(lease));
   pb::PutRequest request;
   request.set_key(arguments[0]);
   if (arguments.size() > 1) request.set_value(arguments[1]);
-  request.set_lease(*lease_id);
+  request.set_lease(lease_id);
   request.set_prev_kv(prev_kv);
   request.set_ignore_value(ignore_value);
   request.set_ignore_lease(ignore_lease);
@@ -182,7 +177,7 @@ void MemberListFlags::AddTo(FlagSet& flags) {
 }
 
 absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {
-  if (absl::Status status = CheckConsistency(consistency); !status.ok()) return status;
+  CAIRN_RETURN_IF_ERROR(CheckConsistency(consistency));
   pb::MemberListRequest request;
   request.set_linearizable(consistency == "l");
   return request;

@@ -7,17 +7,13 @@
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/settings_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
 
 bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-
-std::string_view Trimmed(std::string_view text) {
-  while (!text.empty() && IsSpace(text.front())) text.remove_prefix(1);
-  while (!text.empty() && IsSpace(text.back())) text.remove_suffix(1);
-  return text;
-}
 
 // Takes a quoted string off the front of `text`.
 bool TakeQuoted(std::string_view& text, std::string& value) {
@@ -52,7 +48,7 @@ ComparisonParts Split(std::string_view text) {
   parts.op = text.substr(0, end);
   text.remove_prefix(end);
   if (!TakeSpaces(text)) return parts;
-  parts.complete = TakeQuoted(text, parts.value) && Trimmed(text).empty();
+  parts.complete = TakeQuoted(text, parts.value) && kv::TrimSpace(text).empty();
   return parts;
 }
 
@@ -110,15 +106,17 @@ absl::StatusOr<std::vector<std::string>> ParseFlags(Flags& flags, const std::vec
   return std::move(parsed->arguments);
 }
 
-// Reads up to the next empty line.
-absl::Status ReadPart(const LineSource& lines, const std::function<absl::Status(std::string_view)>& on_line) {
+// Parses each line into `items`, up to the next empty line.
+template <typename Item>
+absl::Status ReadPart(const LineSource& lines, absl::StatusOr<Item> (*parse)(std::string_view),
+                      google::protobuf::RepeatedPtrField<Item>& items) {
   while (true) {
     const std::optional<std::string> line = lines();
     // A truncated transaction must not run.
     if (!line.has_value()) return BadInput("EOF");
-    const std::string_view text = Trimmed(*line);
+    const std::string_view text = kv::TrimSpace(*line);
     if (text.empty()) return absl::OkStatus();
-    if (absl::Status status = on_line(text); !status.ok()) return status;
+    CAIRN_ASSIGN_OR_RETURN(*items.Add(), parse(text));
   }
 }
 
@@ -177,35 +175,24 @@ absl::StatusOr<pb::Compare> ParseComparison(std::string_view line) {
 }
 
 absl::StatusOr<pb::RequestOp> ParseRequest(std::string_view line) {
-  const absl::StatusOr<std::vector<std::string>> words = SplitArguments(line);
-  if (!words.ok()) return words.status();
-  if (words->size() < 2) return BadInput(fmt::format("invalid txn compare request: {}", line));
-  const std::string& name = words->front();
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> words, SplitArguments(line));
+  if (words.size() < 2) return BadInput(fmt::format("invalid txn compare request: {}", line));
+  const std::string& name = words.front();
   pb::RequestOp op;
   if (name == "get") {
     GetFlags flags;
-    const auto arguments = ParseFlags(flags, *words, line);
-    if (!arguments.ok()) return arguments.status();
-    absl::StatusOr<pb::RangeRequest> request = flags.Request(*arguments);
-    if (!request.ok()) return request.status();
-    *op.mutable_request_range() = *std::move(request);
+    CAIRN_ASSIGN_OR_RETURN(const auto arguments, ParseFlags(flags, words, line));
+    CAIRN_ASSIGN_OR_RETURN(*op.mutable_request_range(), flags.Request(arguments));
   } else if (name == "put") {
     PutFlags flags;
-    const auto arguments = ParseFlags(flags, *words, line);
-    if (!arguments.ok()) return arguments.status();
+    CAIRN_ASSIGN_OR_RETURN(const auto arguments, ParseFlags(flags, words, line));
     // Standard input holds the transaction, so it cannot supply a value.
-    if (flags.WantsInput(*arguments))
-      return BadInput(fmt::format("invalid txn request: {} (no value)", line));
-    absl::StatusOr<pb::PutRequest> request = flags.Request(*arguments);
-    if (!request.ok()) return request.status();
-    *op.mutable_request_put() = *std::move(request);
+    if (flags.WantsInput(arguments)) return BadInput(fmt::format("invalid txn request: {} (no value)", line));
+    CAIRN_ASSIGN_OR_RETURN(*op.mutable_request_put(), flags.Request(arguments));
   } else if (name == "del") {
     DelFlags flags;
-    const auto arguments = ParseFlags(flags, *words, line);
-    if (!arguments.ok()) return arguments.status();
-    absl::StatusOr<pb::DeleteRangeRequest> request = flags.Request(*arguments);
-    if (!request.ok()) return request.status();
-    *op.mutable_request_delete_range() = *std::move(request);
+    CAIRN_ASSIGN_OR_RETURN(const auto arguments, ParseFlags(flags, words, line));
+    CAIRN_ASSIGN_OR_RETURN(*op.mutable_request_delete_range(), flags.Request(arguments));
   } else {
     return BadInput(fmt::format("invalid txn request: {}", line));
   }
@@ -216,26 +203,11 @@ absl::StatusOr<pb::TxnRequest> ReadTxn(const LineSource& lines,
                                        const std::function<void(std::string_view title)>& on_part) {
   pb::TxnRequest request;
   on_part("compares:");
-  absl::Status status = ReadPart(lines, [&](std::string_view line) {
-    absl::StatusOr<pb::Compare> compare = ParseComparison(line);
-    if (!compare.ok()) return compare.status();
-    *request.add_compare() = *std::move(compare);
-    return absl::OkStatus();
-  });
-  if (!status.ok()) return status;
-
-  const auto read_requests = [&](google::protobuf::RepeatedPtrField<pb::RequestOp>& ops) {
-    return ReadPart(lines, [&](std::string_view line) {
-      absl::StatusOr<pb::RequestOp> op = ParseRequest(line);
-      if (!op.ok()) return op.status();
-      *ops.Add() = *std::move(op);
-      return absl::OkStatus();
-    });
-  };
+  CAIRN_RETURN_IF_ERROR(ReadPart(lines, ParseComparison, *request.mutable_compare()));
   on_part("success requests (get, put, del):");
-  if (status = read_requests(*request.mutable_success()); !status.ok()) return status;
+  CAIRN_RETURN_IF_ERROR(ReadPart(lines, ParseRequest, *request.mutable_success()));
   on_part("failure requests (get, put, del):");
-  if (status = read_requests(*request.mutable_failure()); !status.ok()) return status;
+  CAIRN_RETURN_IF_ERROR(ReadPart(lines, ParseRequest, *request.mutable_failure()));
   return request;
 }
 

@@ -10,6 +10,7 @@
 #include "cmd/cairnctl/commands/kv/exec_hook.h"
 #include "cmd/cairnctl/commands/kv/txn_grammar.h"
 #include "cmd/cairnctl/commands/kv/watch_arguments.h"
+#include "kv/config/environment.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -34,12 +35,6 @@ constexpr Usage kWatchUsage = {
         "cairnctl watch greeting --rev 7              from revision 7 on\n"
         "cairnctl watch greeting -- sh -c 'echo $ETCD_WATCH_KEY changed'",
 };
-
-std::optional<std::string> Getenv(const std::string& name) {
-  const char* value =
-      std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): read before any thread starts.
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
 
 // The value is arbitrary: a watch keeps waiting after a timeout.
 constexpr std::chrono::hours kWatchPollTimeout{1};
@@ -171,7 +166,7 @@ class WatchCommand final : public Command {
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    absl::StatusOr<WatchEnvironment> environment = ReadWatchEnvironment(Getenv);
+    absl::StatusOr<WatchEnvironment> environment = ReadWatchEnvironment(kv::Getenv);
     if (!environment.ok()) return context.Fail(environment.status());
     if (interactive_) {
       context.ReserveStdin();

@@ -1,9 +1,9 @@
 #include "cmd/cairnctl/commands/lease/lease_arguments.h"
 
-#include <absl/strings/cord.h>
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/commands/lease/held_key.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
@@ -18,10 +18,7 @@ absl::StatusOr<std::int64_t> LeaseArgument(const std::vector<std::string>& argum
 }
 
 absl::Status FailedTo(std::string_view what, const absl::Status& why) {
-  absl::Status status(why.code(), fmt::format("failed to {} ({})", what, MessageOf(why)));
-  why.ForEachPayload(
-      [&](absl::string_view url, const absl::Cord& payload) { status.SetPayload(url, payload); });
-  return status;
+  return WithMessage(why, fmt::format("failed to {} ({})", what, MessageOf(why)));
 }
 
 }  // namespace cairn::ctl

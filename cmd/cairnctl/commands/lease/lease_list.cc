@@ -14,7 +14,6 @@ constexpr Usage kLeaseListUsage = {
 class LeaseListCommand final : public Command {
  public:
   const Usage& usage() const override { return kLeaseListUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed&) override {
     if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);

@@ -17,7 +17,6 @@ constexpr Usage kLeaseRevokeUsage = {
 class LeaseRevokeCommand final : public Command {
  public:
   const Usage& usage() const override { return kLeaseRevokeUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::int64_t> lease =

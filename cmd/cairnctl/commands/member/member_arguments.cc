@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -47,13 +48,8 @@ absl::StatusOr<std::uint64_t> ResolveMember(CommandContext& context, const std::
 
 absl::StatusOr<std::vector<std::string>> PeerUrls(std::string_view list) {
   if (list.empty()) return BadArguments("member peer urls not provided");
-  std::vector<std::string> urls;
-  while (true) {
-    const std::size_t comma = list.find(',');
-    urls.emplace_back(list.substr(0, comma));
-    if (comma == std::string_view::npos) return urls;
-    list.remove_prefix(comma + 1);
-  }
+  std::vector<std::string> urls = absl::StrSplit(std::string(list), ',');
+  return urls;
 }
 
 absl::Status CheckPeerUrls(const std::vector<std::string>& urls) {

@@ -21,7 +21,6 @@ class MemberIdCommand final : public Command {
       : usage_(usage), method_(method), outcome_(outcome) {}
 
   const Usage& usage() const override { return usage_; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);

@@ -1,7 +1,5 @@
 #include <fmt/format.h>
 
-#include <string>
-
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
@@ -22,7 +20,6 @@ constexpr Usage kMoveLeaderUsage = {
 class MoveLeaderCommand final : public Command {
  public:
   const Usage& usage() const override { return kMoveLeaderUsage; }
-  void AddFlags(FlagSet&) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1)

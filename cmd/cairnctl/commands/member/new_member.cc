@@ -1,14 +1,13 @@
 #include "cmd/cairnctl/commands/member/new_member.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <functional>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/settings_text.h"
 #include "kv/model/text.h"
 
 namespace cairn::ctl {
@@ -73,9 +72,7 @@ std::string StartCommandOf(const NewMember& member, const MemberViews& members,
 }
 
 bool IsPlainName(std::string_view name) {
-  return !name.empty() && name.front() != '-' && std::all_of(name.begin(), name.end(), [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '-' || c == '_';
-  });
+  return !name.empty() && name.front() != '-' && kv::IsAlphanumericOr(name, ".-_");
 }
 
 }  // namespace cairn::ctl

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/destination.h"

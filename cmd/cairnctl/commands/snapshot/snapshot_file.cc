@@ -4,7 +4,6 @@
 
 #include <filesystem>
 #include <system_error>
-#include <utility>
 
 #include "raft/base/files.h"
 #include "raft/base/status.h"

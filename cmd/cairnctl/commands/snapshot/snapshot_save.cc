@@ -39,7 +39,6 @@ constexpr std::chrono::milliseconds kSnapshotScanTimeout{600'000};
 class SnapshotSaveCommand final : public Command {
  public:
   const Usage& usage() const override { return kSnapshotSaveUsage; }
-  void AddFlags(FlagSet& /*flags*/) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {

@@ -74,7 +74,6 @@ absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::strin
 class SnapshotStatusCommand final : public Command {
  public:
   const Usage& usage() const override { return kSnapshotStatusUsage; }
-  void AddFlags(FlagSet& /*flags*/) override {}
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {
