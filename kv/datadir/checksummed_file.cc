@@ -6,7 +6,6 @@
 #include <charconv>
 #include <memory>
 #include <system_error>
-#include <utility>
 
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"

@@ -8,7 +8,6 @@
 #include "kv/datadir/checksummed_file.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/sabotage.h"
-#include "raft/base/status.h"
 
 namespace cairn::kv {
 namespace {

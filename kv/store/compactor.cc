@@ -1,7 +1,5 @@
 #include "kv/store/compactor.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <string>

@@ -13,9 +13,7 @@
 
 #include "kv/lease/lease_table.h"
 #include "kv/lease/session_table.h"
-#include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
-#include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/types.h"

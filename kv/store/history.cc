@@ -1,7 +1,5 @@
 #include "kv/store/history.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <optional>

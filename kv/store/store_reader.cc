@@ -13,7 +13,6 @@
 #include "kv/store/range/range_query.h"
 #include "kv/store/stamps/read_stamps.h"
 #include "kv/store/view.h"
-#include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -5,7 +5,6 @@
 #include <absl/synchronization/mutex.h>
 
 #include <chrono>
-#include <cstddef>
 #include <deque>
 #include <memory>
 #include <thread>

@@ -10,7 +10,6 @@
 #include "kv/store/reader.h"
 #include "kv/watch/event_ring.h"
 #include "kv/watch/watch_response_builder.h"
-#include "kv/watch/watcher.h"
 
 namespace cairn::kv {
 

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "raft/base/assert.h"
 
 namespace cairn::kv {
 namespace {

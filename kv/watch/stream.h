@@ -10,7 +10,6 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <string_view>
 
 #include "etcd/rpc.pb.h"
 #include "kv/watch/catch_up.h"

@@ -8,7 +8,6 @@
 #include "kv/model/command.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/sabotage.h"
-#include "raft/base/status.h"
 #include "raft/log/format.h"
 #include "raft/transport/wire_convert.h"
 

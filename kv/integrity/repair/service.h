@@ -3,7 +3,6 @@
 #include <absl/functional/any_invocable.h>
 
 #include <functional>
-#include <memory>
 #include <optional>
 
 #include "kv/apply/database.h"

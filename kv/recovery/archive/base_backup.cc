@@ -1,7 +1,5 @@
 #include "kv/recovery/archive/base_backup.h"
 
-#include <fmt/format.h>
-
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 

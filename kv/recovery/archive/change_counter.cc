@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "kv/model/key_value.h"
-
 namespace cairn::kv::recovery::archive {
 
 bool ChangeCounter::IsNew(const pb::Record& record) const {

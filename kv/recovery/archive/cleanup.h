@@ -1,7 +1,5 @@
 #pragma once
 
-#include <absl/status/statusor.h>
-
 #include "kv/recovery/archive/inventory.h"
 #include "kv/recovery/archive/recent_segments.h"
 

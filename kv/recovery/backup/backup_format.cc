@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "cairn/backup.pb.h"
 #include "raft/base/assert.h"

@@ -13,7 +13,6 @@
 #include "kv/store/generation.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/schema.h"
-#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::recovery {

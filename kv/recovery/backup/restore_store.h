@@ -10,7 +10,6 @@
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/recovery/backup/backup_reader.h"
-#include "raft/core/entry.h"
 
 namespace cairn::kv {
 class Generation;

@@ -12,7 +12,6 @@
 #include <optional>
 #include <string>
 #include <system_error>
-#include <utility>
 
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/member_folder.h"

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
 #include "kv/api/backend/options.h"
 #include "kv/api/port/http/http_server.h"

@@ -1,7 +1,6 @@
 #include "kv/store/count/count_keys.h"
 
 #include <numeric>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "kv/store/rocksdb/rocks_kv.h"
-#include "raft/base/assert.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 

@@ -2,8 +2,6 @@
 
 #include <absl/status/statusor.h>
 
-#include <atomic>
-#include <cstddef>
 #include <functional>
 #include <memory>
 

@@ -3,7 +3,6 @@
 #include <absl/status/status.h>
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 
 #include "kv/model/message_writer.h"

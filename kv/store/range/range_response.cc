@@ -1,7 +1,5 @@
 #include "kv/store/range/range_response.h"
 
-#include <fmt/format.h>
-
 #include <optional>
 #include <string>
 #include <utility>

@@ -8,7 +8,6 @@
 
 #include <cerrno>
 #include <cstdlib>
-#include <system_error>
 #include <tuple>
 
 #include "raft/base/errno_text.h"

@@ -4,7 +4,6 @@
 #include <cstring>
 #include <utility>
 
-#include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 

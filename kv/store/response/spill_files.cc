@@ -9,7 +9,6 @@
 
 #include <cerrno>
 #include <map>
-#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
 #include "kv/store/stamps/read_stamps.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/status.h"

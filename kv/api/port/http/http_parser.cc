@@ -4,7 +4,6 @@
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <string_view>
-#include <utility>
 
 namespace cairn::kv::api {
 namespace {

@@ -3,7 +3,6 @@
 #include <absl/strings/numbers.h>
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 

@@ -10,7 +10,6 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
 
 #include "kv/api/port/net/first_bytes.h"
 #include "kv/api/port/net/unix_listener.h"

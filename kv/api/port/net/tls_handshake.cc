@@ -1,11 +1,9 @@
 #include "kv/api/port/net/tls_handshake.h"
 
-#include <fmt/format.h>
 #include <openssl/err.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <array>
 
 #include "kv/api/port/net/remote_address.h"
