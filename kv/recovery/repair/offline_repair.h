@@ -28,7 +28,7 @@ struct RepairEnvironment {
 using OpenRepairEnvironment = std::function<absl::StatusOr<RepairEnvironment>()>;
 
 // Repairs the data directory of a stopped member. On OK, start the member; an error names the operator's next
-// step. Blocks, indefinitely without a majority. The process may be killed at any point.
+// step. May block indefinitely for a majority. The process may be killed at any point.
 absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
                            Damage damage, IfRepairFails if_fails, RepairHistory& history);
 

@@ -6,8 +6,8 @@
 
 namespace cairn::kv::api {
 
-// Common to the connections of one HttpServer; outlives them. Internal to kv/api/port/http. Only its thread
-// uses `table`.
+// Common to the connections of one HttpServer; outlives them. Only the server's thread uses `table`.
+// Internal to kv/api/port/http.
 struct HttpShared {
   const HttpServerOptions options;
   const HttpHandler handler;

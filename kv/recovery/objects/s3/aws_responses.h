@@ -7,9 +7,8 @@
 #include "kv/recovery/objects/s3/aws_signature.h"
 #include "kv/recovery/objects/s3/http_client.h"
 
-// The documents of S3, STS and the container agents.
+// The documents of S3, STS and the container agents. Pure functions.
 
-// Pure functions.
 namespace cairn::kv::recovery::s3 {
 
 struct AwsError {
