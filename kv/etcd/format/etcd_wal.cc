@@ -4,25 +4,24 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
+#include <climits>
 
+#include "etcd/rpc.pb.h"
 #include "kv/model/wire.h"
 #include "kv/store/crc32c.h"
 #include "raft/base/byte_order.h"
-#include "raft/base/status.h"
 
 namespace cairn::kv::etcd {
 namespace {
 
-enum RequestField : std::uint8_t { kV2Request = 2, kCompaction = 7, kLeaseGrant = 8, kLeaseRevoke = 9 };
-
-// Fields of InternalRaftRequest that change nothing that is imported.
-constexpr auto kHarmlessFields = std::to_array<std::uint32_t>({
-    1, 100,                              // ID and header.
-    3, 10, 11,                           // Range, alarm and lease checkpoint.
+// The fields of InternalRaftRequest that change nothing that cairn keeps.
+constexpr auto kFieldsWithoutEffect = std::to_array<std::uint32_t>({
+    1, 3,                                // ID and range.
     1012, 1013, 1102, 1106, 1107, 1202,  // Login, and reads of users and roles.
-    1300, 1301, 1302, 9900               // Cluster version, member attributes and downgrade.
+    1300, 1302, 9900                     // Cluster version and downgrade.
 });
+constexpr std::array kFieldsNotImported = {walpb::NO_EFFECT, walpb::REQUEST_HEADER, walpb::ALARM,
+                                           walpb::LEASE_CHECKPOINT, walpb::MEMBER_ATTRIBUTES};
 constexpr std::size_t kTailMax = 1 << 20;
 
 // etcd's rule: segments are preallocated, so an interrupted write leaves a sector of zeroes.
@@ -41,20 +40,58 @@ absl::Status Unapplied(std::uint64_t index) {
       fmt::format("its database may lack entry {} of its write-ahead log", index));
 }
 
+walpb::RequestField CurrentField(const wire::Reader& request) {
+  if (std::ranges::count(kFieldsWithoutEffect, request.field()) != 0) return walpb::NO_EFFECT;
+  return static_cast<walpb::RequestField>(request.field());
+}
+
+template <class Message>
+absl::StatusOr<std::int64_t> ParseArgument(std::string_view body, std::int64_t (Message::*field)() const) {
+  CAIRN_ASSIGN_OR_RETURN(const Message message, ParseLogged<Message>(body));
+  return (message.*field)();
+}
+
+absl::StatusOr<std::int64_t> ArgumentOf(walpb::RequestField kind, std::string_view body) {
+  if (kind == walpb::COMPACT) return ParseArgument(body, &etcdserverpb::CompactionRequest::revision);
+  if (kind == walpb::LEASE_GRANT) return ParseArgument(body, &etcdserverpb::LeaseGrantRequest::id);
+  if (kind == walpb::LEASE_REVOKE) return ParseArgument(body, &etcdserverpb::LeaseRevokeRequest::id);
+  return std::int64_t{0};
+}
+
 }  // namespace
 
-LowFields::LowFields(std::string_view message) {
-  wire::Reader reader(message);
-  while (reader.Next()) {
-    if (reader.field() >= numbers.size()) continue;
-    if (reader.type() == wire::Type::kBytes) bytes[reader.field()] = reader.bytes();
-    if (reader.type() == wire::Type::kVarint) numbers[reader.field()] = reader.varint();
+absl::Status ParseLogged(std::string_view bytes, google::protobuf::MessageLite& message) {
+  wire::Reader fields(bytes);
+  while (fields.Next()) continue;
+  // Unlike protobuf, the reader rejects groups. etcd writes none, but it logs a client's unknown fields.
+  const bool parsed = (fields.ok() || message.GetTypeName().starts_with("etcdserverpb.")) &&
+                      bytes.size() <= INT_MAX &&
+                      message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  return parsed ? absl::OkStatus() : absl::DataLossError("the request is malformed");
+}
+
+absl::StatusOr<EtcdRequest> EtcdRequest::Decode(std::string_view entry) {
+  EtcdRequest request;
+  wire::Reader reader(entry);
+  while (request.kind != walpb::V2 && reader.Next()) {
+    if (const walpb::RequestField field = CurrentField(reader); field == walpb::REQUEST_HEADER) {
+      CAIRN_ASSIGN_OR_RETURN(const auto header, ParseLogged<walpb::RequestHeader>(reader.bytes()));
+      request.user = header.user();
+      request.auth_revision = header.auth_revision();
+    } else if (field != walpb::NO_EFFECT) {
+      request.kind = field;
+      request.body = reader.bytes();
+    }
   }
-  ok = reader.ok();
+  if (!reader.ok()) return absl::DataLossError("the request is malformed");
+  // A v2 request is usually the whole entry. Its second field is then the method, not a message.
+  if (request.kind == walpb::V2 && !request.body.starts_with('\x08')) request.body = entry;
+  return request;
 }
 
 absl::Status WalReader::Read(recovery::BackupBytesInput& segment, TornEnd torn_end, Visit visit) {
   std::string bytes;
+  walpb::Record record;
   for (std::uint64_t offset = 0; offset < segment.size();) {
     CAIRN_RETURN_IF_ERROR(segment.Read(offset, 8, bytes));
     const std::uint64_t frame = FromLittleEndian(bytes);
@@ -66,82 +103,77 @@ absl::Status WalReader::Read(recovery::BackupBytesInput& segment, TornEnd torn_e
       return Corruption(segment.name(), offset, "a record is truncated");
     }
     CAIRN_RETURN_IF_ERROR(segment.Read(offset + 8, length, bytes));
-    const LowFields fields(bytes);
-    if (!Verify(fields)) {
+    if (!ParseLogged(bytes, record).ok() || !Verify(record)) {
       if (torn_end == TornEnd::kIgnore && HasUnwrittenSector(bytes, offset + 8)) break;
       return Corruption(segment.name(), offset, "a record is torn or damaged");
     }
+    if (record.type() < kMetadataRecord || record.type() > kSnapshotRecord)
+      return Corruption(segment.name(), offset + 8, "a record is malformed");
     CAIRN_RETURN_IF_ERROR(
-        visit({.type = fields.numbers[1], .data = fields.bytes[3], .offset = offset + 8, .length = length}));
+        visit({.type = record.type(), .data = record.data(), .offset = offset + 8, .length = length}));
     offset += 8 + length + padding;
   }
   return absl::OkStatus();
 }
 
 // The checksum runs through all segments, so a missing one is noticed too.
-bool WalReader::Verify(const LowFields& record) {
-  const auto crc = static_cast<std::uint32_t>(record.numbers[2]);
-  if (record.numbers[1] == kCrcRecord && !crc_) crc_ = crc;
-  if (!record.ok || !crc_ || ExtendCrc32c(*crc_, record.bytes[3]) != crc) return false;
-  crc_ = crc;
+bool WalReader::Verify(const walpb::Record& record) {
+  if (record.type() == kCrcRecord && !crc_) crc_ = record.crc();
+  if (!crc_ || ExtendCrc32c(*crc_, record.data()) != record.crc()) return false;
+  crc_ = record.crc();
   return true;
 }
 
 absl::Status WalCheck::Read(recovery::BackupBytesInput& segment) {
   return reader_.Read(segment, WalReader::TornEnd::kReject, [&](const WalReader::Record& record) {
-    if (!ParseRecord(record.type, record.data))
-      return Corruption(segment.name(), record.offset, "a record is malformed");
+    if (!AddRecord(record).ok()) return Corruption(segment.name(), record.offset, "a record is malformed");
     return tail_.size() > kTailMax ? Unapplied(tail_.front().index) : absl::OkStatus();
   });
 }
 
-bool WalCheck::ParseRecord(std::uint64_t type, std::string_view data) {
-  switch (type) {
-    case kMetadataRecord:
-      member_ = LowFields(data).numbers[1];
-      return true;
-    case kEntryRecord:
-      return ParseEntry(data);
-    case kSnapshotRecord:
-      snapshot_index_ = std::max(snapshot_index_, LowFields(data).numbers[1]);
-      return true;
-    case kStateRecord:
-      commit_index_ = LowFields(data).numbers[3];
-      return true;
-    default:
-      return type == kCrcRecord;
+absl::Status WalCheck::AddRecord(const WalReader::Record& record) {
+  if (record.type == kEntryRecord) return AddEntry(record.data);
+  if (record.type == kMetadataRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto metadata, ParseLogged<walpb::Metadata>(record.data));
+    member_ = metadata.member();
+  } else if (record.type == kSnapshotRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto snapshot, ParseLogged<walpb::Snapshot>(record.data));
+    snapshot_index_ = std::max(snapshot_index_, snapshot.index());
+  } else if (record.type == kStateRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto state, ParseLogged<walpb::HardState>(record.data));
+    commit_index_ = state.commit();
   }
+  return absl::OkStatus();
 }
 
-bool WalCheck::ParseEntry(std::string_view entry) {
-  const LowFields fields(entry);
-  if (!fields.ok) return false;
-  if (fields.numbers[3] > last_index_ + 1) from_first_entry_ = false;
-  last_index_ = fields.numbers[3];
+absl::Status WalCheck::AddEntry(std::string_view bytes) {
+  CAIRN_ASSIGN_OR_RETURN(const auto entry, ParseLogged<walpb::Entry>(bytes));
+  if (entry.index() > last_index_ + 1) from_first_entry_ = false;
+  last_index_ = entry.index();
   // A later leader's entry replaces the log from its index on.
   while (!tail_.empty() && tail_.back().index >= last_index_) tail_.pop_back();
   while (!member_changes_.empty() && member_changes_.back().index >= last_index_) member_changes_.pop_back();
-  if (fields.numbers[1] != 0) {  // A ConfChange: request ID, type, member ID.
-    const LowFields change(fields.bytes[4]);
-    if (change.numbers[2] != kUpdateNode) {
+  if (entry.type() != 0) {
+    CAIRN_ASSIGN_OR_RETURN(const auto change, ParseLogged<walpb::ConfChange>(entry.data()));
+    if (change.type() != kUpdateNode) {
       member_changes_.push_back({.index = last_index_,
-                                 .member = change.numbers[3],
-                                 .removal = change.numbers[2] == kRemoveNode,
-                                 .initial = change.numbers[1] == 0});
+                                 .member = change.member(),
+                                 .removal = change.type() == kRemoveNode,
+                                 .initial = change.request_id() == 0});
     }
-    return change.ok;
+    return absl::OkStatus();
   }
-  if (last_index_ <= applied_.index) return true;
-  wire::Reader request(fields.bytes[4]);
+  if (last_index_ <= applied_.index) return absl::OkStatus();
+  wire::Reader request(entry.data());
   // Members publish their URLs as bare v2 requests, whose second field is the method.
-  while (request.Next() && request.field() != kV2Request) {
-    if (std::ranges::find(kHarmlessFields, request.field()) != kHarmlessFields.end()) continue;
-    const std::uint64_t argument = LowFields(request.bytes()).numbers[request.field() == kLeaseGrant ? 2 : 1];
-    tail_.push_back(
-        {.index = last_index_, .kind = request.field(), .argument = static_cast<std::int64_t>(argument)});
+  while (request.Next() && CurrentField(request) != walpb::V2) {
+    const walpb::RequestField kind = CurrentField(request);
+    if (std::ranges::count(kFieldsNotImported, kind) != 0) continue;
+    CAIRN_ASSIGN_OR_RETURN(const std::int64_t argument, ArgumentOf(kind, request.bytes()));
+    tail_.push_back({.index = last_index_, .kind = kind, .argument = argument});
     break;
   }
-  return request.ok();
+  return request.ok() ? absl::OkStatus() : absl::DataLossError("the request is malformed");
 }
 
 absl::Status WalCheck::Finish() const {
@@ -155,11 +187,11 @@ absl::Status WalCheck::Finish() const {
     const LeaseId lease{request->argument};
     const bool exists = applied_.leases.contains(lease);
     const bool applied =
-        (request->kind == kCompaction && Revision{request->argument} <= applied_.compacted) ||
-        (request->kind == kLeaseGrant && (exists || revoked_later.contains(lease))) ||
-        (request->kind == kLeaseRevoke && !exists);
+        (request->kind == walpb::COMPACT && Revision{request->argument} <= applied_.compacted) ||
+        (request->kind == walpb::LEASE_GRANT && (exists || revoked_later.contains(lease))) ||
+        (request->kind == walpb::LEASE_REVOKE && !exists);
     if (!applied) return Unapplied(request->index);
-    if (request->kind == kLeaseRevoke) revoked_later.insert(lease);
+    if (request->kind == walpb::LEASE_REVOKE) revoked_later.insert(lease);
   }
   return absl::OkStatus();
 }

@@ -1,18 +1,20 @@
 #pragma once
 
 #include <absl/functional/function_ref.h>
-#include <absl/status/status.h>
+#include <absl/status/statusor.h>
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cairn/etcd_wal.pb.h"
 #include "kv/model/revision.h"
 #include "kv/recovery/backup/backup_reader.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::etcd {
 
@@ -25,13 +27,23 @@ enum RecordType : std::uint8_t {
 };
 enum ConfChangeType : std::uint8_t { kAddNode, kRemoveNode, kUpdateNode, kAddLearnerNode };
 
-// Fields 1 to 4 of a protobuf message.
-struct LowFields {
-  explicit LowFields(std::string_view message);
+// Parses a message of etcd's log. DataLoss if it is malformed; unknown fields are accepted.
+absl::Status ParseLogged(std::string_view bytes, google::protobuf::MessageLite& message);
+template <class Message>
+absl::StatusOr<Message> ParseLogged(std::string_view bytes) {
+  Message message;
+  CAIRN_RETURN_IF_ERROR(ParseLogged(bytes, message));
+  return message;
+}
 
-  std::array<std::uint64_t, 5> numbers{};
-  std::array<std::string_view, 5> bytes{};
-  bool ok = false;
+// The request in an entry that does not change the membership.
+struct EtcdRequest {
+  static absl::StatusOr<EtcdRequest> Decode(std::string_view entry);
+
+  walpb::RequestField kind = walpb::NO_EFFECT;  // Unnamed for a request of a later etcd.
+  std::string_view body = {};                   // Points into the entry.
+  std::string user = {};
+  std::uint64_t auth_revision = 0;
 };
 
 // Splits consecutive segments of etcd's write-ahead log into records, and verifies their checksums.
@@ -40,7 +52,7 @@ class WalReader {
   struct Record {
     std::uint64_t type = 0;
     std::string_view data;
-    std::uint64_t offset = 0;  // Of the message whose field 3 is `data`.
+    std::uint64_t offset = 0;  // Of the walpb::Record in its segment.
     std::uint64_t length = 0;
   };
   using Visit = absl::FunctionRef<absl::Status(const Record&)>;
@@ -49,7 +61,7 @@ class WalReader {
   absl::Status Read(recovery::BackupBytesInput& segment, TornEnd torn_end, Visit visit);
 
  private:
-  [[nodiscard]] bool Verify(const LowFields& record);
+  [[nodiscard]] bool Verify(const walpb::Record& record);
 
   std::optional<std::uint32_t> crc_;
 };
@@ -78,7 +90,7 @@ class WalCheck {
   // A request after the consistent index that may change keys, leases, users or roles.
   struct Request {
     std::uint64_t index = 0;
-    std::uint32_t kind = 0;     // A field number of InternalRaftRequest.
+    walpb::RequestField kind = walpb::NO_EFFECT;
     std::int64_t argument = 0;  // A lease ID or a compact revision.
   };
 
@@ -89,8 +101,8 @@ class WalCheck {
     bool initial = false;  // Written by the first start or a restore, so it cannot have been rejected.
   };
 
-  [[nodiscard]] bool ParseRecord(std::uint64_t type, std::string_view data);
-  [[nodiscard]] bool ParseEntry(std::string_view entry);
+  absl::Status AddRecord(const WalReader::Record& record);
+  absl::Status AddEntry(std::string_view bytes);
 
   const AppliedState applied_;
   WalReader reader_;

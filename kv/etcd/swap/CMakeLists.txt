@@ -1,7 +1,7 @@
 # Separate, so that its tests do not link the servers.
 cairn_library(cairn_swap_core
   SOURCES agreement.cc compared_data.cc comparison.cc etcd_access.cc etcd_log.cc etcd_members.cc etcd_release.cc
-          etcd_request.cc log_transfer.cc replay.cc
+          log_transfer.cc replay.cc
   DEPS cairn_apply cairn_login cairn_etcd_format cairn_proto_repair nlohmann_json::nlohmann_json
   PCH grpc)
 cairn_library(cairn_swap

@@ -6,7 +6,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/auth/rights.h"
-#include "kv/etcd/format/etcd_wal.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd::swap {
@@ -42,12 +41,11 @@ bool NeedsSpace(const etcdserverpb::TxnRequest& txn, TxnChecks checks) {
 absl::StatusOr<etcdserverpb::TxnRequest> CheckedOperations(const EtcdRequest& request, TxnChecks checks) {
   etcdserverpb::TxnRequest txn;
   google::protobuf::MessageLite* message = &txn;
-  if (request.kind == EtcdRequest::Kind::kPut) message = txn.add_success()->mutable_request_put();
-  if (request.kind == EtcdRequest::Kind::kDeleteRange)
-    message = txn.add_success()->mutable_request_delete_range();
+  if (request.kind == walpb::PUT) message = txn.add_success()->mutable_request_put();
+  if (request.kind == walpb::DELETE_RANGE) message = txn.add_success()->mutable_request_delete_range();
   if (!message->ParseFromString(std::string(request.body)))
     return absl::DataLossError("the request is malformed");
-  if (request.kind == EtcdRequest::Kind::kTxn) RemoveUncheckedParts(txn, checks);
+  if (request.kind == walpb::TXN) RemoveUncheckedParts(txn, checks);
   return txn;
 }
 
@@ -73,23 +71,23 @@ absl::StatusOr<bool> MayRun(const auth::Rights* rights, const etcdserverpb::TxnR
 
 absl::StatusOr<bool> ReleasePermits(const EtcdRequest& request, std::uint64_t auth_revision, TxnChecks checks,
                                     KvDatabase& database) {
-  using Kind = EtcdRequest::Kind;
-  if (request.kind == Kind::kTxn && database.alarms()->Has(AlarmType::kNoSpace)) {
+  if (request.kind == walpb::TXN && database.alarms()->Has(AlarmType::kNoSpace)) {
     CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
     if (NeedsSpace(txn, checks)) return false;
   }
   const std::shared_ptr<const auth::State> auth = database.auth();
   if (!auth->enabled) return true;
-  const auto rights = auth::Rights::Of(*auth, {.user = std::string(request.user)});
+  const auto rights = auth::Rights::Of(*auth, {.user = request.user});
   const bool is_root = rights.ok() && rights->unrestricted();
   const auth::Rights* const current =
       rights.ok() && request.auth_revision >= auth_revision ? &*rights : nullptr;
-  if (request.kind >= Kind::kAuthEnable && request.kind <= Kind::kRoleRevokePermission) return is_root;
-  if (request.kind == Kind::kLeaseRevoke && !is_root) {
-    const auto lease = static_cast<std::int64_t>(LowFields(request.body).numbers[1]);
-    return MayWriteLeasedKeys(current, LeaseId{lease}, database);
+  if (request.kind >= walpb::AUTH_ENABLE && request.kind <= walpb::ROLE_REVOKE_PERMISSION) return is_root;
+  if (request.kind == walpb::LEASE_REVOKE && !is_root) {
+    CAIRN_ASSIGN_OR_RETURN(const auto revocation,
+                           ParseLogged<etcdserverpb::LeaseRevokeRequest>(request.body));
+    return MayWriteLeasedKeys(current, LeaseId{revocation.id()}, database);
   }
-  if (request.kind < Kind::kPut || request.kind > Kind::kTxn) return true;
+  if (request.kind < walpb::PUT || request.kind > walpb::TXN) return true;
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, checks));
   return MayRun(current, txn, database);
 }
@@ -111,10 +109,9 @@ absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& 
 
 absl::StatusOr<bool> EachAlarmRejects(const EtcdRequest& request, const AccessRules& rules,
                                       const Alarms& alarms) {
-  using Kind = EtcdRequest::Kind;
   if (!alarms.Has(AlarmType::kNoSpace))
-    return request.kind >= Kind::kPut && request.kind <= Kind::kLeaseRevoke;
-  if (request.kind != Kind::kTxn) return request.kind == Kind::kPut || request.kind == Kind::kLeaseGrant;
+    return request.kind >= walpb::PUT && request.kind <= walpb::LEASE_REVOKE;
+  if (request.kind != walpb::TXN) return request.kind == walpb::PUT || request.kind == walpb::LEASE_GRANT;
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::TxnRequest txn, CheckedOperations(request, rules.checks.least));
   return NeedsSpace(txn, rules.checks.least);
 }

@@ -5,8 +5,8 @@
 #include <cstdint>
 
 #include "kv/apply/database.h"
+#include "kv/etcd/format/etcd_wal.h"
 #include "kv/etcd/swap/etcd_release.h"
-#include "kv/etcd/swap/etcd_request.h"
 
 namespace cairn::kv::etcd::swap {
 

@@ -20,8 +20,9 @@ absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_
     const auto torn_end =
         i + 1 == segments.size() ? WalReader::TornEnd::kIgnore : WalReader::TornEnd::kReject;
     CAIRN_RETURN_IF_ERROR(reader.Read(*segments[i], torn_end, [&](const WalReader::Record& record) {
-      return log.Add(i, record) ? absl::OkStatus()
-                                : Corruption(segments[i]->name(), record.offset, "a record is malformed");
+      return log.Add(i, record).ok()
+                 ? absl::OkStatus()
+                 : Corruption(segments[i]->name(), record.offset, "a record is malformed");
     }));
   }
   CAIRN_RETURN_IF_ERROR(log.CheckComplete());
@@ -29,40 +30,34 @@ absl::StatusOr<EtcdLog> EtcdLog::Read(Segments segments, std::uint64_t snapshot_
   return log;
 }
 
-bool EtcdLog::Add(std::size_t segment, const WalReader::Record& record) {
-  const LowFields fields(record.data);
-  const auto located = [&](std::uint64_t index) {
-    return Location{.position = {.term = fields.numbers[2], .index = index},
+absl::Status EtcdLog::Add(std::size_t segment, const WalReader::Record& record) {
+  const auto located = [&](const auto& message) {
+    return Location{.position = {.term = message.term(), .index = message.index()},
                     .segment = segment,
                     .offset = record.offset,
                     .length = record.length};
   };
-  switch (record.type) {
-    case kMetadataRecord:
-      member_ = fields.numbers[1];
-      cluster_ = fields.numbers[2];
-      return fields.ok;
-    case kEntryRecord:
-      AddEntry(located(fields.numbers[3]));
-      return fields.ok && fields.numbers[1] <= 1;  // etcd does not use joint consensus.
-    case kStateRecord:
-      term_ = fields.numbers[1];
-      commit_ = fields.numbers[3];
-      break;
-    case kSnapshotRecord:
-      if (fields.numbers[1] < snapshot_limit_) pending_snapshots_.push_back(located(fields.numbers[1]));
-      break;
-    default:
-      return record.type == kCrcRecord;
+  if (record.type == kMetadataRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto metadata, ParseLogged<walpb::Metadata>(record.data));
+    member_ = metadata.member();
+    cluster_ = metadata.cluster();
+  } else if (record.type == kEntryRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto entry, ParseLogged<walpb::Entry>(record.data));
+    if (entry.type() > 1) return absl::DataLossError("etcd does not use joint consensus");
+    // A later leader's entry replaces the log from its index on.
+    while (!entries_.empty() && entries_.back().position.index >= entry.index()) entries_.pop_back();
+    if (entry.index() > snapshot_.index) entries_.push_back(located(entry));
+  } else if (record.type == kStateRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto state, ParseLogged<walpb::HardState>(record.data));
+    term_ = state.term();
+    commit_ = state.commit();
+    AdoptCommittedSnapshots();
+  } else if (record.type == kSnapshotRecord) {
+    CAIRN_ASSIGN_OR_RETURN(const auto taken, ParseLogged<walpb::Snapshot>(record.data));
+    if (taken.index() < snapshot_limit_) pending_snapshots_.push_back(located(taken));
+    AdoptCommittedSnapshots();
   }
-  AdoptCommittedSnapshots();
-  return fields.ok;
-}
-
-void EtcdLog::AddEntry(const Location& entry) {
-  // A later leader's entry replaces the log from its index on.
-  while (!entries_.empty() && entries_.back().position.index >= entry.position.index) entries_.pop_back();
-  if (entry.position.index > snapshot_.index) entries_.push_back(entry);
+  return absl::OkStatus();
 }
 
 void EtcdLog::KeepCovered(const Location& entry) {
@@ -107,15 +102,16 @@ absl::Status EtcdLog::Scan(std::uint64_t after, std::uint64_t until, Visit visit
   if (after >= until) return absl::OkStatus();
   CAIRN_ASSERT(after >= readable_after(), "after={} readable_after={}", after, readable_after());
   CAIRN_ASSERT(until <= last().index, "until={} last={}", until, last().index);
-  std::string record;
+  std::string bytes;
   for (; after < until; ++after) {
     const Location& location =
         after < snapshot_.index ? covered_[after - readable_after()] : entries_[after - snapshot_.index];
     CAIRN_ASSERT(location.position.index == after + 1, "entry {} after {}", location.position.index, after);
-    CAIRN_RETURN_IF_ERROR(segments_[location.segment]->Read(location.offset, location.length, record));
-    const LowFields entry(LowFields(record).bytes[3]);
-    const absl::Status status = visit(
-        {.index = location.position.index, .changes_members = entry.numbers[1] != 0, .data = entry.bytes[4]});
+    CAIRN_RETURN_IF_ERROR(segments_[location.segment]->Read(location.offset, location.length, bytes));
+    CAIRN_ASSIGN_OR_RETURN(const auto record, ParseLogged<walpb::Record>(bytes));
+    CAIRN_ASSIGN_OR_RETURN(const auto entry, ParseLogged<walpb::Entry>(record.data()));
+    const absl::Status status =
+        visit({.index = location.position.index, .changes_members = entry.type() != 0, .data = entry.data()});
     if (!status.ok()) return Annotate(status, fmt::format("entry {} of etcd's log", location.position.index));
   }
   return absl::OkStatus();

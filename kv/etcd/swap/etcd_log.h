@@ -56,8 +56,7 @@ class EtcdLog {
     std::uint64_t length = 0;
   };
 
-  [[nodiscard]] bool Add(std::size_t segment, const WalReader::Record& record);
-  void AddEntry(const Location& entry);
+  absl::Status Add(std::size_t segment, const WalReader::Record& record);
   void KeepCovered(const Location& entry);
   void AdoptCommittedSnapshots();
   [[nodiscard]] absl::Status CheckComplete() const;

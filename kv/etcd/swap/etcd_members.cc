@@ -6,9 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "kv/etcd/format/etcd_wal.h"
-#include "kv/etcd/swap/etcd_request.h"
-#include "kv/model/wire.h"
 #include "kv/store/crc32c.h"
 #include "raft/base/status.h"
 
@@ -61,10 +58,11 @@ MemberInfo MemberFromJson(raft::NodeId id, const Json& json) {
 }  // namespace
 
 absl::Status EtcdMembers::LoadSnapshot(std::string_view file) {
-  const LowFields envelope(file);
-  if (!envelope.ok || ExtendCrc32c(0, envelope.bytes[2]) != envelope.numbers[1])
+  const auto envelope = ParseLogged<walpb::SnapFile>(file);
+  if (!envelope.ok() || ExtendCrc32c(0, envelope->contents()) != envelope->crc())
     return absl::DataLossError("its checksum does not match");
-  const Json store = ParseJson(LowFields(envelope.bytes[2]).bytes[1]);
+  const auto contents = ParseLogged<walpb::SnapFile::Contents>(envelope->contents());
+  const Json store = contents.ok() ? ParseJson(contents->v2_store()) : Json();
   const Json& root = JsonField(store, "Root");
   for (const auto& node : JsonField(V2Child(V2Child(root, "0"), "members"), "Children").items()) {
     const raft::NodeId id = LeadingHexId(node.key());
@@ -82,11 +80,12 @@ absl::Status EtcdMembers::LoadSnapshot(std::string_view file) {
 }
 
 absl::Status EtcdMembers::ApplyChange(std::string_view change, std::size_t max_learners) {
-  const LowFields fields(change);
-  const std::uint64_t type = fields.numbers[2];
-  const raft::NodeId id{fields.numbers[3]};
-  const Json context = ParseJson(fields.bytes[4]);
-  if (!fields.ok || type > kAddLearnerNode || (type != kRemoveNode && !context.is_object()))
+  walpb::ConfChange fields;
+  const bool parsed = ParseLogged(change, fields).ok();
+  const std::uint64_t type = fields.type();
+  const raft::NodeId id{fields.member()};
+  const Json context = ParseJson(fields.context());
+  if (!parsed || type > kAddLearnerNode || (type != kRemoveNode && !context.is_object()))
     return absl::DataLossError("the membership change is malformed");
   const Members before = ToMembers();
   MemberInfo member = MemberFromJson(id, context);
@@ -107,28 +106,28 @@ absl::Status EtcdMembers::ApplyChange(std::string_view change, std::size_t max_l
 
 absl::Status EtcdMembers::ApplyRequest(std::string_view entry) {
   CAIRN_ASSIGN_OR_RETURN(const EtcdRequest request, EtcdRequest::Decode(entry));
-  if (request.kind == EtcdRequest::Kind::kV2) ApplyV2(request.body);
-  if (request.kind != EtcdRequest::Kind::kMemberAttributes) return absl::OkStatus();
-  const LowFields fields(request.body);
-  const auto member = members_.find(raft::NodeId{fields.numbers[1]});
-  if (member == members_.end()) return absl::OkStatus();
-  member->second.client_urls.clear();
-  for (wire::Reader attributes(fields.bytes[2]); attributes.Next();) {
-    if (attributes.field() == 1) member->second.name = attributes.bytes();
-    if (attributes.field() == 2) member->second.client_urls.emplace_back(attributes.bytes());
+  if (request.kind == walpb::V2) {
+    CAIRN_ASSIGN_OR_RETURN(const auto v2, ParseLogged<walpb::V2Request>(request.body));
+    ApplyV2(v2);
   }
+  if (request.kind != walpb::MEMBER_ATTRIBUTES) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const auto attributes, ParseLogged<walpb::MemberAttributes>(request.body));
+  const auto member = members_.find(raft::NodeId{attributes.member()});
+  if (member == members_.end()) return absl::OkStatus();
+  const auto& published = attributes.published();
+  if (!published.name().empty()) member->second.name = published.name();
+  member->second.client_urls.assign(published.client_urls().begin(), published.client_urls().end());
   return absl::OkStatus();
 }
 
-void EtcdMembers::ApplyV2(std::string_view request) {
+void EtcdMembers::ApplyV2(const walpb::V2Request& request) {
   constexpr std::string_view kMembersPath = "/0/members/";
-  const LowFields fields(request);  // ID, method, path, value.
-  const std::string_view path = fields.bytes[3];
-  if (fields.bytes[2] != "PUT" && fields.bytes[2] != "POST") return;
+  const std::string_view path = request.path();
+  if (request.method() != "PUT" && request.method() != "POST") return;
   if (path.starts_with("/1")) has_v2_keys_ = true;
   if (!path.starts_with(kMembersPath) || !path.ends_with("/attributes")) return;
   const auto member = members_.find(LeadingHexId(path.substr(kMembersPath.size())));
-  if (member != members_.end()) SetAttributes(ParseJson(fields.bytes[4]), member->second);
+  if (member != members_.end()) SetAttributes(ParseJson(request.value()), member->second);
 }
 
 Members EtcdMembers::ToMembers() const {

@@ -2,11 +2,11 @@
 
 #include <absl/status/status.h>
 
-#include <cstdint>
 #include <map>
 #include <set>
 #include <string_view>
 
+#include "kv/etcd/format/etcd_wal.h"
 #include "kv/model/member.h"
 
 namespace cairn::kv::etcd::swap {
@@ -25,7 +25,7 @@ class EtcdMembers {
   [[nodiscard]] bool has_v2_keys() const { return has_v2_keys_; }
 
  private:
-  void ApplyV2(std::string_view request);
+  void ApplyV2(const walpb::V2Request& request);
 
   std::map<raft::NodeId, MemberInfo> members_;
   std::set<raft::NodeId> removed_;

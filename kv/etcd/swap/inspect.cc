@@ -89,7 +89,8 @@ absl::Status RebuildMembers(EtcdMembers members, std::size_t max_learners, EtcdF
     // A leader appends a change only after it has applied the previous one.
     if (entry.index > etcd.committed()) previous = members.ToMembers();
     // The limit may have been higher then.
-    const bool known = accepted.contains(fmt::format("{:x}", LowFields(entry.data).numbers[3]));
+    const auto change = ParseLogged<walpb::ConfChange>(entry.data);
+    const bool known = change.ok() && accepted.contains(fmt::format("{:x}", change->member()));
     return members.ApplyChange(entry.data, known ? SIZE_MAX : max_learners);
   }));
   etcd.members = members.ToMembers();

@@ -14,10 +14,8 @@
 #include "kv/apply/kv_result.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/password.h"
-#include "kv/etcd/format/etcd_wal.h"
 #include "kv/model/errors.h"
 #include "kv/model/user_command.h"
-#include "kv/model/wire.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -25,7 +23,7 @@ namespace cairn::kv::etcd::swap {
 namespace {
 
 using v1::AuthChange;
-using RequestKind = EtcdRequest::Kind;
+namespace pb = ::etcdserverpb;
 
 constexpr char kLetEtcdApply[] = "go back to etcd, write any key, and stop its members with SIGTERM";
 
@@ -42,14 +40,14 @@ bool EtcdRejectsToo(const absl::Status& rejection) {
 
 // Nobody reads the response, which may be large. Of a range only the revision matters, and some releases
 // accept sort options that cairn rejects.
-void ReduceResponse(etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): the parser bounds it.
+void ReduceResponse(pb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): the parser bounds it.
   for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
-    for (etcdserverpb::RequestOp& operation : *branch) {
+    for (pb::RequestOp& operation : *branch) {
       if (operation.has_request_txn()) ReduceResponse(*operation.mutable_request_txn());
       if (operation.has_request_put()) operation.mutable_request_put()->clear_prev_kv();
       if (operation.has_request_delete_range()) operation.mutable_request_delete_range()->clear_prev_kv();
       if (!operation.has_request_range()) continue;
-      etcdserverpb::RangeRequest range;
+      pb::RangeRequest range;
       range.set_key(operation.request_range().key());
       range.set_revision(operation.request_range().revision());
       range.set_count_only(true);
@@ -58,93 +56,67 @@ void ReduceResponse(etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursio
   }
 }
 
-std::string DeletionWithoutPrevious(std::string_view request) {
-  const LowFields fields(request);
-  etcdserverpb::DeleteRangeRequest deletion;
-  deletion.set_key(std::string(fields.bytes[1]));
-  deletion.set_range_end(std::string(fields.bytes[2]));
-  return deletion.SerializeAsString();
-}
-
 int RaisedAlarmTypes(const Alarms& alarms) {
   return (alarms.Has(AlarmType::kNoSpace) ? 1 : 0) + (alarms.Has(AlarmType::kCorrupt) ? 1 : 0);
 }
 
 // etcd 3.4 logs the password itself, and its bcrypt ignores all but 72 bytes.
-absl::StatusOr<std::string> LoggedPasswordHash(std::string_view password, std::string_view base64_hash,
-                                               int cost) {
-  if (base64_hash.empty()) {
-    auto hash = auth::HashPassword(std::string(password.substr(0, 72)), cost);
+absl::StatusOr<std::string> LoggedPasswordHash(const auto& request, int cost) {
+  if (request.hashedpassword().empty()) {
+    auto hash = auth::HashPassword(request.password().substr(0, 72), cost);
     return absl::IsInvalidArgument(hash.status()) ? std::string(auth::kLockedPassword) : hash;
   }
   std::string hash;
-  if (!absl::Base64Unescape(std::string(base64_hash), &hash)) return std::string(auth::kLockedPassword);
+  if (!absl::Base64Unescape(request.hashedpassword(), &hash)) return std::string(auth::kLockedPassword);
   return hash;
 }
 
-absl::StatusOr<AuthChange::Kind> AuthChangeKindOf(RequestKind kind) {
-  const std::map<RequestKind, AuthChange::Kind> kinds = {
-      {RequestKind::kAuthEnable, AuthChange::ENABLE},
-      {RequestKind::kAuthDisable, AuthChange::DISABLE},
-      {RequestKind::kUserAdd, AuthChange::ADD_USER},
-      {RequestKind::kUserDelete, AuthChange::DELETE_USER},
-      {RequestKind::kUserChangePassword, AuthChange::CHANGE_PASSWORD},
-      {RequestKind::kUserGrantRole, AuthChange::GRANT_ROLE},
-      {RequestKind::kUserRevokeRole, AuthChange::REVOKE_ROLE},
-      {RequestKind::kRoleAdd, AuthChange::ADD_ROLE},
-      {RequestKind::kRoleDelete, AuthChange::DELETE_ROLE},
-      {RequestKind::kRoleGrantPermission, AuthChange::GRANT_PERMISSION},
-      {RequestKind::kRoleRevokePermission, AuthChange::REVOKE_PERMISSION}};
-  if (const auto found = kinds.find(kind); found != kinds.end()) return found->second;
-  return absl::FailedPreconditionError(
-      fmt::format("request type {} is unknown; {}", static_cast<int>(kind), kLetEtcdApply));
-}
-
 absl::StatusOr<AuthChange> AuthChangeOf(const EtcdRequest& request, int bcrypt_cost) {
-  CAIRN_ASSIGN_OR_RETURN(const AuthChange::Kind kind, AuthChangeKindOf(request.kind));
-  const auto fields = LowFields(request.body).bytes;
+  const std::map<walpb::RequestField, AuthChange::Kind> kinds = {
+      {walpb::AUTH_ENABLE, AuthChange::ENABLE},
+      {walpb::AUTH_DISABLE, AuthChange::DISABLE},
+      {walpb::USER_ADD, AuthChange::ADD_USER},
+      {walpb::USER_DELETE, AuthChange::DELETE_USER},
+      {walpb::USER_CHANGE_PASSWORD, AuthChange::CHANGE_PASSWORD},
+      {walpb::USER_GRANT_ROLE, AuthChange::GRANT_ROLE},
+      {walpb::USER_REVOKE_ROLE, AuthChange::REVOKE_ROLE},
+      {walpb::ROLE_ADD, AuthChange::ADD_ROLE},
+      {walpb::ROLE_DELETE, AuthChange::DELETE_ROLE},
+      {walpb::ROLE_GRANT_PERMISSION, AuthChange::GRANT_PERMISSION},
+      {walpb::ROLE_REVOKE_PERMISSION, AuthChange::REVOKE_PERMISSION}};
+  if (!kinds.contains(request.kind)) {
+    return absl::FailedPreconditionError(
+        fmt::format("request type {} is unknown; {}", static_cast<int>(request.kind), kLetEtcdApply));
+  }
   AuthChange change;
-  change.set_kind(kind);
-  *(request.kind >= RequestKind::kRoleAdd ? change.mutable_role() : change.mutable_user()) = fields[1];
-  const bool adds_password = kind == AuthChange::ADD_USER && LowFields(fields[3]).numbers[1] == 0;
-  if (adds_password || kind == AuthChange::CHANGE_PASSWORD) {
-    CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(),
-                           LoggedPasswordHash(fields[2], fields[adds_password ? 4 : 3], bcrypt_cost));
-  } else if (kind == AuthChange::GRANT_ROLE || kind == AuthChange::REVOKE_ROLE) {
-    change.set_role(std::string(fields[2]));
-  } else if (kind == AuthChange::GRANT_PERMISSION) {
-    if (!change.mutable_permission()->ParseFromString(std::string(fields[2])))
-      return absl::DataLossError("the permission is malformed");
-  } else if (kind == AuthChange::REVOKE_PERMISSION) {
-    change.mutable_permission()->set_key(std::string(fields[2]));
-    change.mutable_permission()->set_range_end(std::string(fields[3]));
+  change.set_kind(kinds.at(request.kind));
+  // All of these requests have the name of their user or role in the same field.
+  CAIRN_ASSIGN_OR_RETURN(const auto subject, ParseLogged<pb::AuthUserDeleteRequest>(request.body));
+  *(request.kind >= walpb::ROLE_ADD ? change.mutable_role() : change.mutable_user()) = subject.name();
+  if (request.kind == walpb::USER_ADD) {
+    CAIRN_ASSIGN_OR_RETURN(const auto body, ParseLogged<pb::AuthUserAddRequest>(request.body));
+    if (body.options().no_password()) return change;
+    CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(), LoggedPasswordHash(body, bcrypt_cost));
+  } else if (request.kind == walpb::USER_CHANGE_PASSWORD) {
+    CAIRN_ASSIGN_OR_RETURN(const auto body, ParseLogged<pb::AuthUserChangePasswordRequest>(request.body));
+    CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(), LoggedPasswordHash(body, bcrypt_cost));
+  } else if (request.kind == walpb::USER_GRANT_ROLE || request.kind == walpb::USER_REVOKE_ROLE) {
+    CAIRN_ASSIGN_OR_RETURN(const auto body, ParseLogged<pb::AuthUserGrantRoleRequest>(request.body));
+    change.set_role(body.role());
+  } else if (request.kind == walpb::ROLE_GRANT_PERMISSION) {
+    const auto body = ParseLogged<pb::AuthRoleGrantPermissionRequest>(request.body);
+    if (!body.ok()) return absl::DataLossError("the permission is malformed");
+    *change.mutable_permission() = body->perm();
+  } else if (request.kind == walpb::ROLE_REVOKE_PERMISSION) {
+    CAIRN_ASSIGN_OR_RETURN(const auto body, ParseLogged<pb::AuthRoleRevokePermissionRequest>(request.body));
+    change.mutable_permission()->set_key(body.key());
+    change.mutable_permission()->set_range_end(body.range_end());
   }
   return change;
 }
 
-// etcd raises a TTL to its minimum only when it applies the grant.
-std::string GrantWithMinimumTtl(std::string_view request, std::chrono::milliseconds election_timeout) {
-  // etcd's default timeout gives 2 s. cairn's is shorter.
-  const std::int64_t minimum =
-      std::max<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(election_timeout * 3 / 2).count(), 2);
-  const LowFields fields(request);
-  etcdserverpb::LeaseGrantRequest grant;
-  grant.set_ttl(std::max<std::int64_t>(static_cast<std::int64_t>(fields.numbers[1]), minimum));
-  grant.set_id(static_cast<std::int64_t>(fields.numbers[2]));
-  return grant.SerializeAsString();
-}
-
-// The checkpoint in the database is outdated. With its full TTL the lease cannot end early.
-std::string RenewalOfCheckpoints(std::string_view request) {
-  v1::RenewLeases renewal;
-  for (wire::Reader checkpoints(request); checkpoints.Next();)
-    renewal.add_ids(static_cast<std::int64_t>(LowFields(checkpoints.bytes()).numbers[1]));
-  return renewal.SerializeAsString();
-}
-
-std::string EncodedAlarm(etcdserverpb::AlarmRequest::AlarmAction action, std::uint64_t member,
-                         etcdserverpb::AlarmType type) {
-  etcdserverpb::AlarmRequest request;
+std::string EncodedAlarm(pb::AlarmRequest::AlarmAction action, std::uint64_t member, pb::AlarmType type) {
+  pb::AlarmRequest request;
   request.set_action(action);
   request.set_memberid(member);
   request.set_alarm(type);
@@ -154,11 +126,11 @@ std::string EncodedAlarm(etcdserverpb::AlarmRequest::AlarmAction action, std::ui
 }  // namespace
 
 absl::Status Replay::RaiseAlarm(std::string_view row) {
-  etcdserverpb::AlarmMember alarm;
+  pb::AlarmMember alarm;
   if (!alarm.ParseFromString(std::string(row)))
     return absl::DataLossError("an alarm in etcd's database is malformed");
   return RunAsRoot(CommandKind::kAlarm,
-                   EncodedAlarm(etcdserverpb::AlarmRequest::ACTIVATE, alarm.memberid(), alarm.alarm()));
+                   EncodedAlarm(pb::AlarmRequest::ACTIVATE, alarm.memberid(), alarm.alarm()));
 }
 
 absl::Status Replay::Apply(std::string_view entry) {
@@ -192,27 +164,42 @@ absl::Status Replay::ChangeAlarm(std::string_view body) {
 
 absl::Status Replay::Execute(const EtcdRequest& request) {
   switch (request.kind) {
-    case RequestKind::kNoEffect:
-    case RequestKind::kV2:
-    case RequestKind::kMemberAttributes:
+    case walpb::NO_EFFECT:
+    case walpb::V2:
+    case walpb::MEMBER_ATTRIBUTES:
       return absl::OkStatus();
-    case RequestKind::kPut:
+    case walpb::PUT:
       return RunAsRoot(CommandKind::kPut, request.body);
-    case RequestKind::kDeleteRange:
-      return RunAsRoot(CommandKind::kDeleteRange, DeletionWithoutPrevious(request.body));
-    case RequestKind::kTxn:
+    case walpb::DELETE_RANGE: {
+      CAIRN_ASSIGN_OR_RETURN(auto deletion, ParseLogged<pb::DeleteRangeRequest>(request.body));
+      deletion.DiscardUnknownFields();
+      deletion.clear_prev_kv();
+      return RunAsRoot(CommandKind::kDeleteRange, deletion.SerializeAsString());
+    }
+    case walpb::TXN:
       return RunTxn(request.body);
-    case RequestKind::kCompact:
+    case walpb::COMPACT:
       return RunAsRoot(CommandKind::kCompact, request.body);
-    case RequestKind::kAlarm:
+    case walpb::ALARM:
       return ChangeAlarm(request.body);
-    case RequestKind::kLeaseRevoke:
+    case walpb::LEASE_REVOKE:
       return RunAsRoot(CommandKind::kLeaseRevoke, request.body);
-    case RequestKind::kLeaseGrant:
-      return RunAsRoot(CommandKind::kLeaseGrant,
-                       GrantWithMinimumTtl(request.body, options_.election_timeout));
-    case RequestKind::kLeaseCheckpoint:
-      return RunAsRoot(CommandKind::kLeaseRenew, RenewalOfCheckpoints(request.body));
+    case walpb::LEASE_GRANT: {
+      CAIRN_ASSIGN_OR_RETURN(auto grant, ParseLogged<pb::LeaseGrantRequest>(request.body));
+      grant.DiscardUnknownFields();
+      // etcd raises a TTL to its minimum only when it applies the grant. Its default timeout gives 2 s;
+      // cairn's is shorter.
+      const auto minimum = std::chrono::ceil<std::chrono::seconds>(options_.election_timeout * 3 / 2);
+      grant.set_ttl(std::max<std::int64_t>({grant.ttl(), minimum.count(), 2}));
+      return RunAsRoot(CommandKind::kLeaseGrant, grant.SerializeAsString());
+    }
+    case walpb::LEASE_CHECKPOINT: {
+      // The checkpoint in the database is outdated. With its full TTL the lease cannot end early.
+      CAIRN_ASSIGN_OR_RETURN(const auto body, ParseLogged<pb::LeaseCheckpointRequest>(request.body));
+      v1::RenewLeases renewal;
+      for (const pb::LeaseCheckpoint& checkpoint : body.checkpoints()) renewal.add_ids(checkpoint.id());
+      return RunAsRoot(CommandKind::kLeaseRenew, renewal.SerializeAsString());
+    }
     default:
       return ChangeAuth(request);
   }
@@ -234,32 +221,31 @@ absl::Status Replay::ChangeAuth(const EtcdRequest& request) {
 // EtcdPermits() has applied etcd's rule for NOSPACE. cairn's is stricter, so that alarm is disarmed
 // meanwhile.
 absl::Status Replay::RunTxn(std::string_view body) {
-  etcdserverpb::TxnRequest txn;
+  pb::TxnRequest txn;
   if (!txn.ParseFromString(std::string(body))) return absl::DataLossError("the request is malformed");
   ReduceResponse(txn);
   const auto raised = database_.alarms()->raised;
-  const auto change_alarms = [&](etcdserverpb::AlarmRequest::AlarmAction action) -> absl::Status {
+  const auto change_alarms = [&](pb::AlarmRequest::AlarmAction action) -> absl::Status {
     for (const auto& alarm : raised) {
       if (alarm.type != AlarmType::kNoSpace) continue;
-      CAIRN_RETURN_IF_ERROR(
-          RunAsRoot(CommandKind::kAlarm, EncodedAlarm(action, alarm.member, etcdserverpb::NOSPACE)));
+      CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kAlarm, EncodedAlarm(action, alarm.member, pb::NOSPACE)));
     }
     return absl::OkStatus();
   };
-  CAIRN_RETURN_IF_ERROR(change_alarms(etcdserverpb::AlarmRequest::DEACTIVATE));
+  CAIRN_RETURN_IF_ERROR(change_alarms(pb::AlarmRequest::DEACTIVATE));
   CAIRN_RETURN_IF_ERROR(RunAsRoot(CommandKind::kTxn, txn.SerializeAsString()));
   absl::Status rejection = rejection_;
   if (options_.peers_skip_ranges && absl::IsOutOfRange(rejection))
     CAIRN_RETURN_IF_ERROR(CheckPeersRejectedToo(std::move(txn)));
-  CAIRN_RETURN_IF_ERROR(change_alarms(etcdserverpb::AlarmRequest::ACTIVATE));
+  CAIRN_RETURN_IF_ERROR(change_alarms(pb::AlarmRequest::ACTIVATE));
   CAIRN_ASSERT(database_.alarms()->raised == raised, "a transaction changed the alarms");
   rejection_ = std::move(rejection);
   return absl::OkStatus();
 }
 
-absl::Status Replay::CheckPeersRejectedToo(etcdserverpb::TxnRequest txn) {
+absl::Status Replay::CheckPeersRejectedToo(pb::TxnRequest txn) {
   for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
-    for (etcdserverpb::RequestOp& operation : *branch) {
+    for (pb::RequestOp& operation : *branch) {
       if (operation.has_request_range()) operation.mutable_request_range()->clear_revision();
     }
   }

@@ -11,10 +11,9 @@ namespace {
 
 class Replays : public testing::Test {
  protected:
-  using Kind = EtcdRequest::Kind;
-
   // Returns whether the revision rose.
-  bool Apply(Kind kind, const std::string& body, std::string_view user = "", int auth_revision = 0) {
+  bool Apply(walpb::RequestField kind, const std::string& body, std::string_view user = "",
+             int auth_revision = 0) {
     const kv::Revision before = database_->reader().current_revision();
     EXPECT_EQ(replay_.Apply(Nested(static_cast<std::uint32_t>(kind), body) +
                             Nested(100, Nested(2, user) + Field(3, auth_revision))),
@@ -24,15 +23,15 @@ class Replays : public testing::Test {
 
   // Ends at auth revision 4.
   void EnableAuth() {
-    Apply(Kind::kUserAdd, Nested(1, "root") + Nested(2, std::string(100, 'p')));
-    Apply(Kind::kUserAdd, Nested(1, "guest"));
-    Apply(Kind::kUserGrantRole, Nested(1, "root") + Nested(2, "root"));
-    Apply(Kind::kAuthEnable, "");
+    Apply(walpb::USER_ADD, Nested(1, "root") + Nested(2, std::string(100, 'p')));
+    Apply(walpb::USER_ADD, Nested(1, "guest"));
+    Apply(walpb::USER_GRANT_ROLE, Nested(1, "root") + Nested(2, "root"));
+    Apply(walpb::AUTH_ENABLE, "");
   }
 
   absl::StatusOr<bool> Permits(const std::string& txn, std::string_view release,
                                std::string_view storage_version = "") {
-    return EtcdPermits({.kind = Kind::kTxn, .body = txn, .user = "guest"},
+    return EtcdPermits({.kind = walpb::TXN, .body = txn, .user = "guest"},
                        {.checks = ChecksOfRelease(release, storage_version).value()}, *database_);
   }
 
@@ -48,18 +47,18 @@ class Replays : public testing::Test {
 
 TEST_F(Replays, AnOldAuthRevisionRejectsKeyOperationsOnly) {
   EnableAuth();
-  EXPECT_FALSE(Apply(Kind::kPut, put_, "root", 3));
-  EXPECT_TRUE(Apply(Kind::kPut, put_, "root", 4));
-  Apply(Kind::kRoleAdd, Nested(1, "r"), "root", 3);
-  EXPECT_FALSE(Apply(Kind::kPut, put_, "root", 4));
+  EXPECT_FALSE(Apply(walpb::PUT, put_, "root", 3));
+  EXPECT_TRUE(Apply(walpb::PUT, put_, "root", 4));
+  Apply(walpb::ROLE_ADD, Nested(1, "r"), "root", 3);
+  EXPECT_FALSE(Apply(walpb::PUT, put_, "root", 4));
 }
 
 TEST_F(Replays, GrantsAndCompactionsNeedNoUser) {
   EnableAuth();
-  Apply(Kind::kLeaseGrant, Field(2, 7));
-  EXPECT_TRUE(Apply(Kind::kPut, put_ + Field(3, 7), "root", 4));
-  EXPECT_FALSE(Apply(Kind::kLeaseRevoke, Field(1, 7)));
-  Apply(Kind::kCompact, Field(1, 2));
+  Apply(walpb::LEASE_GRANT, Field(2, 7));
+  EXPECT_TRUE(Apply(walpb::PUT, put_ + Field(3, 7), "root", 4));
+  EXPECT_FALSE(Apply(walpb::LEASE_REVOKE, Field(1, 7)));
+  Apply(walpb::COMPACT, Field(1, 2));
   EXPECT_EQ(database_->reader().compacted_revision(), kv::Revision{2});
 }
 
@@ -73,10 +72,10 @@ TEST_F(Replays, NestedTransactionsAreCheckedByVersion) {
 }
 
 TEST_F(Replays, PutOptionsAreCheckedByVersion) {
-  Apply(Kind::kRoleAdd, Nested(1, "writer"));
-  Apply(Kind::kRoleGrantPermission, Nested(1, "writer") + Nested(2, Field(1, 1) + Nested(2, "k")));
+  Apply(walpb::ROLE_ADD, Nested(1, "writer"));
+  Apply(walpb::ROLE_GRANT_PERMISSION, Nested(1, "writer") + Nested(2, Field(1, 1) + Nested(2, "k")));
   EnableAuth();
-  Apply(Kind::kUserGrantRole, Nested(1, "guest") + Nested(2, "writer"), "root");
+  Apply(walpb::USER_GRANT_ROLE, Nested(1, "guest") + Nested(2, "writer"), "root");
   const std::string with_previous = Nested(2, Nested(4, Nested(2, Nested(2, put_ + Field(4, 1)))));
   EXPECT_TRUE(Permits(nested_, "").value());
   EXPECT_TRUE(Permits(with_previous, "3.5.29").value());
@@ -85,8 +84,8 @@ TEST_F(Replays, PutOptionsAreCheckedByVersion) {
 
 TEST_F(Replays, NestedPutsPassNoSpaceByVersion) {
   ASSERT_EQ(replay_.RaiseAlarm(Field(1, 5) + Field(2, 1)), absl::OkStatus());
-  EXPECT_TRUE(Apply(Kind::kTxn, nested_));
-  EXPECT_FALSE(Apply(Kind::kTxn, flat_));
+  EXPECT_TRUE(Apply(walpb::TXN, nested_));
+  EXPECT_FALSE(Apply(walpb::TXN, flat_));
   EXPECT_TRUE(Permits(nested_, "3.7.0").value());
   EXPECT_FALSE(Permits(nested_, "3.7.1").value());
 }
@@ -98,9 +97,9 @@ TEST(EtcdReleases, NeedAKnownSeriesAndAPatchNumber) {
 
 TEST_F(Replays, AnAlarmRejectsPutsUntilItIsDisarmed) {
   ASSERT_EQ(replay_.RaiseAlarm(Field(1, 5) + Field(2, 1)), absl::OkStatus());
-  EXPECT_FALSE(Apply(Kind::kPut, put_));
-  Apply(Kind::kAlarm, Field(1, 2) + Field(2, 5) + Field(3, 1));
-  EXPECT_TRUE(Apply(Kind::kPut, put_));
+  EXPECT_FALSE(Apply(walpb::PUT, put_));
+  Apply(walpb::ALARM, Field(1, 2) + Field(2, 5) + Field(3, 1));
+  EXPECT_TRUE(Apply(walpb::PUT, put_));
 }
 
 TEST_F(Replays, TheMinimumTtlFollowsTheElectionTimeout) {
@@ -111,9 +110,9 @@ TEST_F(Replays, TheMinimumTtlFollowsTheElectionTimeout) {
 
 TEST_F(Replays, TransactionsThatOnlyEtcdAcceptsAreApplied) {
   EXPECT_TRUE(
-      Apply(Kind::kTxn, Nested(2, Nested(3, Nested(1, "a") + Nested(2, std::string(1, '\0')))) + flat_));
+      Apply(walpb::TXN, Nested(2, Nested(3, Nested(1, "a") + Nested(2, std::string(1, '\0')))) + flat_));
   const std::string unknown_sort_order = Nested(2, Nested(1, Nested(1, "k") + Field(5, 9)));
-  EXPECT_TRUE(Apply(Kind::kTxn, unknown_sort_order + flat_));
+  EXPECT_TRUE(Apply(walpb::TXN, unknown_sort_order + flat_));
 }
 
 TEST_F(Replays, ALimitOfCairnIsAnError) {
@@ -125,7 +124,7 @@ TEST_F(Replays, ALimitOfCairnIsAnError) {
 
 TEST_F(Replays, ATransactionThatOnlySomeMembersAppliedIsAnError) {
   const std::string future = Nested(2, Nested(1, Nested(1, "k") + Field(4, 99)));
-  EXPECT_FALSE(Apply(Kind::kTxn, future + flat_));
+  EXPECT_FALSE(Apply(walpb::TXN, future + flat_));
   Replay with_peers(*database_, {.rules = {}, .peers_skip_ranges = true});
   EXPECT_EQ(with_peers.Apply(Nested(6, future)), absl::OkStatus());
   EXPECT_TRUE(absl::IsFailedPrecondition(with_peers.Apply(Nested(6, future + flat_))));
@@ -150,18 +149,34 @@ TEST_F(Replays, DifferencesAreNamedAcrossPages) {
   const auto other = kv::KvDatabase::Open(directory.path(), {}, {}).value();
   Replay replay(*other, {.rules = {}});
   for (const std::string_view key : {"a", "b", "c", "d"}) {
-    Apply(Kind::kPut, Nested(1, key) + Nested(2, std::string(700'000, 'v')));
+    Apply(walpb::PUT, Nested(1, key) + Nested(2, std::string(700'000, 'v')));
     ASSERT_TRUE(
         replay.Apply(Nested(4, Nested(1, key) + Nested(2, std::string(700'000, key == "d" ? 'w' : 'v'))))
             .ok());
   }
-  Apply(Kind::kRoleAdd, Nested(1, "r\n"));
+  Apply(walpb::ROLE_ADD, Nested(1, "r\n"));
   EXPECT_NE(SummarizeData(*database_, 0).digest(), SummarizeData(*other, 0).digest());
   ASSERT_TRUE(replay.Apply(Nested(8, Field(2, 7))).ok());
   EXPECT_EQ(FirstDifferences([&](const std::string& after) { return ListItems(*database_, after); },
                              [&](const std::string& after) { return ListItems(*other, after); })
                 .value(),
             (std::vector<std::string>{"key d", "lease 0000000000000007", "role r\\n"}));
+}
+
+TEST_F(Replays, NamesNeedNotBeUtf8) {
+  Apply(walpb::USER_ADD, Nested(1, "\xff") + Nested(2, "\xfe"), "\xfd");
+  ASSERT_EQ(database_->auth()->users.all().size(), 1U);
+  EXPECT_EQ((*database_->auth()->users.all().begin())->name, "\xff");
+}
+
+TEST_F(Replays, TheValueOfABareV2RequestIsNoPut) {
+  EXPECT_EQ(replay_.Apply(Field(1, 9) + Nested(2, "PUT") + Nested(3, "/1/k") + Nested(4, put_)),
+            absl::OkStatus());
+  EXPECT_EQ(database_->reader().current_revision(), kv::kFirstRevision);
+}
+
+TEST_F(Replays, ATruncatedRequestIsAnError) {
+  EXPECT_TRUE(absl::IsDataLoss(replay_.Apply(Nested(5, put_ + "\x12\x05z"))));
 }
 
 TEST_F(Replays, AnUnknownRequestIsAnError) {
