@@ -7,10 +7,10 @@
 #include <random>
 
 #include "kv/api/protocol/peer_calls.h"
-#include "kv/etcd/swap/etcd_probe.h"
 #include "kv/integrity/repair/snapshot_fetch.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/peer_channel.h"
+#include "kv/recovery/objects/s3/http_client.h"
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/status.h"
@@ -32,6 +32,22 @@ class ReportedFetch final : public repair::Procedure {
   repair::SnapshotFetch& fetch_;
   const Progress& progress_;
 };
+
+// Whether an etcd member of `cluster` responds at `peer_url`. `source` may be null.
+bool EtcdRespondsAt(const std::string& peer_url, std::uint64_t cluster, const tls::Source* source) {
+  const absl::StatusOr<raft::PeerUrl> url = raft::ParsePeerUrl(peer_url);
+  if (!url.ok()) return false;
+  const tls::KeyPair own = source != nullptr ? source->current()->outbound() : tls::KeyPair();
+  recovery::s3::HttpRequest request;
+  request.url = fmt::format("{}://{}/members", url->tls ? "https" : "http",
+                            url->path.empty() ? url->host_and_port() : url->host);
+  request.headers["Host"] = "localhost";
+  request.use_proxy = false;
+  request.probe =
+      recovery::s3::HttpProbe{.unix_socket = url->path, .cert_pem = own.certificate, .key_pem = own.key};
+  auto response = recovery::s3::HttpClient(absl::Seconds(2)).Send(request);
+  return response.ok() && response->headers["x-etcd-cluster-id"] == fmt::format("{:x}", cluster);
+}
 
 }  // namespace
 

@@ -63,7 +63,9 @@ class Transfer {
       headers_ = curl_slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
     }
     Describe(request);
-    if (const CURLcode code = curl_easy_perform(curl_); code != CURLE_OK) return Failure(code);
+    if (request.probe) DescribeProbe(*request.probe);
+    const CURLcode code = curl_easy_perform(curl_);
+    if (code != CURLE_OK && !(request.probe && code == CURLE_WRITE_ERROR)) return Failure(code);
     curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &response_.status);
     for (curl_header* each = nullptr;
          (each = curl_easy_nextheader(curl_, CURLH_HEADER, -1, each)) != nullptr;)
@@ -90,6 +92,22 @@ class Transfer {
     }
   }
 
+  void DescribeProbe(const HttpProbe& probe) {
+    Set(CURLOPT_TIMEOUT_MS, long{absl::ToInt64Milliseconds(timeout_)});
+    Set(CURLOPT_WRITEFUNCTION, &RejectBody);
+    Set(CURLOPT_SSL_VERIFYPEER, 0L);
+    Set(CURLOPT_SSL_VERIFYHOST, 0L);
+    Set(CURLOPT_SSL_ENABLE_ALPN, 0L);  // A peer port may offer only h2.
+    if (!probe.unix_socket.empty()) Set(CURLOPT_UNIX_SOCKET_PATH, probe.unix_socket.c_str());
+    SetPem(CURLOPT_SSLCERT_BLOB, probe.cert_pem);
+    SetPem(CURLOPT_SSLKEY_BLOB, probe.key_pem);
+  }
+
+  void SetPem(CURLoption option, std::string pem) {
+    curl_blob blob{.data = pem.data(), .len = pem.size(), .flags = CURL_BLOB_COPY};
+    if (!pem.empty()) Set(option, &blob);
+  }
+
   absl::Status Failure(CURLcode code) const {
     const std::string text = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
     switch (code) {
@@ -106,6 +124,8 @@ class Transfer {
         return absl::UnavailableError(text);
     }
   }
+
+  static std::size_t RejectBody(char*, std::size_t, std::size_t, void*) { return 0; }
 
   static std::size_t OnBody(char* data, std::size_t, std::size_t bytes, void* self) {
     std::string& body = static_cast<Transfer*>(self)->response_.body;

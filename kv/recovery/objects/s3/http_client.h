@@ -6,11 +6,20 @@
 #include <absl/time/time.h>
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "kv/recovery/objects/s3/aws_config.h"
 
 namespace cairn::kv::recovery::s3 {
+
+// For a request that only asks which server responds. It ends with the response's headers, or after the
+// client's timeout. The server is not verified, so the request must hold no secret.
+struct HttpProbe {
+  std::string unix_socket;  // Dialled in place of the URL's host, unless empty.
+  std::string cert_pem;     // A client certificate and its key, or empty.
+  std::string key_pem;
+};
 
 struct HttpRequest {
   std::string method = "GET";
@@ -22,6 +31,7 @@ struct HttpRequest {
   std::string key_file = {};
   bool use_proxy = true;       // That of https_proxy and the like.
   bool short_timeout = false;  // A sixth of the usual one.
+  std::optional<HttpProbe> probe = std::nullopt;
 };
 
 struct HttpResponse {
