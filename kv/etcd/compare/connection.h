@@ -1,12 +1,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
 #include "kv/client/client.h"
-#include "kv/model/progress.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd::compare {

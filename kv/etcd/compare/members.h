@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/etcd/compare/connection.h"
+#include "kv/model/progress.h"
 
 namespace cairn::kv::etcd::compare {
 

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
-#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -58,27 +57,6 @@ class LockedInput final : public recovery::BackupBytesInput {
   std::uint64_t size_ = 0;
 };
 
-// The segments from the one that holds entry `index` on. They are named SEQUENCE-FIRSTINDEX.wal, with 16
-// hexadecimal digits each.
-absl::StatusOr<std::set<std::string>> SegmentsFrom(const std::filesystem::path& directory,
-                                                   std::uint64_t index) {
-  std::set<std::string> names;
-  std::string first;
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
-    const std::string name = entry.path().filename();
-    if (name.size() != 37 || !name.ends_with(".wal")) continue;
-    names.insert(name);
-    if (name.substr(17, 16) <= fmt::format("{:016x}", index)) first = std::max(first, name);
-  }
-  if (first.empty()) {
-    return absl::NotFoundError(
-        fmt::format("{} has no readable write-ahead log with entry {}", directory.string(), index));
-  }
-  names.erase(names.begin(), names.find(first));
-  return names;
-}
-
 absl::Status CheckComplete(Snapshot& database, const std::filesystem::path& wal) {
   AppliedState applied{.index = database.consistent_index(), .compacted = database.compacted()};
   CAIRN_RETURN_IF_ERROR(database.ScanLeases([&](const LeaseRow& lease) {
@@ -86,7 +64,15 @@ absl::Status CheckComplete(Snapshot& database, const std::filesystem::path& wal)
     return absl::OkStatus();
   }));
   WalCheck check(std::move(applied));
-  CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> names, SegmentsFrom(wal, database.consistent_index()));
+  std::set<std::string> names = ListWalSegments(wal);
+  const std::uint64_t index = database.consistent_index();
+  const auto first = std::find_if(names.rbegin(), names.rend(), [&](const std::string& name) {
+    return name.substr(17, 16) <= fmt::format("{:016x}", index);
+  });
+  if (first == names.rend())
+    return absl::NotFoundError(
+        fmt::format("{} has no readable write-ahead log with entry {}", wal.string(), index));
+  names.erase(names.begin(), names.find(*first));
   for (const std::string& name : names) {
     CAIRN_ASSIGN_OR_RETURN(const auto segment, LockedInput::Open(wal / name));
     CAIRN_RETURN_IF_ERROR(check.Read(*segment));
@@ -140,6 +126,17 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
 
 absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std::string& path) {
   return LockedInput::Open(path);
+}
+
+// They are named SEQUENCE-FIRSTINDEX.wal, with 16 hexadecimal digits each.
+std::set<std::string> ListWalSegments(const std::string& directory) {
+  std::set<std::string> names;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+    const std::string name = entry.path().filename();
+    if (name.size() == 37 && name.ends_with(".wal")) names.insert(name);
+  }
+  return names;
 }
 
 bool IsSource(const std::string& path) {

@@ -2,6 +2,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <set>
 #include <string>
 
 #include "kv/etcd/format/etcd_snapshot.h"
@@ -13,6 +14,9 @@ inline constexpr char kConvertedFile[] = "converted-from-etcd";
 
 // Opens a file with the shared lock that keeps etcd from starting. FailedPrecondition: etcd is using it.
 absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std::string& path);
+
+// The file names of the write-ahead log's segments, oldest first. Empty if `directory` cannot be read.
+std::set<std::string> ListWalSegments(const std::string& directory);
 
 // Whether `path` is a directory, or a file that starts like a bbolt file.
 bool IsSource(const std::string& path);

@@ -80,7 +80,8 @@ absl::StatusOr<Revision> WriteSnapshot(WriteDatabase database, const std::string
   return revision;
 }
 
-absl::StatusOr<View> Unpack(recovery::BackupReader& backup, const std::string& directory) {
+absl::StatusOr<Revision> ConvertBackup(recovery::BackupReader& backup, const std::string& directory,
+                                       const bolt::Writer::WriteAt& write, const Progress& progress) {
   recovery::RestoreOptions options{.members = {}, .revision_bump = 0};
   options.members.config.voters = {raft::NodeId{1}};  // A store needs a member; it is not exported.
   options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
@@ -88,12 +89,7 @@ absl::StatusOr<View> Unpack(recovery::BackupReader& backup, const std::string& d
   const StoreOptions store_options;
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskStoreDirectory(directory, store_options).OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(opened), store_options, nullptr));
-  return View::Take(generation);
-}
-
-absl::StatusOr<Revision> ConvertBackup(recovery::BackupReader& backup, const std::string& scratch,
-                                       const bolt::Writer::WriteAt& write, const Progress& progress) {
-  CAIRN_ASSIGN_OR_RETURN(const View view, Unpack(backup, scratch + "/store"));
+  CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
   bolt::Writer writer(write);
   CAIRN_RETURN_IF_ERROR(ExportStore(view, writer, progress));
   return view.current();
@@ -183,7 +179,7 @@ absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string
                                                 std::make_unique<ReportingInput>(std::move(input), progress),
                                                 recovery::BackupDigest::kRequired));
   return CreateOutput(output, progress, [&](const auto& scratch, const auto& write) {
-    return ConvertBackup(*backup, scratch, write, progress);
+    return ConvertBackup(*backup, scratch + "/store", write, progress);
   });
 }
 

@@ -5,6 +5,6 @@ cairn_library(cairn_swap_core
   DEPS cairn_apply cairn_login cairn_etcd_format cairn_proto_repair nlohmann_json::nlohmann_json
   PCH grpc)
 cairn_library(cairn_swap
-  SOURCES candidate.cc conversion.cc converted_store.cc inspect.cc layout.cc participant.cc peer_server.cc peers.cc
+  SOURCES conversion.cc converted_store.cc inspect.cc layout.cc participant.cc peer_server.cc peers.cc
   DEPS cairn_swap_core cairn_datadir cairn_objects cairn_proto_repair_stubs cairn_repair_runtime
   PCH grpc)

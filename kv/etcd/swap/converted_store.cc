@@ -41,13 +41,6 @@ absl::StatusOr<schema::State> ReadStateRow(const ConvertedStore& store) {
   return schema::DecodeState(row);
 }
 
-absl::StatusOr<AccessRules> AccessRulesOf(Snapshot& database, const Settings& settings) {
-  CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(database));
-  CAIRN_ASSIGN_OR_RETURN(const PossibleChecks checks,
-                         ChecksOfRelease(settings.previous_etcd_version, database.storage_version()));
-  return AccessRules{.auth_revision = auth.revision, .checks = checks};
-}
-
 absl::Status ReplayTail(const ConvertedStore& store, Snapshot& source, const ConvertedStore::Tail& tail,
                         const Replay::Options& replay_options, const Progress& progress) {
   DatabaseOptions options = store.options;
@@ -76,11 +69,13 @@ absl::Status ReplayTail(const ConvertedStore& store, Snapshot& source, const Con
 absl::StatusOr<v1::DataSummary> ConvertedStore::Build(Snapshot& source, const Tail& tail,
                                                       const Settings& settings,
                                                       const Progress& progress) const {
-  CAIRN_ASSIGN_OR_RETURN(const AccessRules rules, AccessRulesOf(source, settings));
+  CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(source));
+  CAIRN_ASSIGN_OR_RETURN(const PossibleChecks checks,
+                         ChecksOfRelease(settings.previous_etcd_version, source.storage_version()));
   CAIRN_RETURN_IF_ERROR(
       ImportStore(source, directory, {.members = tail.members, .revision_bump = 0}, options.store).status());
   const Replay::Options replay{
-      .rules = rules,
+      .rules = {.auth_revision = auth.revision, .checks = checks},
       .bcrypt_cost = settings.auth.bcrypt_cost,
       .election_timeout = settings.election_timeout,
       .alarms_replace_checks = source.storage_version() < "3.6",

@@ -18,19 +18,14 @@ namespace {
 
 absl::StatusOr<EtcdLog> ReadWalDirectory(const std::string& directory,
                                          std::uint64_t snapshot_limit = UINT64_MAX) {
-  std::set<std::string> paths;
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
-    const std::string name = entry.path().filename();
-    if (name.size() == 37 && name.ends_with(".wal")) paths.insert(entry.path());
-  }
-  if (paths.empty())
-    return absl::FailedPreconditionError(
-        fmt::format("{} holds no readable write-ahead log; give the --wal-dir that etcd had", directory));
   EtcdLog::Segments segments;
-  for (const std::string& path : paths) {
+  for (const std::string& name : ListWalSegments(directory)) {
+    const std::string path = std::filesystem::path(directory) / name;
     CAIRN_ASSIGN_OR_RETURN(segments.emplace_back(), recovery::OpenBackupFile(path));
   }
+  if (segments.empty())
+    return absl::FailedPreconditionError(
+        fmt::format("{} holds no readable write-ahead log; give the --wal-dir that etcd had", directory));
   return EtcdLog::Read(std::move(segments), snapshot_limit);
 }
 

@@ -6,8 +6,9 @@
 
 #include <algorithm>
 
-#include "kv/etcd/swap/candidate.h"
 #include "kv/etcd/swap/compared_data.h"
+#include "kv/etcd/swap/log_transfer.h"
+#include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
@@ -120,13 +121,53 @@ absl::Status Participant::Propose(const Peers::Poll& poll) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<v1::DataSummary> Participant::BuildCandidate(const ConvertedStore& store,
+                                                            const State& proposer) {
+  EtcdFiles& etcd = deps_.etcd;
+  const bool own_log = proposer.member() == etcd.log.member();
+  const std::uint64_t imported = etcd.database.consistent_index();
+  const std::uint64_t last = own_log ? etcd.log.last().index : proposer.origin().last_index();
+  const auto build = [&](const Members& after, absl::FunctionRef<absl::Status(EtcdLog::Visit)> entries) {
+    return store.Build(etcd.database, {.members = after, .last_index = last, .scan = entries}, deps_.settings,
+                       deps_.progress);
+  };
+  if (own_log) {
+    LogInfo("importing etcd's database",
+            {{"step", "import"}, {"bytes", fmt::to_string(etcd.database.file().bytes())}});
+    return build(etcd.members, [&](EtcdLog::Visit visit) {
+      LogInfo("applying the rest of etcd's log",
+              {{"step", "replay"}, {"entries", fmt::to_string(std::max(last, imported) - imported)}});
+      return etcd.log.ScanAfter(imported, visit);
+    });
+  }
+  // The proposer's log may have replaced the entries that are not known to be committed.
+  const std::uint64_t shared = std::max(imported, std::min(etcd.log.commit(), last));
+  CAIRN_ASSIGN_OR_RETURN(const Peers::Connection ask, peers_.Connect(proposer.member()));
+  v1::ComparisonRequest request;
+  request.set_entries_after(shared);
+  CAIRN_ASSIGN_OR_RETURN(const v1::ComparisonResponse first, ask(request));
+  // The log of a restored cluster starts at index 1, but does not hold the restored data.
+  if (first.compacted() || shared == 0) {
+    v1::DataSummary summary;
+    summary.set_outcome(v1::DataSummary::BEHIND);
+    return summary;
+  }
+  CAIRN_ASSIGN_OR_RETURN(const Members members, schema::DecodeMembers(first.members()));
+  LogInfo("importing etcd's database, to compare it with the other members'",
+          {{"step", "compare"}, {"bytes", fmt::to_string(etcd.database.file().bytes())}});
+  const auto scan = [&](EtcdLog::Visit visit) -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(etcd.log.Scan(imported, shared, visit));
+    return ScanPeerLog(ask, shared, last, visit);
+  };
+  return build(members, scan);
+}
+
 // A candidate is not kept across a restart: the same files and log give the same one again.
 absl::Status Participant::OfferCandidate(const State& proposer) {
   const ConvertedStore store = StoreIn(deps_.layout.new_store());
   WithdrawCandidate();
   files::RemoveTree(store.directory);
-  CAIRN_ASSIGN_OR_RETURN(const v1::DataSummary summary,
-                         BuildCandidate(store, deps_.etcd, proposer, peers_, deps_.settings, deps_.progress));
+  CAIRN_ASSIGN_OR_RETURN(const v1::DataSummary summary, BuildCandidate(store, proposer));
   if (summary.outcome() == v1::DataSummary::COMPLETE) {
     v1::StoreOrigin origin = proposer.origin();
     CAIRN_ASSERT(BallotOf(origin) == Ballot(), "a peer could take the candidate for an accepted store");

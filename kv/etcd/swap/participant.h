@@ -37,6 +37,10 @@ class Participant {
   absl::Status Step();
   absl::Status Promise(const Ballot& ballot);
   absl::Status Propose(const Peers::Poll& poll);
+  // Builds `store` from this member's database and the log of `proposer`, which may be this member. Stores
+  // built for one log are equal unless etcd's members differ. There is a store only if the summary is
+  // COMPLETE. Unavailable: the proposer did not respond.
+  absl::StatusOr<v1::DataSummary> BuildCandidate(const ConvertedStore& store, const State& proposer);
   absl::Status OfferCandidate(const State& proposer);
   absl::Status Answer(const State& proposer);
   void WithdrawCandidate();
