@@ -5,6 +5,7 @@
 
 #include "kv/etcd/compare/comparison.h"
 
+// Decisions about a finished comparison. Pure functions.
 namespace cairn::kv::etcd::compare {
 
 // Whether a takeover may read from any of the given endpoints. `trusted` is --trust-etcd-member, or empty.

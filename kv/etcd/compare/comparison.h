@@ -28,7 +28,8 @@ struct Comparison {
 
 // Compares the current keys, leases, users and roles of the voters that were found, while they serve.
 // A member that cannot be read gets a `failure` and is left out, unless a majority needs it or a difference
-// has been found. The result points into `cluster`.
+// has been found. The result points into `cluster`. Blocks, and reads with a thread for each member.
+// `progress` runs on the calling thread, and its error cancels the reads.
 absl::StatusOr<Comparison> CompareMembers(Membership& cluster, const Progress& progress);
 
 std::string NamesOf(const Group& group);

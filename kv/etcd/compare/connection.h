@@ -13,7 +13,7 @@ namespace cairn::kv::etcd::compare {
 
 namespace pb = ::etcdserverpb;
 
-// Reads from one URL.
+// Reads from one URL. Read() blocks, and several threads may call it. `stop` cancels it.
 struct Connection {
   // A proxy spreads calls over its members, so a call is repeated until the wanted one responds.
   static constexpr int kMaxProxyTries = 200;
@@ -44,7 +44,7 @@ struct Connection {
 using Task = absl::FunctionRef<absl::Status(std::size_t index, const std::stop_token& stop)>;
 
 // Runs `count` tasks on a thread each, and returns their results. The calling thread polls `check`, whose
-// error stops them.
+// error stops them. All threads are joined when it returns.
 absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::FunctionRef<absl::Status()> check,
                                                    Task task);
 

@@ -20,7 +20,7 @@ struct KeyPage {
 class KeyPages {
  public:
   [[nodiscard]] bool done() const { return done_; }
-  // Reads the current page. Thread-safe.
+  // Reads the current page. Thread-safe between calls of Advance().
   [[nodiscard]] absl::StatusOr<KeyPage> Read(const Connection& member, std::int64_t revision,
                                              const std::stop_token& stop) const;
   // Takes each member's current page, cuts them to the range that all cover, and moves past that range.

@@ -58,7 +58,7 @@ struct Membership {
 };
 
 // Looks for each member at the given URLs, and then at those that it advertises. Fails if none responds, or
-// if the given URLs lead to two clusters.
+// if the given URLs lead to two clusters. Blocks; `progress` runs on the calling thread, and may cancel.
 absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& progress);
 
 }  // namespace cairn::kv::etcd::compare

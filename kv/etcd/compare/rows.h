@@ -6,7 +6,8 @@
 
 #include "kv/etcd/compare/connection.h"
 
-// Linearizable reads of one member's state, in a form that does not depend on etcd's version.
+// Linearizable reads of one member's state, in a form that does not depend on etcd's version. They block
+// until they end or `stop` cancels them. Any thread.
 namespace cairn::kv::etcd::compare {
 
 using Rows = std::map<std::string, std::uint64_t>;  // A checksum for each name.

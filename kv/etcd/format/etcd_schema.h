@@ -10,7 +10,8 @@
 
 namespace cairn::kv::etcd {
 
-// The buckets and rows of etcd's database. See docs/formats/etcd-database.md.
+// The buckets and rows of etcd's database. See docs/formats/etcd-database.md. The codecs are pure functions,
+// and return nullopt for a damaged row.
 inline constexpr std::string_view kKeyBucket = "key";
 inline constexpr std::string_view kMetaBucket = "meta";
 inline constexpr std::string_view kLeaseBucket = "lease";

@@ -22,7 +22,8 @@ std::set<std::string> ListWalSegments(const std::string& directory);
 bool IsSource(const std::string& path);
 
 // Opens a snapshot file or a data directory, read-only. A directory is rejected unless its database provably
-// holds every acknowledged write. The result holds a lock that keeps etcd from starting on it.
+// holds every acknowledged write. The result holds a lock that keeps etcd from starting on it. Blocks while
+// it verifies the files, and calls `progress` on the calling thread.
 absl::StatusOr<Snapshot> OpenSource(const std::string& path, recovery::BackupDigest digest,
                                     const Progress& progress);
 

@@ -46,7 +46,8 @@ struct EtcdRequest {
   std::uint64_t auth_revision = 0;
 };
 
-// Splits consecutive segments of etcd's write-ahead log into records, and verifies their checksums.
+// Splits consecutive segments of etcd's write-ahead log into records, and verifies their checksums. Visits
+// only known types, whose data is valid during the visit. Damage is a Corruption(). One thread.
 class WalReader {
  public:
   struct Record {
@@ -73,7 +74,7 @@ struct AppliedState {
   std::set<LeaseId> leases = {};
 };
 
-// Decides whether etcd's write-ahead log holds a change that its database may lack.
+// Decides whether etcd's write-ahead log holds a change that its database may lack. One thread.
 class WalCheck {
  public:
   explicit WalCheck(AppliedState applied) : applied_(std::move(applied)) {}

@@ -11,7 +11,7 @@ namespace cairn::kv::etcd {
 
 // Converts the backup at `path`, in either format, into an etcd snapshot, and returns its revision. Works in
 // a temporary directory beside `output`, which appears only when complete and durable. AlreadyExists if
-// `output` exists.
+// `output` exists. Blocks, and calls `progress` on the calling thread; its error ends the export.
 absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
                                       const Progress& progress);
 

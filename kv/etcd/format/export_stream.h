@@ -9,7 +9,8 @@
 
 namespace cairn::kv::etcd {
 
-// Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk.
+// Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk. The stream reads
+// the image twice, and is for one thread at a time.
 absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
 
 }  // namespace cairn::kv::etcd

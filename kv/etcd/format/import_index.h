@@ -19,6 +19,7 @@ namespace cairn::kv::etcd {
 
 // Builds the key index of an import, and finds the version that each change replaced. It sorts on disk,
 // because a lookup for each change would get slower as the index grows. Call the methods in their order here.
+// One thread.
 class ImportIndex {
  public:
   struct Replaced {

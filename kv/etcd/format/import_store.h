@@ -12,7 +12,7 @@ namespace cairn::kv::etcd {
 
 // RestoreStore() for etcd's data. Equal sources and options give stores with equal state digests and
 // checksums, whatever the page layout. Durable when OK is returned; otherwise `directory` must be discarded.
-// REQUIRES: it holds no store.
+// REQUIRES: it holds no store. Blocks, and reports the source's progress on the calling thread.
 absl::StatusOr<recovery::RestoredContents> ImportStore(Snapshot& source, const std::string& directory,
                                                        const recovery::RestoreOptions& options,
                                                        const StoreOptions& store_options = {});

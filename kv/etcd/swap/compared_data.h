@@ -12,7 +12,7 @@
 
 // The data that healthy etcd members have in common after the same entry: the revision, live keys, lease IDs,
 // and who may do what. Their history depends on the progress of compaction, a lease's TTL on their flags, and
-// in 3.4 a password's hash on their own salt.
+// in 3.4 a password's hash on their own salt. No thread may write to `database` during a call.
 namespace cairn::kv::etcd::swap {
 
 // `sum` is that of the store's state row.

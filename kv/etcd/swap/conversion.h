@@ -11,7 +11,8 @@ namespace cairn::kv::etcd::swap {
 using OpenEnvironment = std::function<absl::StatusOr<Environment>()>;
 
 // Converts the data directory if it is etcd's, and checks it if it once was. Returns the directory of the
-// Raft log. May wait indefinitely for a majority. The process may be killed at any point.
+// Raft log. May wait indefinitely for a majority. The process may be killed at any point. Its servers have
+// stopped when it returns. REQUIRES: the member has not opened its directory or ports.
 absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
                                              const OpenEnvironment& open_environment);
 

@@ -11,6 +11,7 @@
 namespace cairn::kv::etcd::swap {
 
 // A store in `directory` that comes from etcd's files. Each call opens and closes it, and is durable on OK.
+// One thread; the store must not be open elsewhere.
 struct ConvertedStore {
   // The entries that follow a database.
   struct Tail {

@@ -15,7 +15,7 @@
 
 namespace cairn::kv::etcd::swap {
 
-// The parts of a member's configuration that a conversion uses.
+// The parts of a member's configuration that a conversion uses. AddConnection runs on the acceptor's threads.
 struct Environment {
   using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
 

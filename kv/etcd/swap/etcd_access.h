@@ -17,7 +17,8 @@ struct AccessRules {
 
 // Whether etcd's applier would permit `request` in the state of `database`. Unlike cairn's, it rejects key
 // operations from an older auth revision, and does not check compactions, alarms and lease grants.
-// For a transaction it includes NOSPACE. FailedPrecondition: the possible releases disagree.
+// For a transaction it includes NOSPACE. FailedPrecondition: the possible releases disagree. No thread may
+// write to `database` during the call.
 absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules, KvDatabase& database);
 
 // Whether each of the raised alarms on its own makes every possible release reject `request`.

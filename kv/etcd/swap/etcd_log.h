@@ -12,7 +12,8 @@
 
 namespace cairn::kv::etcd::swap {
 
-// The Raft state in etcd's write-ahead log, as etcd would recover it. Entries stay on disk.
+// The Raft state in etcd's write-ahead log, as etcd would recover it. Entries stay on disk. It does not
+// change after Read(), so threads may share it. An entry's data is valid only during its visit.
 class EtcdLog {
  public:
   struct Position {

@@ -12,7 +12,8 @@
 namespace cairn::kv::etcd::swap {
 
 // etcd's membership, rebuilt from its last .snap file and the entries after it. The database's list does not
-// serve: up to 3.5 it may hold the members of a restored snapshot's cluster.
+// serve: up to 3.5 it may hold the members of a restored snapshot's cluster. DataLoss for malformed input,
+// after which the object must be discarded. One thread.
 class EtcdMembers {
  public:
   absl::Status LoadSnapshot(std::string_view file);

@@ -21,7 +21,8 @@ struct PossibleChecks {
   TxnChecks most = TxnChecks::kNestedSpace;
 };
 
-// `release` is from --previous-etcd-version, and `storage_version` from etcd's database. Both may be empty.
+// `release` is from --previous-etcd-version, and `storage_version` from etcd's database. Both may be empty. A
+// pure function. InvalidArgument for an unknown release.
 absl::StatusOr<PossibleChecks> ChecksOfRelease(std::string_view release, std::string_view storage_version);
 
 }  // namespace cairn::kv::etcd::swap

@@ -11,7 +11,7 @@
 
 namespace cairn::kv::etcd::swap {
 
-// What a stopped etcd member has on disk.
+// What a stopped etcd member has on disk. `database` is for one thread; any thread may read the rest.
 struct EtcdFiles {
   // `max_learners` is etcd's limit. `progress` is for the later import.
   static absl::StatusOr<EtcdFiles> Inspect(const std::string& data_directory,

@@ -12,7 +12,7 @@
 namespace cairn::kv::etcd::swap {
 
 // The files that a conversion adds to etcd's data directory (docs/formats/data-directory.md).
-// Changes are durable when OK is returned.
+// Changes are durable when OK is returned. One thread.
 class Layout {
  public:
   explicit Layout(const Settings& settings);

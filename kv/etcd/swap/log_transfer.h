@@ -8,7 +8,7 @@
 #include "cairn/conversion.pb.h"
 #include "kv/etcd/swap/etcd_log.h"
 
-// Sends the end of etcd's log to a member that lacks it, in pages of bounded size.
+// Sends the end of etcd's log to a member that lacks it, in pages of bounded size. Any thread.
 namespace cairn::kv::etcd::swap {
 
 // Sets `compacted` if `log` does not reach back to the requested entry.

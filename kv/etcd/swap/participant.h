@@ -11,7 +11,8 @@
 
 namespace cairn::kv::etcd::swap {
 
-// Carries out one member's part of the agreement, on its disk and the peer port.
+// Carries out one member's part of the agreement, on its disk and the peer port. One thread, apart from those
+// of its PeerServer. What the dependencies refer to must outlive it.
 class Participant {
  public:
   struct Dependencies {

@@ -20,7 +20,7 @@ namespace cairn::kv::etcd::swap {
 inline constexpr std::size_t kMaxPeers = 256;
 
 // The peer port of a converting member: exchanges states, and serves etcd's log and the offered store.
-// Thread-safe.
+// Thread-safe. gRPC's threads serve the calls until it is destroyed. `etcd` must outlive it.
 class PeerServer final : private v1::Repair::Service {
  public:
   PeerServer(const Identity& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}

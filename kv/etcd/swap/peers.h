@@ -10,7 +10,7 @@
 
 namespace cairn::kv::etcd::swap {
 
-// A converting member's calls to the others.
+// A converting member's calls to the others. They block. One thread; `environment` must outlive it.
 class Peers {
  public:
   // In random order, so that a source that fails is not the only one tried.
@@ -19,7 +19,7 @@ class Peers {
     std::vector<std::uint64_t> running;  // These members have the chosen store.
   };
 
-  // Every failure is Unavailable.
+  // Every failure is Unavailable. It must not outlive this object.
   using Connection = std::function<absl::StatusOr<v1::ComparisonResponse>(const v1::ComparisonRequest&)>;
 
   Peers(const Identity& self, const Environment& environment) : self_(self), environment_(environment) {}

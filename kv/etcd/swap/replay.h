@@ -12,7 +12,7 @@ namespace cairn::kv::etcd::swap {
 
 // Applies entries of etcd's log to an imported store, through cairn's state machine. A request that etcd
 // would reject changes nothing and is no error. FailedPrecondition: cairn cannot apply a request that etcd
-// may have acknowledged; the store must then be discarded.
+// may have acknowledged; the store must then be discarded. One thread, the store's only writer.
 class Replay {
  public:
   struct Options {
