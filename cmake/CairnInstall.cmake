@@ -37,7 +37,7 @@ install(TARGETS cairn_client cairn_recipes cairn_base cairn_proto_etcd cairn_pro
         INCLUDES DESTINATION ${headers})
 install(EXPORT cairn NAMESPACE cairn:: FILE cairn-targets.cmake DESTINATION ${package} COMPONENT client)
 configure_package_config_file(cmake/cairn-config.cmake.in ${CMAKE_BINARY_DIR}/cairn-config.cmake INSTALL_DESTINATION ${package})
-# Before 1.0 any minor version may change what is there.
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/cairn-config-version.cmake COMPATIBILITY SameMinorVersion)
+# The installed headers stay source-compatible, so a request for an earlier release is met.
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/cairn-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_BINARY_DIR}/cairn-config.cmake ${CMAKE_BINARY_DIR}/cairn-config-version.cmake
         DESTINATION ${package} COMPONENT client)

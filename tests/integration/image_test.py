@@ -16,8 +16,9 @@ from deploy_tools import bootstrap, package
 from manifests_test import DEPLOY  # Before kubeadm: skips this file without python3-yaml.
 from kubeadm import CLIENT_FLAGS, KUBEADM, Host
 from package_test import run
+from version_test import VERSION
 
-IMAGE, ETCD_IMAGE = "localhost/cairn:0.1.0", "localhost/cairn/etcd:0.1.0"
+IMAGE, ETCD_IMAGE = f"localhost/cairn:{VERSION}", f"localhost/cairn/etcd:{VERSION}"
 CLONE_NEWNET = 0x40000000
 WAIT = ("--dial-timeout=60s", "--command-timeout=60s")
 
@@ -133,7 +134,7 @@ class ImageTest(unittest.TestCase):
         hosts = self.start_etcd(3)
         self.swap(hosts)
         fourth = Host(self.cluster, 4)
-        fourth.configure(hosts, imageRepository="localhost/cairn", imageTag="0.1.0")
+        fourth.configure(hosts, imageRepository="localhost/cairn", imageTag=VERSION)
         join(fourth, hosts, lambda: fourth.start_pod(self.podman, fourth.container["image"]))
         self.assertEqual(contents(fourth), contents(hosts[0]))
         wait_for(lambda: fourth.passes("startup"), "the startup probe")

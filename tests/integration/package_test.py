@@ -9,6 +9,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment
+from version_test import VERSION
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(cairnd_from_environment()).resolve().parents[1]
@@ -47,6 +48,7 @@ class PackageTest(unittest.TestCase):
 
     def test_the_page_about_the_client(self):
         self.write_app()
+        self.assertIn("find_package(cairn 0.1 REQUIRED)", blocks("cmake")[0])
         run("cmake", "-G", "Ninja", "-S", self.app, "-B", self.app / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}")
         run("cmake", "--build", self.app / "build")
         # Nothing of the tree may be needed: what names it works on this machine only.
@@ -56,6 +58,16 @@ class PackageTest(unittest.TestCase):
             printed = run(self.app / "build" / "app", cluster.endpoints)
         (promised,) = blocks("text")
         self.assertEqual(printed, promised)
+
+    def test_which_requested_versions_are_met(self):
+        met = ["", "0.1", "0.1.0", "0.3", VERSION, f"{VERSION} EXACT", "0.1...<1", f"0.1...{VERSION}"]
+        unmet = ["0.1.0 EXACT", "0.1...<0.2", f"{VERSION}.1", "1"]
+        self.app.mkdir()
+        (self.app / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n" + "".join(
+            f'find_package(cairn {request} QUIET PATHS "{self.prefix}" NO_DEFAULT_PATH)\n'
+            f'if(cairn_FOUND)\n  message(STATUS "met [{request}]")\nendif()\n' for request in met + unmet), encoding="utf-8")
+        printed = run("cmake", "-G", "Ninja", "-S", self.app, "-B", self.app / "build")
+        self.assertEqual(re.findall(r"-- met \[(.*)\]", printed), met)
 
     def test_programs_are_installed_with_their_unit(self):
         for name in ("cairnd", "cairnctl"):

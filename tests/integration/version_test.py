@@ -1,0 +1,49 @@
+"""Programs, manifests and the manual agree with the release number in the top CMakeLists.txt."""
+
+import os
+import pathlib
+import re
+import subprocess
+import unittest
+
+import suite
+from cluster import cairnd_from_environment
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def find_all(pattern, file):
+    return re.findall(pattern, (ROOT / file).read_text(encoding="utf-8"), re.MULTILINE)
+
+
+(VERSION,) = find_all(r"^project\(cairn VERSION (\S+)", "CMakeLists.txt")
+MISNUMBERED = find_all(r"^\| (0\.\d\.0) \| `([0-9a-f]{7})` \|", "docs/operating/upgrades.md")
+
+
+def version_text(program):
+    return subprocess.check_output([program, "--version"], text=True, timeout=60)
+
+
+def release_of(cairnd):
+    text = version_text(cairnd)
+    return next((release for release, commit in MISNUMBERED if commit in text), text.split()[1])
+
+
+class VersionTest(unittest.TestCase):
+    def test_programs(self):
+        for program in (cairnd_from_environment(), os.environ["CAIRNCTL"]):
+            self.assertIn(VERSION, version_text(program).split())
+
+    def test_image_tags(self):
+        for manifest in ("deploy/compose.yaml", "deploy/kubernetes.yaml"):
+            self.assertEqual(find_all(r"image: (\S+)", manifest), [f"localhost/cairn:{VERSION}"], manifest)
+
+    def test_the_changelog_begins_with_this_release(self):
+        self.assertEqual(find_all(r"^## (.+)", "docs/changelog.md")[0], VERSION)
+
+    def test_the_manual_maps_the_first_three_releases(self):
+        self.assertEqual(MISNUMBERED, list(zip(("0.1.0", "0.2.0", "0.3.0"), find_all(r"^\w{7}", ".ci/releases"))))
+
+
+if __name__ == "__main__":
+    suite.main()
