@@ -1,5 +1,6 @@
 """`cairnctl doctor` on faults that are quick to cause. doctor_faults_test.py has the others."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -10,6 +11,7 @@ from doctor import DoctorCase
 from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
 from users import FAST, NO_USER, add_user, enable, login, password
+from version_test import VERSION
 
 EXPIRED = ("-startdate", "20200101000000Z", "-enddate", "20200102000000Z")
 
@@ -18,7 +20,10 @@ class DoctorTest(DoctorCase):
     def test_healthy_cluster_then_election_churn(self):
         nodes = self.start()
         done = wait_for(lambda: (run := self.doctor(nodes[0])).returncode == 0 and run, "exit code 0", seconds=90)
-        self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d\n){3}\nNo problems found.\n$")
+        self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d  \S+\n){3}\nNo problems found.\n$")
+        self.assertEqual(done.stdout.count(f"  {VERSION}\n"), 3)
+        members = json.loads(self.doctor(nodes[0], "-w", "json").stdout)["members"]
+        self.assertEqual([member["release"] for member in members], [VERSION] * 3)
         for _ in range(4):
             leader = self.cluster.leader()
             Rpc(leader.client).MoveLeader(targetID=Rpc(nodes[nodes.index(leader) - 1].client).Status().header.member_id)

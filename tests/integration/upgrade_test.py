@@ -3,6 +3,7 @@
 RELEASED_CAIRND names the released build; `./dev test --full` makes it.
 """
 
+import json
 import os
 import signal
 import subprocess
@@ -19,6 +20,7 @@ from rpc import Rpc, outcome
 from snapshot_test import INSTALLED, MIB, MISSED
 from usage_test import UsageCase
 from users import NO_USER, enable, login
+from version_test import VERSION, release_of
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
 
@@ -50,6 +52,17 @@ class UpgradeTest(unittest.TestCase):
             wait_for_equal_hashes(cluster.nodes)
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
+
+    def test_doctor_names_each_release(self):
+        def releases(node):
+            done = subprocess.run([CAIRNCTL, "doctor", "--endpoints", node.client, "-w", "json"], capture_output=True, timeout=60)
+            return {member["name"]: member["release"] for member in json.loads(done.stdout or "{}").get("members", [])}
+
+        with Cluster(RELEASED) as cluster:
+            self.replace_binary(cluster, cluster.nodes[0], cairnd_from_environment(), needs_snapshot=False)
+            expected = {"n1": VERSION, "n2": release_of(RELEASED), "n3": release_of(RELEASED)}
+            for node in cluster.nodes[:2]:
+                wait_for(lambda: releases(node) == expected, lambda: f"{expected}, but got {releases(node)}", seconds=60)
 
     def test_times_are_known_only_where_new_binaries_wrote_and_applied_them(self):
         with Cluster(RELEASED) as cluster:

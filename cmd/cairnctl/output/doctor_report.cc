@@ -25,8 +25,9 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
 std::string DoctorText(const v1::DiagnoseResponse& cluster) {
   std::string text;
   for (const auto& report : cluster.members()) {
-    text += fmt::format("{:>16x}  {:<11}  {}\n", report.member().id(), RaftRoleOf(report),
-                        kv::EscapeUnprintable(report.member().name()));
+    text += fmt::format("{:>16x}  {:<11}  {}  {}\n", report.member().id(), RaftRoleOf(report),
+                        kv::EscapeUnprintable(report.member().name()),
+                        kv::EscapeUnprintable(kv::diagnosis::ReleaseOf(report)));
   }
   for (const auto& finding : cluster.merged_findings()) {
     text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
@@ -47,7 +48,8 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
   for (const auto& report : cluster.members()) {
     json["members"].push_back({{"id", fmt::format("{:x}", report.member().id())},
                                {"name", kv::diagnosis::DisplayName(report)},
-                               {"role", RaftRoleOf(report)}});
+                               {"role", RaftRoleOf(report)},
+                               {"release", kv::diagnosis::ReleaseOf(report)}});
   }
   for (const auto& finding : cluster.findings()) {
     json["findings"].push_back(

@@ -17,6 +17,9 @@ const cairn::v1::MemberReport* FindReport(const Reports& reports, std::uint64_t 
 // The member's name, or its ID in hexadecimal if it has not started yet.
 std::string DisplayName(const cairn::v1::MemberReport& report);
 
+// The member's release as the changelog numbers it, or "unknown".
+std::string ReleaseOf(const MemberReport& member);
+
 // The connection to `to` as reported by `from`, or null.
 const cairn::v1::MemberDetails::Link* LinkOf(const MemberReport& from, const MemberReport& to);
 

@@ -36,7 +36,7 @@ void CheckVersions(const Reports& all, const Commands& commands, Findings& out) 
     if (!member.has_version()) continue;
     const auto& version = member.version();
     by_version[version.server().empty() ? "an older build"
-                                        : fmt::format("{} ({})", version.server(), version.commit())]
+                                        : fmt::format("{} ({})", ReleaseOf(member), version.commit())]
         .push_back(DisplayName(member));
   }
   if (by_version.size() < 2) return;

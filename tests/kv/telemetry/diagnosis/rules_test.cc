@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "kv/telemetry/diagnosis/reports.h"
+
 namespace cairn::kv::diagnosis {
 namespace {
 
@@ -130,6 +132,19 @@ TEST(Rules, NamesAndPathsStayText) {
       R"(grep -x 'member 0000000000000003' $'/d\073\040rm\012\351'/identity && )"
       R"(systemctl stop cairnd && mv -T $'/d\073\040rm\012\351' $'/d\073\040rm\012\351'.before-replace && )"
       "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root");
+}
+
+TEST(ReleaseOf, TellsApartTheReleasesThatReportOneNumber) {
+  const auto release = [](const std::string& report) { return ReleaseOf(Diagnosed({report}).members(0)); };
+  EXPECT_EQ(release("status {version: '3.6.0'}"), "0.1.0");
+  EXPECT_EQ(release("version {server: '0.1.0' supported_cluster_version: 2}"), "0.2.0");
+  EXPECT_EQ(release("version {server: '0.1.0' supported_cluster_version: 3 cluster_version: 1}"), "0.3.0");
+  EXPECT_EQ(release("version {server: '0.4.0' supported_cluster_version: 3}"), "0.4.0");
+}
+
+TEST(ReleaseOf, IsUnknownForEtcdAndWithoutAResponse) {
+  EXPECT_EQ(ReleaseOf(Diagnosed({"status {version: '3.5.16'}"}).members(0)), "unknown");
+  EXPECT_EQ(ReleaseOf(MemberReport()), "unknown");
 }
 
 }  // namespace
