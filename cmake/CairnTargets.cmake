@@ -92,6 +92,17 @@ function(cairn_library name)
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
 endfunction()
 
+# cairn_layers(FOLDER...): adds kv's folders, and the target that checks their order.
+function(cairn_layers)
+  foreach(folder IN LISTS ARGN)
+    add_subdirectory(${folder})
+  endforeach()
+  list(JOIN ARGN "," layers)
+  add_custom_target(cairn_check_layers ALL
+    COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DLAYERS=${layers} -P ${PROJECT_SOURCE_DIR}/cmake/CheckLayers.cmake
+    VERBATIM)
+endfunction()
+
 # cairn_binary(NAME SOURCES ... [DEPS ...] [PCH ...])
 function(cairn_binary name)
   cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})

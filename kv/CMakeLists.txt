@@ -1,29 +1,10 @@
-add_subdirectory(model)
-add_subdirectory(lease)
-add_subdirectory(auth)
-add_subdirectory(recovery/objects)
-add_subdirectory(store)
-add_subdirectory(recovery/backup)
-add_subdirectory(etcd/format)
-add_subdirectory(recovery/archive)
-add_subdirectory(apply)
-add_subdirectory(integrity)
-add_subdirectory(integrity/repair)
-add_subdirectory(recovery/repair)
-add_subdirectory(space)
-add_subdirectory(watch)
-add_subdirectory(membership)
-add_subdirectory(tls)
-add_subdirectory(telemetry/log)
-add_subdirectory(telemetry/usage)
-add_subdirectory(telemetry/diagnosis)
-add_subdirectory(telemetry/trace)
-add_subdirectory(telemetry/profile)
-add_subdirectory(api)
-add_subdirectory(config)
-add_subdirectory(datadir)
-add_subdirectory(etcd/swap)
-add_subdirectory(etcd/compare)
-add_subdirectory(etcd/takeover)
-add_subdirectory(node)
-add_subdirectory(client)
+# The layers (README.md), lowest first. A folder includes only those before it, or the build fails.
+cairn_layers(
+  tls client model config telemetry/log telemetry/usage telemetry/trace telemetry/profile telemetry/diagnosis
+  auth lease store watch apply
+  datadir space membership integrity integrity/repair
+  api/protocol api/port/net api/port/http api/port/http2 api/async api/access api/backend api/rpc api/services api/peer
+  api/gateway api/admin api
+  recovery/objects recovery/backup recovery/repair recovery/archive etcd/format etcd/compare etcd/swap etcd/takeover
+  node)
+add_dependencies(cairn_node cairn_check_layers)

@@ -1,8 +1,9 @@
 # Separate, so that its test does not link the servers.
 cairn_library(cairn_resources SOURCES resources/cgroup.cc resources/resources.cc DEPS cairn_logging)
 cairn_library(cairn_node
-  SOURCES node.cc parts/archive.cc node_auth.cc parts/backups.cc node_metrics.cc node_options.cc node_storage.cc node_tls.cc parts/tracing.cc
-          node_conversion.cc parts/survey.cc peer_credentials.cc peer_listener.cc etcd_log_lines.cc resources/memory_budgets.cc storage_details.cc
+  SOURCES etcd_log_lines.cc node.cc node_auth.cc node_conversion.cc node_options.cc node_storage.cc node_tls.cc
+          parts/archive.cc parts/backups.cc parts/jobs.cc parts/part.cc parts/repair.cc parts/survey.cc parts/takeover.cc
+          parts/tracing.cc peer_credentials.cc peer_listener.cc resources/memory_budgets.cc storage_details.cc
   DEPS cairn_swap cairn_resources cairn_tls_dial cairn_repair_runtime cairn_member_lifecycle cairn_api cairn_integrity cairn_profile cairn_watch
        cairn_version cairn_takeover cairn_archive
   PCH grpc)

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,39 +18,27 @@
 #include "kv/apply/database.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
-#include "kv/etcd/takeover/takeover.h"
-#include "kv/integrity/quarantine.h"
-#include "kv/integrity/repair/source_search.h"
-#include "kv/integrity/state_comparison.h"
-#include "kv/lease/expiry.h"
+#include "kv/etcd/format/export_stream.h"
 #include "kv/membership/force_new_cluster.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/peers_of.h"
-#include "kv/membership/publisher.h"
 #include "kv/membership/stored_member.h"
 #include "kv/membership/version_check.h"
 #include "kv/model/corruption_state.h"
 #include "kv/model/errors.h"
 #include "kv/node/etcd_log_lines.h"
 #include "kv/node/node_auth.h"
-#include "kv/node/node_metrics.h"
 #include "kv/node/node_options.h"
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/parts/archive.h"
-#include "kv/node/parts/backups.h"
-#include "kv/node/parts/survey.h"
-#include "kv/node/parts/tracing.h"
+#include "kv/node/parts/parts.h"
 #include "kv/node/peer_listener.h"
 #include "kv/node/revision_clock.h"
 #include "kv/node/storage_details.h"
+#include "kv/recovery/backup/backup_source.h"
 #include "kv/recovery/repair/majority_monitor.h"
-#include "kv/recovery/repair/repair_server.h"
-#include "kv/recovery/repair/report.h"
-#include "kv/space/auto_compaction.h"
-#include "kv/space/disk_reporter.h"
-#include "kv/space/quota.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/event_logger.h"
 #include "kv/telemetry/log/log.h"
@@ -62,7 +51,6 @@
 namespace cairn::kv::node {
 namespace {
 
-using api::BackgroundJob;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
@@ -80,6 +68,13 @@ std::shared_ptr<const Alarms> AlarmsOfCurrentMembers(KvDatabase& database) {
   auto current = std::make_shared<Alarms>(*alarms);
   std::erase_if(current->quarantined, [&](raft::NodeId id) { return members->WasRemoved(id); });
   return current;
+}
+
+absl::StatusOr<std::unique_ptr<BackupStream>> OpenSnapshot(KvDatabase& database, SnapshotFormat format,
+                                                           const BackupOrigin& origin) {
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, database.MakeImage());
+  if (format == SnapshotFormat::kEtcd) return etcd::OpenExportStream(std::move(image));
+  return recovery::BackupSource::Open(std::move(image), origin);
 }
 
 class Member final : public Node {
@@ -100,7 +95,7 @@ class Member final : public Node {
   absl::Status Step(steady_clock::time_point now) override;
   absl::Status Stop(milliseconds timeout) override;
   [[nodiscard]] bool IsReady() const override {
-    return replica_->status().leader && (publisher_->done() || storage_.corruption_state().is_corrupt());
+    return replica_->status().leader && std::ranges::all_of(parts_, &Part::IsReady);
   }
   [[nodiscard]] std::optional<recovery::Damage> RepairableDamage() const override {
     if (!majority_monitor_ || !majority_monitor_->can_repair()) return std::nullopt;
@@ -110,22 +105,12 @@ class Member final : public Node {
  private:
   [[nodiscard]] KvDatabase& database() const { return storage_.database(); }
 
-  [[nodiscard]] bool CanSelfRepair() const {
-    return settings_.self_repair &&
-           repair::HasQuorumWithout(database().members()->config, storage_.identity().member);
-  }
-  [[nodiscard]] api::MemberPhase phase() const {
-    return etcd::takeover::PhaseOfMember(database(), takeover_.get());
-  }
-  [[nodiscard]] bool Runs(BackgroundJob job) const { return api::Runs(job, phase()); }
-  [[nodiscard]] bool IsReadyForBackups() const { return IsReady() && Runs(BackgroundJob::kBackups); }
   absl::Status OpenStore();
   absl::Status CheckMembership();
   void MakeReplica(raft::RestoredState restored);
-  absl::Status MakeTakeover();
+  absl::Status MakeParts();
   absl::Status StartServers();
-  absl::Status StepTakeover(steady_clock::time_point now);
-  void CheckDiskSpace();
+
   void TransferLeadership(steady_clock::time_point deadline);
 
   [[nodiscard]] ApiDependencies MakeApiDependencies(raft::Group& group);
@@ -146,30 +131,16 @@ class Member final : public Node {
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<MembershipMonitor> membership_;
   std::unique_ptr<raft::ReplicaRuntime> replica_;
-  std::optional<NodeSurvey> survey_;
-  std::unique_ptr<raft::Group> as_root_;
   std::unique_ptr<MemberChanges> member_changes_;
-  std::unique_ptr<DiskReporter> disk_reporter_;
-  std::unique_ptr<Quota> quota_;
-  std::unique_ptr<StateComparison> state_comparison_;
   std::unique_ptr<Hub> hub_;
-  std::unique_ptr<etcd::takeover::Takeover>
-      takeover_;  // Null without --follow-etcd, and if it was complete at start.
-  std::unique_ptr<recovery::BackupSchedule> backups_;  // Null without --backup-dir.
-  std::optional<NodeTracing> tracing_;
+  std::optional<PartContext> context_;
+  std::vector<std::unique_ptr<Part>> parts_;  // Constant while a port is open.
   std::unique_ptr<PeerServices> peer_services_;
-  std::optional<recovery::RepairServer> repair_server_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<ApiServer> api_;
   std::unique_ptr<api::Acceptor> peer_listener_;
-  std::unique_ptr<Publisher> publisher_;
-  std::optional<Quarantine> quarantine_;
   std::optional<recovery::MajorityMonitor> majority_monitor_;
   std::optional<EventLogger> event_logger_;
-  std::unique_ptr<LeaseExpiry> lease_expiry_;
-  std::unique_ptr<AutoCompaction> auto_compaction_;
-  steady_clock::time_point next_follow_warning_;
-  bool disk_is_low_ = false;  // As last logged.
   bool stopped_ = false;
 };
 
@@ -195,11 +166,8 @@ absl::Status Member::Start() {
   CAIRN_RETURN_IF_ERROR(CheckMembership());
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
   MakeReplica(std::move(restored));
-  CAIRN_RETURN_IF_ERROR(MakeTakeover());
-  tracing_.emplace(settings_, storage_, replica_->metrics(), tls_.outbound());
+  CAIRN_RETURN_IF_ERROR(MakeParts());
   MakeTransport();
-  backups_ = ScheduleBackups(settings_, storage_, *replica_);
-  archive_.Start(settings_, storage_, *replica_);
   return StartServers();
 }
 
@@ -232,39 +200,32 @@ void Member::MakeReplica(raft::RestoredState restored) {
         on_fatal_(status);
       },
       clock_);
-  survey_.emplace(storage_, *replica_, tls_.outbound());
-  as_root_ = std::make_unique<RootGroup>(*replica_, database());
   member_changes_ = std::make_unique<MemberChanges>(
       *replica_, [this] { return database().members(); },
       MemberChanges::Options{
           .max_learners = settings_.max_learners,
           .tls_credentials = tls_.outbound(),
           .authorize = [this](const Principal& principal) { return RequireRoot(database(), principal); }});
-  disk_reporter_ = std::make_unique<DiskReporter>(*replica_, self, [this] { return database().alarms(); });
-  state_comparison_ = std::make_unique<StateComparison>(
-      *as_root_, storage_.divergence_detector(), storage_.corruption_state(),
-      StateComparison::State{.digest = [this] { return database().digest(); },
-                             .alarms = [this] { return database().alarms(); }},
-      StateComparisonOptions{.self = self});
-  quota_ = std::make_unique<Quota>(
-      *as_root_, QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
-      [this] { return database().reader().sizes().allocated; }, [this] { return database().alarms(); });
   HubOptions watch_options = WatchOptionsOf(settings_, resources_);
   watch_options.files = &storage_.response_memory().files();
   hub_ = Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
 
-absl::Status Member::MakeTakeover() {
-  if (!settings_.follow || database().follow_phase() == FollowPhase::kComplete) return absl::OkStatus();
-  CAIRN_RETURN_IF_ERROR(tls_.OpenEtcd(settings_));
-  CAIRN_ASSIGN_OR_RETURN(
-      takeover_,
-      etcd::takeover::Takeover::Create(
-          settings_, tls_.etcd(), *replica_, database(), *hub_,
-          {.path = storage_.directory().store_path() + "/outgoing-etcd",
-           .reserve_bytes = DatabaseOptionsOf(settings_, resources_).store.scratch_reserve_bytes}));
-  database().SetFeed(&takeover_->feed());
+absl::Status Member::MakeParts() {
+  PartContext& context = context_.emplace(PartContext{.settings = settings_,
+                                                      .resources = resources_,
+                                                      .tls = tls_,
+                                                      .storage = storage_,
+                                                      .replica = *replica_});
+  parts_.push_back(MakeSurvey(context));
+  parts_.push_back(MakeTracing(context));
+  parts_.push_back(MakeJobs(context, auth_, *member_changes_, clock_->Now()));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> takeover, MakeTakeover(context, *hub_));
+  parts_.push_back(std::move(takeover));
+  parts_.push_back(archive_.MakePart(context));
+  parts_.push_back(MakeRepair(context, repairs_));
+  parts_.push_back(MakeBackups(context));
   return absl::OkStatus();
 }
 
@@ -275,25 +236,17 @@ MemberIdentity Member::MakeHeaderIdentity() {
 }
 
 void Member::MakeTransport() {
-  repair_server_.emplace(repair::Service::Dependencies{
-      .cluster = storage_.identity().cluster,
-      .self = storage_.identity().member,
-      .group = *replica_,
-      .database = database(),
-      .corruption_state = storage_.corruption_state(),
-      .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage_.seen_peers()),
-      .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, replica_.get()),
-      .lineage = &storage_.lineage()});
   peer_services_ = PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
   options.lineage = &storage_.lineage();
   options.handle_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
-    const absl::Status served = api::CheckPhase(api::Surface::kPeerRpc, request.method, phase());
+    const absl::Status served = api::CheckPhase(api::Surface::kPeerRpc, request.method, context_->phase());
     if (!served.ok()) return request.respond(api::ToGrpcStatus(served), {});
     if (request.method == api::kDiagnosePath) return api_->diagnostics().ServePeer(std::move(request));
-    if (request.method == repair::kRepairPath) return repair_server_->Serve(std::move(request));
-    if (request.method == kSurveyPath) return survey_->Serve(std::move(request));
+    for (const auto& part : parts_) {
+      if (part->ServePeer(request)) return;
+    }
     services->Serve(std::move(request));
   };
   raft::StateMachine& machine = database().state_machine();
@@ -321,75 +274,64 @@ void Member::MakeTransport() {
 }
 
 ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
-  return {.group = group,
-          .reader = database().reader(),
-          .hub = *hub_,
-          .identity = MakeHeaderIdentity(),
-          .members = [this] { return database().members(); },
-          .alarms = [this] { return AlarmsOfCurrentMembers(database()); },
-          .when_compacted =
-              [this](Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
-                database().WhenCompacted(revision, std::move(done));
-              },
-          .response_memory = &storage_.response_memory(),
-          .member_changes = member_changes_.get(),
-          .genesis = [this] { return schema::EncodeMembers(database().genesis()); },
-          .is_learner = [this] { return membership_->IsLearner(); },
-          .digest = [this](raft::Index index) -> std::optional<StateDigest> {
-            if (index == raft::Index{0}) return database().digest();
-            const std::optional<std::uint64_t> value = database().DigestAt(index);
-            if (!value) return std::nullopt;
-            return StateDigest{.index = index, .value = *value};
-          },
-          .corruption_state = &storage_.corruption_state(),
-          .make_image = [this] { return database().MakeImage(); },
-          .defragment =
-              [this] { return storage_.Defragment([this] { archive_.ReleaseHistory(absl::Seconds(3)); }); },
-          .quota = quota_.get(),
-          .disk_free = [this] { return storage_.disk_monitor().free_bytes(); },
-          .lease_counts = &database().lease_counts(),
-          .replica_metrics = &replica_->metrics(),
-          .transport_stats = [this] { return transport_->stats(); },
-          .tls_sources =
-              [this, etcd = tls_.etcd()] {
-                return std::vector{tls_.client(), tls_.peer(),
-                                   HasTakenOver(database().follow_phase()) ? nullptr : etcd};
-              },
-          .tracer = &tracing_->tracer(),
-          .auth = auth_.Dependencies(database()),
-          .cluster_version = [this] { return database().cluster_version(); },
-          .check_members_support =
-              [this](ClusterVersion version) {
-                return CheckMembersSupport(version, *database().members(), storage_.identity().member,
-                                           tls_.outbound());
-              },
-          .upstream = takeover_ ? &takeover_->upstream() : nullptr,
-          .phase = [this] { return phase(); },
-          .follow_state = [this] { return database().follow(); }};
+  KvDatabase* const store = &database();
+  ApiDependencies api{.group = group,
+                      .reader = store->reader(),
+                      .hub = *hub_,
+                      .identity = MakeHeaderIdentity(),
+                      .members = [store] { return store->members(); },
+                      .alarms = [store] { return AlarmsOfCurrentMembers(*store); },
+                      .corruption_state = &storage_.corruption_state(),
+                      .response_memory = &storage_.response_memory(),
+                      .auth = auth_.Dependencies(*store)};
+  api.cluster = {.changes = member_changes_.get(),
+                 .genesis = [store] { return schema::EncodeMembers(store->genesis()); },
+                 .is_learner = [this] { return membership_->IsLearner(); },
+                 .version = [store] { return store->cluster_version(); },
+                 .check_support =
+                     [this](ClusterVersion version) {
+                       return CheckMembersSupport(version, *database().members(), context_->self(),
+                                                  tls_.outbound());
+                     }};
+  api.maintenance = {
+      .when_compacted = std::bind_front(&KvDatabase::WhenCompacted, store),
+      .digest = [store](raft::Index index) -> std::optional<StateDigest> {
+        if (index == raft::Index{0}) return store->digest();
+        const std::optional<std::uint64_t> value = store->DigestAt(index);
+        if (!value) return std::nullopt;
+        return StateDigest{.index = index, .value = *value};
+      },
+      .open_snapshot = std::bind_front(OpenSnapshot, std::ref(*store)),
+      .defragment =
+          [this] { return storage_.Defragment([this] { archive_.ReleaseHistory(absl::Seconds(3)); }); },
+      .disk_free = [this] { return storage_.disk_monitor().free_bytes(); }};
+  api.metrics = {.lease_counts = &store->lease_counts(),
+                 .replica = &replica_->metrics(),
+                 .transport = [this] { return transport_->stats(); },
+                 .tls_sources = [this] { return std::vector{tls_.client(), tls_.peer()}; }};
+  api.follow = {.phase = [this] { return context_->phase(); }, .state = [store] { return store->follow(); }};
+  for (const auto& part : parts_) part->Extend(api);
+  return api;
 }
 
 // Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
 absl::Status Member::StartServers() {
   ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_details = [this](auto& details) {
-    recovery::DescribeRepairs(repairs_, CanSelfRepair(), details);
-    if (takeover_) takeover_->Describe(details);
-    if (phase() == api::MemberPhase::kNoFlag) details.mutable_takeover()->set_lacks_flag(true);
     DescribeStorage(storage_, details);
-    survey_->Describe(details);
-    archive_.Describe(details);
-    if (backups_ != nullptr) DescribeBackups(*settings_.backup, backups_->stats(), details);
+    for (const auto& part : parts_) part->Describe(details);
   };
   options.add_metrics = [this](api::MetricFamilies& out) {
-    AddNodeMetrics(resources_, backups_.get(), out);
-    recovery::AddRepairMetrics(repairs_, /*in_progress=*/false, out);
-    tracing_->AddMetrics(out);
-    survey_->AddMetrics(out);
-    archive_.AddMetrics(out);
-    etcd::takeover::AddMigrationMetrics(database().follow_phase(), takeover_.get(), out);
+    out.Gauge("cairn_memory_limit_bytes",
+              "Memory limit that caches and budgets are sized for; 0 without one.",
+              static_cast<double>(resources_.memory_bytes.value_or(0)));
+    out.Gauge("cairn_cpu_cores",
+              "Cores that thread counts are sized for, from --cores or CPU affinity and cgroup quota.",
+              resources_.cores);
+    for (const auto& part : parts_) part->AddMetrics(out);
   };
   absl::StatusOr<std::unique_ptr<ApiServer>> api =
-      ApiServer::Start(std::move(options), MakeApiDependencies(takeover_ ? takeover_->group() : *replica_));
+      ApiServer::Start(std::move(options), MakeApiDependencies(*context_->client_group));
   if (!api.ok()) {
     return CannotListen(api.status(), "client port",
                         settings_.listen_metrics_urls.empty()
@@ -403,32 +345,8 @@ absl::Status Member::StartServers() {
   if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
   peer_listener_ = *std::move(peer_listener);
   replica_->Start(*transport_);
-  survey_->Start();
-  if (takeover_) takeover_->Start();
+  for (const auto& part : parts_) part->Start();
   storage_.StartScrub();
-
-  lease_expiry_ = std::make_unique<LeaseExpiry>(
-      *replica_, [this] { return database().leases(); },
-      LeaseExpiryOptions{.election_timeout = settings_.election_timeout, .wall_clock = RevisionClock::Read});
-  auto_compaction_ = std::make_unique<AutoCompaction>(
-      *as_root_, [this] { return database().reader().current_revision(); }, settings_.retention,
-      clock_->Now());
-
-  MemberInfo self;
-  self.id = storage_.identity().member;
-  self.name = settings_.name;
-  self.client_urls = settings_.advertise_client_urls;
-  self.peer_urls = settings_.advertise_peer_urls;
-  self.incarnation = storage_.identity().incarnation;
-  publisher_ =
-      std::make_unique<Publisher>(*replica_, [this] { return database().members(); }, std::move(self));
-  quarantine_.emplace(
-      storage_.corruption_state(), *replica_,
-      Quarantine::Options{
-          .directory = storage_.directory().path(),
-          .transfer_interval = 2 * settings_.election_timeout,
-          .is_only_voter = [this] { return database().members()->IsOnlyVoter(storage_.identity().member); },
-          .can_self_repair = [this] { return CanSelfRepair(); }});
   event_logger_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
                         fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
   return absl::OkStatus();
@@ -438,62 +356,20 @@ absl::Status Member::StartServers() {
 
 absl::Status Member::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
-  tracing_->Step(now);
   CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
-  CAIRN_RETURN_IF_ERROR(survey_->Step(transport_->stats()));
+  const raft::TransportStats transport = transport_->stats();
   if (tls_.Step(now)) transport_->RedialTls();
   auth_.Step(database());
-  if (Runs(BackgroundJob::kStateComparison)) state_comparison_->Step(now);
-  repair_server_->Step(now);
   if (settings_.self_repair && storage_.corruption_state().is_corrupt() && !majority_monitor_)
     majority_monitor_.emplace(database(), storage_.identity(), repairs_, tls_.outbound(), storage_.lineage());
   if (settings_.as_etcd)
     etcd_log_lines_.Step({.ready = IsReady(), .split_history = !storage_.lineage().splits().empty()},
-                         transport_->stats(), now);
+                         transport, now);
   event_logger_->LogChanges(replica_->status(), replica_->metrics().snapshots_installed);
   RevisionClock::Track();
-  archive_.Step(IsReadyForBackups());
-  // The remaining steps propose entries based on local state, so a corrupt member skips them.
-  if (!quarantine_->CheckIntact(now)) return absl::OkStatus();
-  if (Runs(BackgroundJob::kPublication))
-    CAIRN_RETURN_IF_ERROR(Annotate(publisher_->Step(now), "the cluster rejects this member"));
-  if (Runs(BackgroundJob::kPermissionCleanup)) auth_.RevokeEmptyKeyPermissions(database(), *as_root_);
-  if (Runs(BackgroundJob::kLeaseClock)) lease_expiry_->Step(now);
-  if (Runs(BackgroundJob::kPromotion)) member_changes_->PromoteJoiningMembers();
-  CAIRN_RETURN_IF_ERROR(StepTakeover(now));
-  if (Runs(BackgroundJob::kAutoCompaction)) auto_compaction_->Step(now);
-  if (Runs(BackgroundJob::kSpaceChecks)) {
-    quota_->Step();
-    CheckDiskSpace();
-  }
-  if (backups_ != nullptr && IsReadyForBackups()) backups_->Begin();
+  const Part::Tick tick{.now = now, .ready = IsReady(), .transport = transport};
+  for (const auto& part : parts_) CAIRN_RETURN_IF_ERROR(part->Step(tick));
   return absl::OkStatus();
-}
-
-absl::Status Member::StepTakeover(steady_clock::time_point now) {
-  if (HasTakenOver(database().follow_phase())) tls_.CloseEtcd();
-  if (takeover_) return takeover_->CheckUsable();
-  if (SuspendsExpiry(database().follow_phase()) && now >= next_follow_warning_) {
-    // Not fatal: the cluster may have taken over in entries that this member has yet to apply.
-    next_follow_warning_ = now + std::chrono::seconds(10);
-    LogWarning("the takeover from etcd is not complete: restart this member with --follow-etcd");
-    replica_->TransferLeadership(std::nullopt, [](const absl::Status& /*status*/) {});
-  }
-  return absl::OkStatus();
-}
-
-void Member::CheckDiskSpace() {
-  const bool low = storage_.disk_monitor().Step();
-  disk_reporter_->Step(low);
-  if (low == std::exchange(disk_is_low_, low)) return;
-  const std::string free = fmt::to_string(storage_.disk_monitor().free_bytes());
-  if (low) {
-    LogWarning(
-        "the disk is low on space: free some; puts are rejected unless a majority of voters has free space",
-        {{"free_bytes", free}});
-  } else {
-    LogInfo("the disk has free space again", {{"free_bytes", free}});
-  }
 }
 
 // --- Stop ---
@@ -511,20 +387,20 @@ void Member::TransferLeadership(steady_clock::time_point deadline) {
 
 absl::Status Member::Stop(milliseconds timeout) {
   stopped_ = true;
-  if (backups_ != nullptr) backups_->Cancel();
   storage_.StopScrub();
   majority_monitor_.reset();
-  if (repair_server_) repair_server_->Stop();
   const steady_clock::time_point deadline = steady_clock::now() + timeout;
   const bool graceful = timeout.count() > 0;
-  if (graceful) archive_.Flush();  // The other members may be stopping too.
+  const auto stop_parts = [&](Part::Stage stage) {
+    for (const auto& part : std::views::reverse(parts_)) part->Stop(stage, graceful);
+  };
+  stop_parts(Part::Stage::kServing);
   if (replica_ != nullptr && graceful)
     TransferLeadership(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
   if (storage_.has_database()) database().CancelWaiters(errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
-  if (graceful) archive_.Flush();  // A sole voter still leads.
-  if (takeover_) takeover_->Stop();
+  stop_parts(Part::Stage::kClientsDrained);
   if (member_changes_ != nullptr) member_changes_->Stop();
   if (replica_ != nullptr) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - steady_clock::now());
@@ -532,29 +408,16 @@ absl::Status Member::Stop(milliseconds timeout) {
   }
   // Sends the responses that the replica completed while stopping, then closes the connections.
   if (api_ != nullptr) api_->Shutdown();
-  lease_expiry_.reset();
-  auto_compaction_.reset();
-  publisher_.reset();
-  if (quarantine_) quarantine_->PersistFinding();  // Corruption may be the cause of this shutdown.
-  quarantine_.reset();
+  stop_parts(Part::Stage::kReplicaStopped);
   peer_listener_.reset();
   if (transport_ != nullptr) transport_->Stop();
   api_.reset();
   transport_.reset();
   peer_services_.reset();
-  repair_server_.reset();
-  survey_.reset();
-  tracing_.reset();
-  quota_.reset();
-  backups_.reset();
-  archive_.Stop();
-  absl::Status closed;
-  if (storage_.has_database()) {
-    database().SetFeed(nullptr);
-    closed = database().Close();
-  }
+  if (storage_.has_database()) database().SetFeed(nullptr);
+  while (!parts_.empty()) parts_.pop_back();
+  absl::Status closed = storage_.has_database() ? database().Close() : absl::OkStatus();
   archive_.ReleaseHistory(absl::ZeroDuration());
-  takeover_.reset();
   hub_.reset();
   member_changes_.reset();
   replica_.reset();

@@ -12,8 +12,10 @@ add_test(NAME tidy.manual
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/manual.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.cycles
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cycles.py ${CMAKE_SOURCE_DIR})
+add_test(NAME tidy.namespaces
+  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/namespaces.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy.cycles tidy.links tidy.manual tidy.includes tidy.sabotage tidy.one_definition tidy.unused_usings
-  PROPERTIES TIMEOUT 30 LABELS tidy)
+  tidy.namespaces PROPERTIES TIMEOUT 30 LABELS tidy)
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)

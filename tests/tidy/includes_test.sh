@@ -28,15 +28,9 @@ rules() {
   rule "raft/lineage" '"raft/(log|transport|replica)/' "the replica and the transport share the lineage"
   rule "raft" '"(kv|cmd|tests)/' "raft replicates opaque bytes"
   rule "kv" '"(cmd|tests)/' "kv is a library"
-  rule "$(echo kv/{auth,etcd,integrity,lease,membership,model,recovery,space,telemetry,tls,watch})" '"kv/node/' "kv/node only assembles"
+  rule "kv/etcd" '"kv/recovery/archive/' "the archive is optional"
   rule "cmd" '"tests/' "programs do not need tests"
-  local above=server folder
-  for folder in admin gateway peer services rpc backend access async port protocol; do
-    rule "kv/api/$folder" "\"kv/api/($above)[/.]" "a folder of kv/api includes only those below it"
-    above+="|$folder"
-  done
-  rule "kv/api kv/apply kv/store" '"kv/(node|datadir|config)/' "the node is made of these"
-  rule "kv/config kv/datadir kv/telemetry/diagnosis" '"kv/(node|api)/' "cairnctl uses these without a server"
+  rule "kv/api kv/apply kv/store" '"kv/(datadir|config)/' "these get options, not the member's flags and files"
   rule "kv/client" '"(kv/(?!client/|tls/(dial_credentials|dial_protocol|identity|path|probe|trust_store)\.h)|raft/(?!base/))' \
     "the client includes nothing of the server, only the certificate verifier"
   for folder in cairnd cairnctl cairn-bench cairn-torture; do
@@ -46,6 +40,7 @@ rules() {
 }
 
 root=$1
+check_layers=$root/cmake/CheckLayers.cmake
 broken=$(rules)
 if [ -n "$broken" ]; then
   echo "$broken"
@@ -65,19 +60,21 @@ plant raft/transport/a.cc '#include "kv/model/command.h"'
 plant kv/store/a.h '#include "cmd/cairnd/heap.h"'
 plant cmd/cairnd/a.cc '#include "tests/sim/sim_disk.h"'
 plant jepsen/run/a.cc '#include "kv/store/writer.h"'
-above=server.h
-for folder in admin gateway peer services rpc backend access async port protocol; do
-  plant "kv/api/$folder/a.h" "#include \"kv/api/$above\""
-  above=$folder/a.h
-done
-plant kv/apply/a.h '#include "kv/node/node.h"'
-plant kv/integrity/a.h '#include "kv/node/node.h"'
-plant kv/config/a.h '#include "kv/api/server.h"'
+plant kv/etcd/a.h '#include "kv/recovery/archive/target.h"'
+plant kv/apply/a.h '#include "kv/config/settings.h"'
 plant kv/client/a.h '#include "kv/api/protocol/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'
 noticed=$(rules | grep -c -- '<-')
-if [ "$noticed" -ne 24 ]; then
-  echo "of 24 broken includes planted in an empty tree, $noticed were noticed:"
+if [ "$noticed" -ne 13 ]; then
+  echo "of 13 broken includes planted in an empty tree, $noticed were noticed:"
   rules
   exit 1
 fi
+
+# The build checks the order of kv's folders.
+layers() { cmake -DROOT="$root" -DLAYERS="$1" -P "$check_layers" 2>&1 | tr -s ' \n' ' '; }
+[ -z "$(layers api,client,config,store,apply,recovery,etcd)" ] || { echo "layers in order were rejected"; exit 1; }
+found=$(layers api,client,apply,config,recovery,etcd)
+for expected in "kv/apply/a.h includes kv/config/settings.h" "kv/store/a.h is in no layer"; do
+  [[ $found == *"$expected"* ]] || { echo "the check of the layers missed that $expected: $found"; exit 1; }
+done

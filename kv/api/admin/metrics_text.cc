@@ -128,7 +128,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   const raft::GroupStatus raft = backend.deps.group.status();
   static const raft::ReplicaMetrics kNothing;
   const raft::ReplicaMetrics& replica =
-      backend.deps.replica_metrics != nullptr ? *backend.deps.replica_metrics : kNothing;
+      backend.deps.metrics.replica != nullptr ? *backend.deps.metrics.replica : kNothing;
   const std::string self = Hex(backend.deps.identity.member_id);
   const std::string& version = backend.options.etcd_version;
   const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
@@ -141,7 +141,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   out.Gauge("etcd_server_id", "Always 1; the label has this member's ID.", 1, {{"server_id", self}});
   out.Gauge("etcd_server_version", "The version of etcd's API that is served.", 1,
             {{"server_version", version}});
-  out.Gauge("cairn_cluster_version", "The cluster version in force.", backend.deps.cluster_version());
+  out.Gauge("cairn_cluster_version", "The cluster version in force.", backend.deps.cluster.version());
   out.Gauge("etcd_cluster_version", "The version that all members have.", 1,
             {{"cluster_version", MajorMinor(version)}});
   out.Gauge("etcd_server_proposals_committed_total", "Raft's commit index.",
@@ -221,7 +221,7 @@ void AddDuration(MetricFamilies& out, const std::string& name, const std::string
 }
 
 void AddDisk(const Backend& backend, MetricFamilies& out) {
-  const raft::ReplicaMetrics* replica = backend.deps.replica_metrics;
+  const raft::ReplicaMetrics* replica = backend.deps.metrics.replica;
   AddDuration(out, "etcd_disk_wal_fsync_duration_seconds",
               "Duration of a group commit to the log, fdatasync included.",
               replica != nullptr ? &replica->log_write : nullptr);
@@ -280,7 +280,8 @@ void AddStore(const Backend& backend, MetricFamilies& out) {
 
 void AddLeases(const Backend& backend, MetricFamilies& out) {
   static const LeaseCounts kNothing;
-  const LeaseCounts& counts = backend.deps.lease_counts != nullptr ? *backend.deps.lease_counts : kNothing;
+  const LeaseCounts& counts =
+      backend.deps.metrics.lease_counts != nullptr ? *backend.deps.metrics.lease_counts : kNothing;
   out.Counter("etcd_debugging_lease_granted_total", "Leases granted.", counts.granted);
   out.Counter("etcd_debugging_lease_renewed_total", "Renewals of leases.", counts.renewed);
   out.Counter("etcd_debugging_lease_revoked_total", "Leases ended, expired ones included.", counts.revoked);
@@ -290,7 +291,7 @@ void AddLeases(const Backend& backend, MetricFamilies& out) {
 
 void AddPeers(const Backend& backend, MetricFamilies& out) {
   const raft::TransportStats stats =
-      backend.deps.transport_stats ? backend.deps.transport_stats() : raft::TransportStats{};
+      backend.deps.metrics.transport ? backend.deps.metrics.transport() : raft::TransportStats{};
   const std::string self = Hex(backend.deps.identity.member_id);
   // One family after the other, each with a series for every peer.
   const auto counters = [&](const std::string& name, const std::string& help, const std::string& label,
@@ -379,7 +380,7 @@ std::string MetricsText(const Backend& backend) {
   AddPeers(backend, out);
   AddRpc(backend, out);
   AddRequestDurations(backend, out);
-  AddTlsMetrics(backend.deps.tls_sources(), out);
+  AddTlsMetrics(backend.deps.metrics.tls_sources(), out);
   AddProcess(backend, out);
   if (backend.options.add_metrics) backend.options.add_metrics(out);
   return out.Serialize();

@@ -6,7 +6,9 @@
 
 namespace cairn::kv::api {
 
-MemberPhase Backend::phase() const { return deps.phase ? deps.phase() : MemberPhase::kIndependent; }
+MemberPhase Backend::phase() const {
+  return deps.follow.phase ? deps.follow.phase() : MemberPhase::kIndependent;
+}
 
 MemberHealth Backend::health() const {
   return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
@@ -20,8 +22,8 @@ absl::Status Backend::CheckHasKeys() const {
 }
 
 bool Backend::IsUninitialized() const {
-  if (deps.reader.current_revision() > kFirstRevision || !deps.digest) return false;
-  const std::optional<StateDigest> latest = deps.digest(raft::Index{0});
+  if (deps.reader.current_revision() > kFirstRevision || !deps.maintenance.digest) return false;
+  const std::optional<StateDigest> latest = deps.maintenance.digest(raft::Index{0});
   return latest && latest->index == raft::Index{0};
 }
 

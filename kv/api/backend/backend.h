@@ -53,7 +53,7 @@ struct Backend {
             .raft_term = deps.identity.raft_term()};
   }
 
-  [[nodiscard]] bool IsLearner() const { return deps.is_learner && deps.is_learner(); }
+  [[nodiscard]] bool IsLearner() const { return deps.cluster.is_learner && deps.cluster.is_learner(); }
 
   // Whether this member has applied nothing. Its store then says nothing about the cluster's, so even a
   // serializable read needs a read barrier.

@@ -87,7 +87,7 @@ class PeerServicesImpl final : public PeerServices {
     const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
       const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_timeout);
       const absl::StatusOr<v1::MemberChanged> changed =
-          backend_.deps.member_changes->Execute(change, std::min(absl::FromChrono(call->deadline), latest));
+          backend_.deps.cluster.changes->Execute(change, std::min(absl::FromChrono(call->deadline), latest));
       Respond(*call, changed.status(), changed.ok() ? *changed : v1::MemberChanged());
     });
     if (!accepted) call->respond(api::ToGrpcStatus(errors::TooManyRequests()), {});
@@ -132,14 +132,14 @@ class PeerServicesImpl final : public PeerServices {
           member->id, fmt::join(urls, ","), member->id));
     }
     const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
-    if (const ClusterVersion needed = backend_.deps.cluster_version(); supported < needed) {
+    if (const ClusterVersion needed = backend_.deps.cluster.version(); supported < needed) {
       return absl::FailedPreconditionError(
           fmt::format("the cluster has version {}, and the joining binary supports only {}: upgrade it",
                       needed, supported));
     }
     reply.set_cluster(backend_.deps.identity.cluster_id);
     reply.set_member(member->id.value());
-    reply.set_genesis(backend_.deps.genesis());
+    reply.set_genesis(backend_.deps.cluster.genesis());
     return absl::OkStatus();
   }
 

@@ -27,7 +27,7 @@ void RaftSubmitter::OnApplied(absl::StatusOr<std::unique_ptr<raft::ApplyResult>>
 }
 
 Awaitable RaftSubmitter::ReadBarrier() {
-  if (Upstream* const upstream = call_.backend.deps.upstream;
+  if (Upstream* const upstream = call_.backend.deps.follow.upstream;
       upstream != nullptr && HandlingOf(call_.method, MemberPhase::kFollowing) != Handling::kBoth) {
     call_.backend.leader_wait.Retry(
         RetryLimit(), [upstream](raft::ReadDone done) { upstream->LocalBarrier(std::move(done)); },

@@ -31,13 +31,13 @@ Awaitable HashPasswordInto(UnaryCall& call, const std::string& password, AuthCha
 }
 
 bool ClusterHasAuth(UnaryCall& call) {
-  return call.backend().deps.cluster_version() >= kClusterVersionWithAuth;
+  return call.backend().deps.cluster.version() >= kClusterVersionWithAuth;
 }
 
 Task RaiseVersionForAuth(UnaryCall& call) {
   const auto ask_members = [](Backend& backend) -> absl::StatusOr<KvResult> {
-    if (backend.deps.check_members_support)
-      CAIRN_RETURN_IF_ERROR(backend.deps.check_members_support(kClusterVersionWithAuth));
+    if (backend.deps.cluster.check_support)
+      CAIRN_RETURN_IF_ERROR(backend.deps.cluster.check_support(kClusterVersionWithAuth));
     return KvResult();
   };
   CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().auth_worker, ask_members));

@@ -63,7 +63,7 @@ bool AreValid(const google::protobuf::RepeatedPtrField<std::string>& peer_urls) 
 
 template <class Response>
 Task Change(UnaryCall& call, v1::MemberChange change) {
-  if (call.backend().deps.member_changes == nullptr) {
+  if (call.backend().deps.cluster.changes == nullptr) {
     return NotImplemented("changes of membership", "this server has no part in them");
   }
   change.set_user(call.caller().principal.user);
@@ -71,7 +71,7 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
   auto job = [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
     const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_timeout);
     CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
-                           backend.deps.member_changes->Request(change, deadline));
+                           backend.deps.cluster.changes->Request(change, deadline));
     const std::shared_ptr<const Members> members = backend.deps.members();
     auto response = BuildMemberList<Response>(*members);
     // A member that removes itself never applies the change, and would still list itself.
@@ -145,7 +145,7 @@ cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
   response.set_server(backend.options.build_version);
   response.set_commit(backend.options.build_commit);
   response.set_supported_cluster_version(kSupportedClusterVersion);
-  response.set_cluster_version(backend.deps.cluster_version());
+  response.set_cluster_version(backend.deps.cluster.version());
   return response;
 }
 

@@ -189,13 +189,14 @@ Task ServeCompact(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<CompactionRequest>());
   CAIRN_CO_RETURN_IF_ERROR(CheckCompact(*request));
   const ApiDependencies& deps = call.backend().deps;
-  const bool physical = request->physical() && deps.when_compacted;
+  const bool physical = request->physical() && deps.maintenance.when_compacted;
   const Revision revision{request->revision()};
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kCompact));
   if (!physical || !call.result().status.ok()) co_return call.Respond(call.result());
 
   // A physical compaction also waits until this member has deleted the history.
-  deps.when_compacted(revision, [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
+  deps.maintenance.when_compacted(revision,
+                                  [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
   CAIRN_CO_RETURN_IF_ERROR(co_await call.waiter().Wait());
   co_return call.Respond(deps.reader.current_revision(), {});
 }

@@ -89,7 +89,7 @@ Task ServeAlarm(UnaryCall& call) {
 
 absl::Status Defragment(Backend& backend) {
   const auto began = std::chrono::steady_clock::now();
-  absl::Status status = backend.deps.defragment();
+  absl::Status status = backend.deps.maintenance.defragment();
   backend.defragmentations.Add(std::chrono::steady_clock::now() - began);
   // Otherwise the stale size would raise NOSPACE again right after it is disarmed.
   if (backend.deps.quota != nullptr) backend.deps.quota->Step();
@@ -98,7 +98,7 @@ absl::Status Defragment(Backend& backend) {
 
 Task ServeDefragment(UnaryCall& call) {
   Backend& backend = call.backend();
-  if (!backend.deps.defragment) return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
+  if (!backend.deps.maintenance.defragment) return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
   // Clients time out after five seconds. A small store finishes by then, so the next Status shows its new
   // size; a large one continues in the background.
   constexpr std::uint64_t kSmall = std::uint64_t{128} << 20;
@@ -142,12 +142,12 @@ Task ServeHash(UnaryCall& call) {
 Task ServeDigest(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DigestRequest>());
   const ApiDependencies& deps = call.backend().deps;
-  if (!deps.digest) return absl::UnimplementedError("this member keeps no digests");
+  if (!deps.maintenance.digest) return absl::UnimplementedError("this member keeps no digests");
   cairn::v1::DigestResponse response;
   FillHeader(call.backend(), deps.reader.current_revision(), response);
   response.set_version(kDigestVersion);
   response.set_index(request->index());
-  if (const std::optional<StateDigest> digest = deps.digest(raft::Index{request->index()})) {
+  if (const std::optional<StateDigest> digest = deps.maintenance.digest(raft::Index{request->index()})) {
     response.set_known(true);
     response.set_index(digest->index.value());
     response.set_digest(digest->value);

@@ -61,7 +61,7 @@ void DescribeWatchers(Hub& hub, cairn::v1::MemberDetails& details) {
 void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails& details) {
   std::map<std::string, std::time_t> expiries;  // Both ports may use the same files.
   std::set<std::string> authorities;
-  for (const auto& source : deps.tls_sources()) {
+  for (const auto& source : deps.metrics.tls_sources()) {
     if (source == nullptr) continue;
     const auto current = source->current();
     expiries.insert(current->expiries().begin(), current->expiries().end());
@@ -95,7 +95,7 @@ diagnosis::Sample TakeSample(const Backend& backend) {
     sample.requests = std::accumulate(counts.handled.begin(), counts.handled.end(), sample.requests);
     sample.request_seconds += counts.seconds;
   }
-  const raft::ReplicaMetrics* const replica = backend.deps.replica_metrics;
+  const raft::ReplicaMetrics* const replica = backend.deps.metrics.replica;
   if (replica == nullptr) return sample;
   sample.leaders_seen = replica->leader_changes;
   sample.commit = replica->proposals_committed;
@@ -156,11 +156,11 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   details.set_disk_stalled(group.disk_stalled);
   details.set_quota_bytes(backend.options.quota_bytes);
   details.set_keys(deps.reader.sizes().keys);
-  if (deps.disk_free) details.set_disk_free_bytes(deps.disk_free());
+  if (deps.maintenance.disk_free) details.set_disk_free_bytes(deps.maintenance.disk_free());
   if (deps.corruption_state != nullptr)
     details.set_corruption(EscapeInvalidUtf8(deps.corruption_state->finding()));
   const raft::TransportStats transport =
-      deps.transport_stats ? deps.transport_stats() : raft::TransportStats{};
+      deps.metrics.transport ? deps.metrics.transport() : raft::TransportStats{};
   for (auto& link : *details.mutable_links()) {
     const raft::NodeId id{link.to()};
     const auto peer = std::ranges::find(transport.peers, id, &raft::PeerStats::id);

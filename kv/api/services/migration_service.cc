@@ -22,7 +22,7 @@ cairn::v1::MigrationStatus MigrationStatusOf(const FollowState& state) {
 Task ServeMigration(UnaryCall& call) {
   CAIRN_CO_RETURN_IF_ERROR(call.Parse<cairn::v1::MigrationRequest>().status());
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
-  const FollowState state = call.backend().deps.follow_state();
+  const FollowState state = call.backend().deps.follow.state();
   const std::string_view method = Methods()[call.method()].name;
   if (EtcdIsAuthority(state.phase)) co_return errors::MemberDoesNotFollow();
   if (method != "Status" && state.phase == FollowPhase::kNone)
@@ -41,7 +41,7 @@ Task ServeMigration(UnaryCall& call) {
 Task ServeThroughUpstream(UnaryCall& call, UnaryCall::Handler local) {
   const MethodInfo& method = Methods()[call.method()];
   bool served = false;
-  call.backend().deps.upstream->Serve(
+  call.backend().deps.follow.upstream->Serve(
       method, call.caller().principal, call.request_bytes(),
       [&call, &served](absl::Status status, std::unique_ptr<KvResult> result) {
         served = result != nullptr;

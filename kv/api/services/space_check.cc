@@ -91,7 +91,7 @@ void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverp
 
 std::int64_t ReportedQuota(const Backend& backend) {
   if (backend.options.quota_bytes > 0) return backend.options.quota_bytes;
-  const std::uint64_t free = backend.deps.disk_free ? backend.deps.disk_free() : 0;
+  const std::uint64_t free = backend.deps.maintenance.disk_free ? backend.deps.maintenance.disk_free() : 0;
   return static_cast<std::int64_t>(backend.deps.reader.sizes().allocated + free);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 // A bbolt file begins with its size and root page, which are known last. So the export runs twice: the first
 // pass keeps only the leading pages, and the second yields the others in order.
-class ExportStream final : public recovery::BackupStream {
+class ExportStream final : public BackupStream {
  public:
   ExportStream(std::unique_ptr<StoreImage> image, std::shared_ptr<OrderedKv> kv, StoreExport store)
       : image_(std::move(image)), kv_(std::move(kv)), store_(std::move(store)) {
@@ -74,7 +74,7 @@ class ExportStream final : public recovery::BackupStream {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image) {
+absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image) {
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<OrderedKv> kv, image->Open());
   CAIRN_ASSIGN_OR_RETURN(StoreExport store, StoreExport::Open(*kv));
   return std::make_unique<ExportStream>(std::move(image), std::move(kv), std::move(store));

@@ -4,13 +4,13 @@
 
 #include <memory>
 
-#include "kv/recovery/backup/backup_stream.h"
+#include "kv/api/backend/backup_stream.h"
 #include "kv/store/directory/store_directory.h"
 
 namespace cairn::kv::etcd {
 
 // Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk. The stream reads
 // the image twice, and is for one thread at a time.
-absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
+absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
 
 }  // namespace cairn::kv::etcd

@@ -7,7 +7,8 @@
 
 namespace cairn::kv::etcd::takeover {
 
-// Turns etcd's records into commands of whole revisions, and proposes them. Unusable after an error.
+// Turns etcd's records into commands of whole revisions, and proposes them. Unusable after an error. One
+// thread.
 class ChangeBatcher {
  public:
   // Continues at the store's revision. `load_version` is as in v1::SourceChanges. `compacted` is given for a

@@ -4,7 +4,8 @@
 #include "kv/model/follow.h"
 
 // The fence is a CORRUPT alarm, under which etcd rejects all writes and expires no lease. Each attempt uses
-// another member ID, so a delayed removal cannot lift the fence of a later attempt.
+// another member ID, so a delayed removal cannot lift the fence of a later attempt. These functions block on
+// etcd, and may run on any thread.
 namespace cairn::kv::etcd::takeover {
 
 // Raises the alarm of the current attempt.

@@ -10,7 +10,7 @@
 namespace cairn::kv::etcd::takeover {
 
 // The calls that need etcd and are no Raft commands of the same form: lease reads, logins, changes of users
-// and roles, and the migration's own.
+// and roles, and the migration's own. Thread-safe: they run on the forwarder's threads.
 class ForwardedCalls final : public api::Upstream {
  public:
   ForwardedCalls(Forwarder& forwarder, std::function<MemberNotes()> notes)

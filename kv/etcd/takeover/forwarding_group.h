@@ -10,6 +10,7 @@ namespace cairn::kv::etcd::takeover {
 
 // The Raft group as the API sees it. While etcd is the authority, clients' writes and renewals go there, and
 // a read barrier covers both clusters. Locks, elections and the gateway therefore need no code of their own.
+// Thread-safe.
 class ForwardingGroup final : public raft::DelegatingGroup {
  public:
   explicit ForwardingGroup(Forwarder& forwarder)

@@ -6,7 +6,7 @@
 #include "kv/etcd/takeover/source.h"
 
 // Copies etcd's leases, which its watches do not report. Each function fails with errors::FollowConflict()
-// once the FollowState is past `version`.
+// once the FollowState is past `version`. They block, and may run on any thread.
 namespace cairn::kv::etcd::takeover {
 
 // Adds and removes leases. Makes one call to etcd for the list, and one for each new lease.

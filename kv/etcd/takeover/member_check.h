@@ -15,6 +15,7 @@ enum class CheckBefore : std::uint8_t { kLoad, kCutover };
 absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::FunctionRef<absl::Status()> check);
 
 // The same before a load, which is retried. It repeats a rejection for a while, to limit the load on etcd.
+// One thread.
 class RetriedMemberCheck {
  public:
   absl::Status Run(Source& source, absl::FunctionRef<absl::Status()> check);

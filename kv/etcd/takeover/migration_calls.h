@@ -12,7 +12,7 @@ struct MemberNotes {
   std::string warning;
 };
 
-// Serves a method of cairn.v1.Migration until cairn has taken over.
+// Serves a method of cairn.v1.Migration until cairn has taken over. Blocks a thread of the forwarder.
 Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes);
 
 }  // namespace cairn::kv::etcd::takeover

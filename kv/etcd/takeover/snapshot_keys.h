@@ -10,7 +10,7 @@
 
 namespace cairn::kv::etcd::takeover {
 
-// The live keys of a snapshot as hashes, about 40 bytes each.
+// The live keys of a snapshot as hashes, about 40 bytes each. One thread.
 class SnapshotKeys {
  public:
   // Reads the keys as of revision `at`, or of the snapshot's own if that is lower.

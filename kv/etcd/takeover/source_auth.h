@@ -7,7 +7,7 @@
 #include "kv/auth/state.h"
 #include "kv/etcd/takeover/source.h"
 
-// Reads etcd's users and roles through its API, which does not reveal password hashes.
+// Reads etcd's users and roles through its API, which does not reveal password hashes. Blocks; any thread.
 namespace cairn::kv::etcd::takeover {
 
 // Lists users and roles; only their names, grants and permissions are set.

@@ -12,6 +12,7 @@ namespace cairn::kv::etcd::takeover {
 Progress LoggedProgress(std::function<absl::Status()> check);
 
 // Downloads a snapshot with everything that etcd acknowledged before this call, into an unlinked file.
+// Blocks; any thread.
 absl::StatusOr<Snapshot> DownloadSnapshot(Source& source, const Scratch& scratch, Progress progress);
 
 }  // namespace cairn::kv::etcd::takeover

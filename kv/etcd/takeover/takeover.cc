@@ -248,15 +248,6 @@ absl::StatusOr<std::unique_ptr<Takeover>> Takeover::Create(const Settings& setti
   return takeover;
 }
 
-api::MemberPhase PhaseOfMember(KvDatabase& database, const Takeover* takeover) {
-  const FollowPhase phase = database.follow_phase();
-  const bool loading =
-      phase == FollowPhase::kLoading;  // Every request calls this, so the rest is read only then.
-  return api::MemberPhaseOf(phase, takeover != nullptr,
-                            loading ? database.reader().current_revision() : kFirstRevision,
-                            loading ? database.auth()->revision : 0);
-}
-
 void AddMigrationMetrics(FollowPhase phase, const Takeover* takeover, api::MetricFamilies& out) {
   out.Gauge("cairn_migration_phase",
             "Takeover from etcd: 0 none, 1 loading, 2 following, 3 verifying, 4 fencing, 5 unfencing, 6 "

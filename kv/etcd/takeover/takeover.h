@@ -3,7 +3,6 @@
 #include <memory>
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/api/access/phase_table.h"
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/backend/upstream.h"
 #include "kv/apply/database.h"
@@ -13,7 +12,8 @@
 
 namespace cairn::kv::etcd::takeover {
 
-// All that a member runs for --follow-etcd (docs/internals/following.md).
+// All that a member runs for --follow-etcd (docs/internals/following.md). Start() and Stop() are for its
+// owner's thread; the rest is thread-safe.
 class Takeover {
  public:
   // The references must outlive it. `hub` gets the revisions that feed() receives.
@@ -39,8 +39,7 @@ class Takeover {
   virtual void Describe(cairn::v1::MemberDetails& details) const = 0;
 };
 
-// In both, `takeover` may be null.
-api::MemberPhase PhaseOfMember(KvDatabase& database, const Takeover* takeover);
+// `takeover` may be null.
 void AddMigrationMetrics(FollowPhase phase, const Takeover* takeover, api::MetricFamilies& out);
 
 }  // namespace cairn::kv::etcd::takeover

@@ -1,10 +1,12 @@
 #include "kv/node/parts/archive.h"
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 
 #include "kv/config/object_url.h"
 #include "kv/model/text.h"
+#include "kv/node/parts/parts.h"
 #include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 
@@ -71,38 +73,6 @@ absl::Status NodeArchive::Open(const Settings& settings) {
   return absl::OkStatus();
 }
 
-void NodeArchive::Start(const Settings& settings, const NodeStorage& storage, raft::Group& group) {
-  if (!settings.archive) return;
-  Archiver::Options options;
-  options.backups = BackupOptionsOf(storage, group, settings.archive->base_interval);
-  options.retention = settings.archive->retention;
-  if (const auto url = ParseObjectUrl(url_); url.ok() && !url->bucket.empty())
-    options.pace = recovery::archive::kBucketPace;
-  options.members = [&storage] { return storage.database().members(); };
-  options.is_quarantined = [&storage](raft::NodeId member) {
-    return std::ranges::binary_search(storage.database().alarms()->quarantined, member);
-  };
-  options.leading_term = [this, &storage, &group]() -> std::uint64_t {
-    if (!ready_ || storage.corruption_state().is_corrupt() ||
-        storage.database().follow_phase() == FollowPhase::kLoading)
-      return 0;
-    const raft::GroupStatus status = group.status();
-    return status.is_leader() ? status.term.value() : 0;
-  };
-  options.read_barrier = [&group] { return raft::AwaitReadBarrier(group, std::chrono::seconds(10)); };
-  options.log = LogArchiveEvent;
-  archiver_ = std::make_unique<Archiver>(*objects_, *source_, std::move(options));
-}
-
-void NodeArchive::Step(bool ready) {
-  ready_ = ready;
-  if (source_) source_->ReleaseOlderThan(kHoldCompactedHistory);
-}
-
-void NodeArchive::Flush() {
-  if (archiver_) archiver_->Flush(absl::Seconds(1));
-}
-
 void NodeArchive::ReleaseHistory(absl::Duration timeout) {
   if (!source_) return;
   // Later compactions keep theirs.
@@ -111,36 +81,89 @@ void NodeArchive::ReleaseHistory(absl::Duration timeout) {
   source_->ReleaseOlderThan(std::chrono::steady_clock::now() - began);
 }
 
-void NodeArchive::Describe(cairn::v1::MemberDetails& details) const {
-  if (!archiver_) return;
-  const Archiver::Stats stats = archiver_->stats();
-  *details.mutable_archive() = DetailsOf(stats);
-  details.mutable_archive()->set_url(EscapeInvalidUtf8(url_));
-  if (!stats.view) return;
-  auto& view = *details.mutable_archive()->mutable_view();
-  view.mutable_histories()->Assign(stats.view->histories.begin(), stats.view->histories.end());
-  view.set_age_seconds(static_cast<double>(source_->monotonic_ms() - stats.view->since_ms) / 1000);
-  view.set_error(EscapeInvalidUtf8(MessageOf(stats.view->error)));
-}
+class NodeArchive::Writer final : public Part {
+ public:
+  Writer(const NodeArchive& archive, const PartContext& member)
+      : member_(member), url_(archive.url_), source_(archive.source_.get()) {
+    const Settings& settings = member.settings;
+    const NodeStorage& storage = member.storage;
+    raft::Group& group = member.replica;
+    if (!settings.archive) return;
+    Archiver::Options options;
+    options.backups = BackupOptionsOf(storage, group, settings.archive->base_interval);
+    options.retention = settings.archive->retention;
+    if (const auto url = ParseObjectUrl(url_); url.ok() && !url->bucket.empty())
+      options.pace = recovery::archive::kBucketPace;
+    options.members = [&storage] { return storage.database().members(); };
+    options.is_quarantined = [&storage](raft::NodeId member) {
+      return std::ranges::binary_search(storage.database().alarms()->quarantined, member);
+    };
+    options.leading_term = [this, &group]() -> std::uint64_t {
+      if (!ready_ || !member_.Runs(api::BackgroundJob::kBackups)) return 0;
+      const raft::GroupStatus status = group.status();
+      return status.is_leader() ? status.term.value() : 0;
+    };
+    options.read_barrier = [&group] { return raft::AwaitReadBarrier(group, std::chrono::seconds(10)); };
+    options.log = LogArchiveEvent;
+    archiver_ = std::make_unique<Archiver>(*archive.objects_, *source_, std::move(options));
+  }
 
-void NodeArchive::AddMetrics(api::MetricFamilies& out) const {
-  const Archiver::Stats stats = archiver_ ? archiver_->stats() : Archiver::Stats();
-  const cairn::v1::MemberDetails::Archive details = DetailsOf(stats);
-  out.Gauge("cairn_archive_enabled", "1 if this member has --archive.", archiver_ ? 1 : 0);
-  out.Gauge("cairn_archive_restorable", "1 on the leader if the newest archived changes have a base backup.",
-            stats.writing && !stats.needs_base ? 1 : 0);
-  out.Gauge("cairn_archive_lag_seconds", "Age of the newest archived state; 0 except on the leader.",
-            details.lag_seconds());
-  out.Gauge("cairn_archive_revision", "Newest archived revision; 0 except on the leader.",
-            static_cast<double>(details.revision()));
-  out.Gauge("cairn_archive_gaps", "Gaps in the archive within its retention; 0 except on the leader.",
-            details.gaps());
-  out.Gauge("cairn_archive_lost_objects",
-            "Objects that the archive needs and has lost; 0 except on the leader.", details.lost_objects());
-  out.Counter("cairn_archive_failures_total",
-              "Uploads, base backups and cleanups of the archive that failed, and checks in which a follower "
-              "did not find it.",
-              stats.failures);
+  absl::Status Step(const Tick& tick) override {
+    ready_ = tick.ready;
+    if (source_ != nullptr) source_->ReleaseOlderThan(kHoldCompactedHistory);
+    return absl::OkStatus();
+  }
+
+  // Uploads the latest changes while the other members, which may be stopping too, still run. A sole voter
+  // leads until the end, and uploads again.
+  void Stop(Stage stage, bool graceful) override {
+    if (archiver_ && graceful && stage != Stage::kReplicaStopped) archiver_->Flush(absl::Seconds(1));
+  }
+
+  void Describe(cairn::v1::MemberDetails& details) const override {
+    if (!archiver_) return;
+    const Archiver::Stats stats = archiver_->stats();
+    *details.mutable_archive() = DetailsOf(stats);
+    details.mutable_archive()->set_url(EscapeInvalidUtf8(url_));
+    if (!stats.view) return;
+    auto& view = *details.mutable_archive()->mutable_view();
+    view.mutable_histories()->Assign(stats.view->histories.begin(), stats.view->histories.end());
+    view.set_age_seconds(static_cast<double>(source_->monotonic_ms() - stats.view->since_ms) / 1000);
+    view.set_error(EscapeInvalidUtf8(MessageOf(stats.view->error)));
+  }
+
+  void AddMetrics(api::MetricFamilies& out) override {
+    const Archiver::Stats stats = archiver_ ? archiver_->stats() : Archiver::Stats();
+    const cairn::v1::MemberDetails::Archive details = DetailsOf(stats);
+    out.Gauge("cairn_archive_enabled", "1 if this member has --archive.", archiver_ ? 1 : 0);
+    out.Gauge("cairn_archive_restorable",
+              "1 on the leader if the newest archived changes have a base backup.",
+              stats.writing && !stats.needs_base ? 1 : 0);
+    out.Gauge("cairn_archive_lag_seconds", "Age of the newest archived state; 0 except on the leader.",
+              details.lag_seconds());
+    out.Gauge("cairn_archive_revision", "Newest archived revision; 0 except on the leader.",
+              static_cast<double>(details.revision()));
+    out.Gauge("cairn_archive_gaps", "Gaps in the archive within its retention; 0 except on the leader.",
+              details.gaps());
+    out.Gauge("cairn_archive_lost_objects",
+              "Objects that the archive needs and has lost; 0 except on the leader.", details.lost_objects());
+    out.Counter(
+        "cairn_archive_failures_total",
+        "Uploads, base backups and cleanups of the archive that failed, and checks in which a follower "
+        "did not find it.",
+        stats.failures);
+  }
+
+ private:
+  const PartContext& member_;
+  const std::string& url_;
+  recovery::archive::ChangeSource* const source_;
+  std::atomic<bool> ready_ = false;
+  std::unique_ptr<Archiver> archiver_;
+};
+
+std::unique_ptr<Part> NodeArchive::MakePart(const PartContext& member) const {
+  return std::make_unique<Writer>(*this, member);
 }
 
 }  // namespace cairn::kv::node

@@ -1,5 +1,3 @@
-#include "kv/node/parts/backups.h"
-
 #include <absl/time/clock.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -9,6 +7,7 @@
 
 #include "cairn_version.h"
 #include "kv/model/text.h"
+#include "kv/node/parts/parts.h"
 #include "kv/recovery/backup/directory_target.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
@@ -39,34 +38,66 @@ recovery::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, ra
   return options;
 }
 
-std::unique_ptr<recovery::BackupSchedule> ScheduleBackups(const Settings& settings,
-                                                          const NodeStorage& storage, raft::Group& group) {
-  if (!settings.backup) return nullptr;
-  const Identity& identity = storage.identity();
-  // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
-  // backups of the lost data.
-  const recovery::BackupDirectory::Options directory = {
-      .path = settings.backup->directory,
-      .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
-      .retention = settings.backup->retention,
-      .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
-  return std::make_unique<recovery::BackupSchedule>(
-      BackupOptionsOf(storage, group, settings.backup->interval), recovery::MakeDirectoryTarget(directory));
-}
+namespace {
 
-void DescribeBackups(const BackupSettings& settings, const recovery::BackupSchedule::Stats& stats,
-                     cairn::v1::MemberDetails& details) {
-  auto& backups = *details.mutable_backups();
-  std::error_code error;
-  backups.set_directory(std::filesystem::absolute(settings.directory, error).string());
-  backups.set_uid(::geteuid());
-  backups.set_error(EscapeInvalidUtf8(MessageOf(stats.last_error)));
-  const auto seconds = [](absl::Duration time) {
-    return std::max<std::int64_t>(absl::ToInt64Seconds(time), 0);
-  };
-  backups.set_seconds_since_success(
-      stats.last_success == absl::UnixEpoch() ? -1 : seconds(absl::Now() - stats.last_success));
-  backups.set_seconds_until_attempt(seconds(stats.next_attempt - absl::Now()));
-}
+class BackupsPart final : public Part {
+ public:
+  explicit BackupsPart(const PartContext& member) : member_(member) {
+    const Settings& settings = member.settings;
+    if (!settings.backup) return;
+    const Identity& identity = member.storage.identity();
+    // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
+    // backups of the lost data.
+    const recovery::BackupDirectory::Options directory = {
+        .path = settings.backup->directory,
+        .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
+        .retention = settings.backup->retention,
+        .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
+    schedule_.emplace(BackupOptionsOf(member.storage, member.replica, settings.backup->interval),
+                      recovery::MakeDirectoryTarget(directory));
+  }
+
+  absl::Status Step(const Tick& tick) override {
+    if (schedule_ && tick.ready && member_.Runs(api::BackgroundJob::kBackups)) schedule_->Begin();
+    return absl::OkStatus();
+  }
+  void Stop(Stage /*stage*/, bool /*graceful*/) override {
+    if (schedule_) schedule_->Cancel();
+  }
+
+  void Describe(cairn::v1::MemberDetails& details) const override {
+    if (!schedule_) return;
+    const recovery::BackupSchedule::Stats stats = schedule_->stats();
+    auto& backups = *details.mutable_backups();
+    std::error_code error;
+    backups.set_directory(std::filesystem::absolute(member_.settings.backup->directory, error).string());
+    backups.set_uid(::geteuid());
+    backups.set_error(EscapeInvalidUtf8(MessageOf(stats.last_error)));
+    const auto seconds = [](absl::Duration time) {
+      return std::max<std::int64_t>(absl::ToInt64Seconds(time), 0);
+    };
+    backups.set_seconds_since_success(
+        stats.last_success == absl::UnixEpoch() ? -1 : seconds(absl::Now() - stats.last_success));
+    backups.set_seconds_until_attempt(seconds(stats.next_attempt - absl::Now()));
+  }
+
+  void AddMetrics(api::MetricFamilies& out) override {
+    const auto stats = schedule_ ? schedule_->stats() : recovery::BackupSchedule::Stats();
+    out.Gauge("cairn_backup_interval_seconds", "Time between scheduled backups; 0 if they are off.",
+              absl::ToDoubleSeconds(stats.interval));
+    out.Gauge("cairn_backup_last_success_timestamp_seconds",
+              "When this member's newest verified backup was taken, since the epoch; 0 without one.",
+              static_cast<double>(absl::ToUnixSeconds(stats.last_success)));
+    out.Counter("cairn_backup_failures_total", "Scheduled backups that failed.", stats.failures);
+  }
+
+ private:
+  const PartContext& member_;
+  std::optional<recovery::BackupSchedule> schedule_;
+};
+
+}  // namespace
+
+std::unique_ptr<Part> MakeBackups(const PartContext& member) { return std::make_unique<BackupsPart>(member); }
 
 }  // namespace cairn::kv::node

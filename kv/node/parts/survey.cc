@@ -1,17 +1,23 @@
-#include "kv/node/parts/survey.h"
-
+#include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <pthread.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
+#include <map>
 #include <mutex>
+#include <set>
+#include <string>
+#include <thread>
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/peer_calls.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/peer_channel.h"
+#include "kv/membership/peer_survey.h"
+#include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
@@ -50,9 +56,43 @@ bool IsRelatedCluster(const v1::SurveyState& own, const Members& members, const 
          (peer.caller_lost_data() || members.WasRemoved(raft::NodeId{peer.header().member_id()}));
 }
 
-}  // namespace
+// Runs a member's PeerSurvey on the thread "cairn-survey", records its lineage, and reports what it finds.
+class SurveyPart final : public Part {
+ public:
+  SurveyPart(const NodeStorage& storage, const raft::Group& group, raft::TlsCredentialsFor tls);
 
-PeerSurvey::Round NodeSurvey::AskPeers(const std::stop_token& stop) {
+  void Start() override;
+  absl::Status Step(const Tick& tick) override;
+  bool ServePeer(raft::UnaryRequest& request) override;
+  void Describe(cairn::v1::MemberDetails& details) const override;
+  void AddMetrics(api::MetricFamilies& out) override;
+
+ private:
+  void Run(const std::stop_token& stop);
+  [[nodiscard]] PeerSurvey::Round AskPeers(const std::stop_token& stop);
+  void Record(bool with_commit_index);
+  void LogFindings();
+  [[nodiscard]] std::map<raft::NodeId, std::string> Splits() const;
+
+  const NodeStorage& storage_;
+  const raft::Group& group_;
+  const raft::TlsCredentialsFor tls_;
+  PeerSurvey survey_;
+
+  // The thread's own.
+  raft::Lineage recorded_;
+  bool record_failed_ = false;
+  int leaderless_rounds_ = 0;
+  std::set<std::string> logged_;
+  std::string last_peer_with_data_;
+
+  std::atomic<bool> lacks_stream_{false};
+  mutable absl::Mutex mu_;
+  absl::Status status_ ABSL_GUARDED_BY(mu_);
+  std::jthread thread_;
+};
+
+PeerSurvey::Round SurveyPart::AskPeers(const std::stop_token& stop) {
   const std::shared_ptr<const Members> members = storage_.database().members();
   const v1::SurveyState own = survey_.OwnState();
   const bool is_empty = storage_.lineage().log_is_empty();
@@ -93,7 +133,7 @@ PeerSurvey::Round NodeSurvey::AskPeers(const std::stop_token& stop) {
   return round;
 }
 
-NodeSurvey::NodeSurvey(const NodeStorage& storage, const raft::Group& group, raft::TlsCredentialsFor tls)
+SurveyPart::SurveyPart(const NodeStorage& storage, const raft::Group& group, raft::TlsCredentialsFor tls)
     : storage_(storage),
       group_(group),
       tls_(std::move(tls)),
@@ -106,12 +146,12 @@ NodeSurvey::NodeSurvey(const NodeStorage& storage, const raft::Group& group, raf
                .has_leader = [&group] { return group.has_leader(); }}),
       recorded_(ReadLineage(storage.directory())) {}
 
-void NodeSurvey::Start() {
+void SurveyPart::Start() {
   thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
   pthread_setname_np(thread_.native_handle(), "cairn-survey");
 }
 
-void NodeSurvey::Run(const std::stop_token& stop) {
+void SurveyPart::Run(const std::stop_token& stop) {
   const auto began = std::chrono::steady_clock::now();
   absl::Status status;
   std::uint64_t steps = 0;
@@ -139,7 +179,7 @@ void NodeSurvey::Run(const std::stop_token& stop) {
 }
 
 // Under a leader the commit index changes all the time, and the log records it.
-void NodeSurvey::Record(bool with_commit_index) {
+void SurveyPart::Record(bool with_commit_index) {
   raft::Lineage lineage = storage_.lineage().known();
   lineage.uncommitted_terms.clear();
   if (lineage.terms == recorded_.terms && lineage.incarnations == recorded_.incarnations &&
@@ -152,14 +192,14 @@ void NodeSurvey::Record(bool with_commit_index) {
 }
 
 // Removing the other side's members is how an operator chooses this history.
-std::map<raft::NodeId, std::string> NodeSurvey::Splits() const {
+std::map<raft::NodeId, std::string> SurveyPart::Splits() const {
   std::map<raft::NodeId, std::string> splits = storage_.lineage().splits();
   const std::shared_ptr<const Members> members = storage_.database().members();
   std::erase_if(splits, [&](const auto& split) { return members->WasRemoved(split.first); });
   return splits;
 }
 
-void NodeSurvey::LogFindings() {
+void SurveyPart::LogFindings() {
   std::set<std::string> findings;
   const std::map<raft::NodeId, std::string> splits = Splits();
   for (const auto& [peer, evidence] : splits) {
@@ -194,22 +234,25 @@ void NodeSurvey::LogFindings() {
   logged_ = std::move(findings);
 }
 
-void NodeSurvey::Serve(raft::UnaryRequest request) {
+bool SurveyPart::ServePeer(raft::UnaryRequest& request) {
+  if (request.method != kSurveyPath) return false;
   v1::SurveyState caller;
   if (request.message.Length() > kMaxSurveyBytes ||
       !caller.ParseFromString(api::ContentOf(request.message))) {
-    return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed SurveyState"}, {});
+    request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed SurveyState"}, {});
+  } else {
+    request.respond(grpc::Status::OK, api::ToByteBuffer(survey_.Respond(caller)));
   }
-  request.respond(grpc::Status::OK, api::ToByteBuffer(survey_.Respond(caller)));
+  return true;
 }
 
-absl::Status NodeSurvey::Step(const raft::TransportStats& transport) {
-  lacks_stream_ = !std::ranges::all_of(transport.peers, &raft::PeerStats::connected);
+absl::Status SurveyPart::Step(const Tick& tick) {
+  lacks_stream_ = !std::ranges::all_of(tick.transport.peers, &raft::PeerStats::connected);
   const absl::MutexLock lock(&mu_);
   return status_;
 }
 
-void NodeSurvey::Describe(cairn::v1::MemberDetails& details) const {
+void SurveyPart::Describe(cairn::v1::MemberDetails& details) const {
   const raft::GroupStatus group = group_.status();
   details.mutable_last_entry()->set_term(group.last_term.value());
   details.mutable_last_entry()->set_index(group.last.value());
@@ -226,9 +269,15 @@ void NodeSurvey::Describe(cairn::v1::MemberDetails& details) const {
     link.set_new_directory(!link.stream() && lost.contains(raft::NodeId{link.to()}));
 }
 
-void NodeSurvey::AddMetrics(api::MetricFamilies& out) const {
+void SurveyPart::AddMetrics(api::MetricFamilies& out) {
   out.Gauge("cairn_split_history", "1 if a peer holds another history than this member.",
             Splits().empty() ? 0 : 1);
+}
+
+}  // namespace
+
+std::unique_ptr<Part> MakeSurvey(const PartContext& member) {
+  return std::make_unique<SurveyPart>(member.storage, member.replica, member.tls.outbound());
 }
 
 }  // namespace cairn::kv::node

@@ -1,12 +1,13 @@
-#include "kv/node/parts/tracing.h"
-
 #include <fmt/format.h>
 
 #include <utility>
 
 #include "cairn_version.h"
 #include "kv/membership/peer_channel.h"
+#include "kv/node/parts/parts.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/log/log.h"
+#include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -20,53 +21,70 @@ std::vector<std::vector<std::string>> UrlsOfOtherMembers(const NodeStorage& stor
   return urls;
 }
 
+class TracingPart final : public Part {
+ public:
+  TracingPart(const Settings& settings, const NodeStorage& storage, const raft::ReplicaMetrics& replica,
+              raft::TlsCredentialsFor peer_credentials)
+      : tracer_(settings.trace,
+                {.replica = replica,
+                 .cluster = storage.identity().cluster,
+                 .version = CAIRN_VERSION,
+                 .peer_urls = [&storage] { return UrlsOfOtherMembers(storage); },
+                 .dial = [tls = std::move(peer_credentials)](
+                             const std::string& url) { return DialMember(url, tls); },
+                 .on_export_failure = [this](const std::string& cause) { export_failed_.Log(cause); }}) {}
+
+  void Extend(ApiDependencies& api) override { api.tracer = &tracer_; }
+
+  // Logs the slowest request since the last such line, once a second at most.
+  absl::Status Step(const Tick& tick) override {
+    if (tick.now < next_line_) return absl::OkStatus();
+    const auto unreported = tracer_.slow_log().TakeUnreported();
+    if (unreported.count == 0) return absl::OkStatus();
+    next_line_ = tick.now + std::chrono::seconds(1);
+    const auto& slow = unreported.slowest;
+    const auto ms = [](std::int64_t micros) {
+      return fmt::format("{:.1f}ms", static_cast<double>(micros) / 1000);
+    };
+    // Without the key: more people read logs than may read keys.
+    LogWarning("slow request", {{"method", slow.method()},
+                                {"took", ms(slow.total_micros())},
+                                {"queue", ms(slow.queue_micros())},
+                                {"fsync", ms(slow.fsync_micros())},
+                                {"quorum", ms(slow.quorum_micros())},
+                                {"apply", ms(slow.apply_micros())},
+                                {"read", ms(slow.read_micros())},
+                                {"other", ms(slow.other_micros())},
+                                {"code", slow.code()},
+                                {"request_bytes", fmt::to_string(slow.request_bytes())},
+                                {"response_bytes", fmt::to_string(slow.response_bytes())},
+                                {"client", slow.client()},
+                                {"trace_id", slow.trace_id()},
+                                {"suppressed", fmt::to_string(unreported.count - 1)}});
+    return absl::OkStatus();
+  }
+
+  void AddMetrics(api::MetricFamilies& out) override {
+    out.Counter("cairn_slow_requests_total", "Requests that reached a --warning-*-duration threshold.",
+                tracer_.slow_log().total());
+    out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has accepted.",
+                tracer_.counts().exported);
+    out.Counter("cairn_trace_spans_dropped_total",
+                "Spans lost to a full queue, a failed or rejected export, or missing timings; a lower bound.",
+                tracer_.counts().dropped);
+  }
+
+ private:
+  LimitedWarning export_failed_{"cannot export spans"};
+  trace::Tracer tracer_;
+  std::chrono::steady_clock::time_point next_line_;
+};
+
 }  // namespace
 
-NodeTracing::NodeTracing(const Settings& settings, const NodeStorage& storage,
-                         const raft::ReplicaMetrics& replica, raft::TlsCredentialsFor peer_credentials)
-    : tracer_(settings.trace,
-              {.replica = replica,
-               .cluster = storage.identity().cluster,
-               .version = CAIRN_VERSION,
-               .peer_urls = [&storage] { return UrlsOfOtherMembers(storage); },
-               .dial = [tls = std::move(peer_credentials)](
-                           const std::string& url) { return DialMember(url, tls); },
-               .on_export_failure = [this](const std::string& cause) { export_failed_.Log(cause); }}) {}
-
-void NodeTracing::Step(std::chrono::steady_clock::time_point now) {
-  if (now < next_line_) return;
-  const auto unreported = tracer_.slow_log().TakeUnreported();
-  if (unreported.count == 0) return;
-  next_line_ = now + std::chrono::seconds(1);
-  const auto& slow = unreported.slowest;
-  const auto ms = [](std::int64_t micros) {
-    return fmt::format("{:.1f}ms", static_cast<double>(micros) / 1000);
-  };
-  // Without the key: more people read logs than may read keys.
-  LogWarning("slow request", {{"method", slow.method()},
-                              {"took", ms(slow.total_micros())},
-                              {"queue", ms(slow.queue_micros())},
-                              {"fsync", ms(slow.fsync_micros())},
-                              {"quorum", ms(slow.quorum_micros())},
-                              {"apply", ms(slow.apply_micros())},
-                              {"read", ms(slow.read_micros())},
-                              {"other", ms(slow.other_micros())},
-                              {"code", slow.code()},
-                              {"request_bytes", fmt::to_string(slow.request_bytes())},
-                              {"response_bytes", fmt::to_string(slow.response_bytes())},
-                              {"client", slow.client()},
-                              {"trace_id", slow.trace_id()},
-                              {"suppressed", fmt::to_string(unreported.count - 1)}});
-}
-
-void NodeTracing::AddMetrics(api::MetricFamilies& out) {
-  out.Counter("cairn_slow_requests_total", "Requests that reached a --warning-*-duration threshold.",
-              tracer_.slow_log().total());
-  out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has accepted.",
-              tracer_.counts().exported);
-  out.Counter("cairn_trace_spans_dropped_total",
-              "Spans lost to a full queue, a failed or rejected export, or missing timings; a lower bound.",
-              tracer_.counts().dropped);
+std::unique_ptr<Part> MakeTracing(const PartContext& member) {
+  return std::make_unique<TracingPart>(member.settings, member.storage, member.replica.metrics(),
+                                       member.tls.outbound());
 }
 
 }  // namespace cairn::kv::node

@@ -7,21 +7,13 @@
 #include <memory>
 #include <string>
 
+#include "kv/api/backend/backup_stream.h"
 #include "kv/recovery/backup/backup_format.h"
-#include "kv/recovery/backup/backup_stream.h"
 #include "kv/recovery/backup/sha256.h"
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/schema/schema.h"
 
 namespace cairn::kv::recovery {
-
-// Identifies the program version and the member that take a backup.
-struct BackupOrigin {
-  std::string program;
-  std::uint64_t cluster_id = 0;
-  std::uint64_t member_id = 0;
-  std::string warning = {};  // See BackupInfo.
-};
 
 // Streams a store image in the backup format. Not thread-safe.
 class BackupSource final : public BackupStream {

@@ -23,6 +23,7 @@
 #include "kv/watch/hub.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/fake_group.h"
+#include "tests/kv/api/snapshot_of.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::api {
@@ -43,28 +44,28 @@ class ApiOnDatabase : public testing::Test {
     options.listen = {{.host = "127.0.0.1", .port = 0}};
     options.election_timeout = std::chrono::milliseconds(100);
     options.pollers = 2;  // So that calls really are spread.
-    server_ = ApiServer::Start(
-                  options, {.group = *group_,
-                            .reader = database_->reader(),
-                            .hub = *hub_,
-                            .identity = identity,
-                            .members = [this] { return others_ != nullptr ? others_ : database_->members(); },
-                            .alarms = [this] { return database_->alarms(); },
-                            .when_compacted =
-                                [this](Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
-                                  database_->WhenCompacted(revision, std::move(done));
-                                },
-                            .digest =
-                                [this](raft::Index index) {
-                                  return index == raft::Index{0} ? database_->digest() : DigestAfter(index);
-                                },
-                            .corruption_state = &corruption_state_,
-                            .make_image = [this] { return database_->MakeImage(); },
-                            .defragment = [this] { return database_->Defragment(); },
-                            .disk_free = {},
-                            .lease_counts = &database_->lease_counts(),
-                            .transport_stats = {}})
-                  .value();
+    server_ =
+        ApiServer::Start(
+            options,
+            {.group = *group_,
+             .reader = database_->reader(),
+             .hub = *hub_,
+             .identity = identity,
+             .members = [this] { return others_ != nullptr ? others_ : database_->members(); },
+             .alarms = [this] { return database_->alarms(); },
+             .corruption_state = &corruption_state_,
+             .maintenance = {.when_compacted =
+                                 [this](Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
+                                   database_->WhenCompacted(revision, std::move(done));
+                                 },
+                             .digest =
+                                 [this](raft::Index index) {
+                                   return index == raft::Index{0} ? database_->digest() : DigestAfter(index);
+                                 },
+                             .open_snapshot = SnapshotOf([this] { return database_->MakeImage(); }),
+                             .defragment = [this] { return database_->Defragment(); }},
+             .metrics = {.lease_counts = &database_->lease_counts()}})
+            .value();
     channel_ = grpc::CreateChannel("127.0.0.1:" + std::to_string(server_->ports().at(0)),
                                    grpc::InsecureChannelCredentials());
     kv_ = etcdserverpb::KV::NewStub(channel_);

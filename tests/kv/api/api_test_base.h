@@ -55,17 +55,17 @@ class ApiTest : public testing::Test {
             .identity = {.cluster_id = kClusterId, .member_id = kMemberId, .raft_term = [] { return kTerm; }},
             .members = [this] { return members_; },
             .alarms = [this] { return alarms_; },
-            .when_compacted = when_compacted_,
-            .member_changes = &member_changes_,
-            .genesis = [] { return std::string("genesis"); },
-            .is_learner = [this] { return is_learner_.load(); },
-            .make_image = make_image_,
-            .defragment = defragment_,
             .quota = quota_,
-            .disk_free = [] { return 1000; },
-            .lease_counts = &lease_counts_,
-            .replica_metrics = &replica_metrics_,
-            .transport_stats = [this] { return transport_stats_; }};
+            .cluster = {.changes = &member_changes_,
+                        .genesis = [] { return std::string("genesis"); },
+                        .is_learner = [this] { return is_learner_.load(); }},
+            .maintenance = {.when_compacted = when_compacted_,
+                            .open_snapshot = open_snapshot_,
+                            .defragment = defragment_,
+                            .disk_free = [] { return 1000; }},
+            .metrics = {.lease_counts = &lease_counts_, .replica = &replica_metrics_, .transport = [this] {
+                          return transport_stats_;
+                        }}};
   }
 
   // Once per test, after options_ is as the test wants it.
@@ -149,7 +149,7 @@ class ApiTest : public testing::Test {
   std::shared_ptr<const Members> members_;
   std::shared_ptr<const Alarms> alarms_ = std::make_shared<const Alarms>();
   std::function<void(Revision, absl::AnyInvocable<void(absl::Status)>)> when_compacted_;
-  std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image_;
+  decltype(MaintenanceDependencies::open_snapshot) open_snapshot_;
   MemberChanges member_changes_{group_, [this] { return members_; }, {.max_learners = 2}};
   std::atomic<bool> is_learner_{false};
   std::function<absl::Status()> defragment_;

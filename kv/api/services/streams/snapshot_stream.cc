@@ -15,9 +15,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
-#include "kv/etcd/format/export_stream.h"
 #include "kv/model/errors.h"
-#include "kv/recovery/backup/backup_source.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -82,7 +80,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   void Start() override { call_.Read(); }
 
   void OnRead(const Bytes& /*message*/) override {  // It has no fields.
-    if (!call_.backend().deps.make_image) {
+    if (!call_.backend().deps.maintenance.open_snapshot) {
       return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
     }
     const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context().metadata);
@@ -112,7 +110,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   void BeginOrWait() {
     counted_ = call_.backend().backups.fetch_add(1) < kMaxBackups;
-    if (counted_) return recovery::ReadAhead();
+    if (counted_) return ReadAhead();
     call_.backend().backups.fetch_sub(1);
     queued_ = true;
     call_.poller().loop().After(kBackupPollInterval, [this] { OnTimer(); });
@@ -135,7 +133,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
     CAIRN_ASSERT(taken, "a backup has one job at a time, and there are {} at most", kMaxBackups);
   }
 
-  void recovery::ReadAhead() {
+  void ReadAhead() {
     reading_ = true;
     OnWorker([this] {
       next_ = ReadPiece();
@@ -144,15 +142,15 @@ class SnapshotStream final : public StreamDriver, private Completion {
   }
 
   // On the worker's thread.
-  absl::StatusOr<std::unique_ptr<recovery::BackupStream>> OpenSource() {
+  absl::StatusOr<std::unique_ptr<BackupStream>> OpenSource() {
     const Backend& backend = call_.backend();
     CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend));
-    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, backend.deps.make_image());
-    if (!cairn_format_) return etcd::OpenExportStream(std::move(image));
-    return recovery::BackupSource::Open(std::move(image), {.program = backend.options.build_version,
-                                                           .cluster_id = backend.deps.identity.cluster_id,
-                                                           .member_id = backend.deps.identity.member_id,
-                                                           .warning = std::move(warning)});
+    return backend.deps.maintenance.open_snapshot(
+        cairn_format_ ? SnapshotFormat::kCairn : SnapshotFormat::kEtcd,
+        {.program = backend.options.build_version,
+         .cluster_id = backend.deps.identity.cluster_id,
+         .member_id = backend.deps.identity.member_id,
+         .warning = std::move(warning)});
   }
 
   // On the worker's thread. Each job is short, so that backups take turns and end soon when cancelled.
@@ -188,7 +186,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
       if (!next.ok()) return call_.Finish(ToEtcdError(next.status()));
       current_ = *std::move(next);
       sent_ = 0;
-      if (!current_.last) recovery::ReadAhead();
+      if (!current_.last) ReadAhead();
     }
     call_.TrackChunk();
     etcdserverpb::SnapshotResponse message;
@@ -212,7 +210,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.
 
   bool reading_ = false;  // While true, the worker owns the following fields.
-  std::unique_ptr<recovery::BackupStream> source_;
+  std::unique_ptr<BackupStream> source_;
   bool prepared_ = false;
   std::chrono::steady_clock::time_point began_;
   std::optional<absl::StatusOr<Piece>> next_;

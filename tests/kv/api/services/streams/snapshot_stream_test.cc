@@ -14,6 +14,7 @@
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/kv/api/raw_client.h"
+#include "tests/kv/api/snapshot_of.h"
 #include "tests/kv/recovery/backup/backup_in_memory.h"
 #include "tests/kv/recovery/backup/fake_image.h"
 
@@ -57,9 +58,9 @@ class EndlessImage final : public StoreImage {
 class SnapshotStreams : public ApiTest {
  protected:
   SnapshotStreams() {
-    make_image_ = [this]() -> absl::StatusOr<std::unique_ptr<StoreImage>> {
+    open_snapshot_ = SnapshotOf([this]() -> absl::StatusOr<std::unique_ptr<StoreImage>> {
       return std::make_unique<EndlessImage>(seen_);
-    };
+    });
   }
   ~SnapshotStreams() override { server_.reset(); }  // Before what the images count in.
 

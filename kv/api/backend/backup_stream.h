@@ -5,7 +5,17 @@
 #include <cstdint>
 #include <string>
 
-namespace cairn::kv::recovery {
+namespace cairn::kv {
+
+enum class SnapshotFormat : std::uint8_t { kCairn, kEtcd };
+
+// Identifies the program version and the member that take a backup.
+struct BackupOrigin {
+  std::string program;
+  std::uint64_t cluster_id = 0;
+  std::uint64_t member_id = 0;
+  std::string warning = {};  // What the state may lack.
+};
 
 // A store image as the bytes of a file, in cairn's or etcd's format. Not thread-safe. The destructor deletes
 // the image, which may block briefly.
@@ -26,4 +36,4 @@ class BackupStream {
   [[nodiscard]] virtual std::string Digest() = 0;
 };
 
-}  // namespace cairn::kv::recovery
+}  // namespace cairn::kv

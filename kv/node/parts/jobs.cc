@@ -1,0 +1,123 @@
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "kv/integrity/quarantine.h"
+#include "kv/integrity/state_comparison.h"
+#include "kv/lease/expiry.h"
+#include "kv/membership/publisher.h"
+#include "kv/node/parts/parts.h"
+#include "kv/node/revision_clock.h"
+#include "kv/space/auto_compaction.h"
+#include "kv/space/disk_reporter.h"
+#include "kv/space/quota.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::node {
+namespace {
+
+class Jobs final : public Part {
+ public:
+  Jobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes,
+       std::chrono::steady_clock::time_point now)
+      : member_(member),
+        auth_(auth),
+        member_changes_(member_changes),
+        auto_compaction_(
+            as_root_, [this] { return database_.reader().current_revision(); }, settings_.retention, now) {}
+
+  absl::Status Step(const Tick& tick) override {
+    using enum api::BackgroundJob;
+    if (api::Runs(kStateComparison, member_.phase())) state_comparison_.Step(tick.now);
+    // The other jobs propose entries based on local state, so a corrupt member skips them.
+    if (!quarantine_.CheckIntact(tick.now)) return absl::OkStatus();
+    if (member_.Runs(kPublication))
+      CAIRN_RETURN_IF_ERROR(Annotate(publisher_.Step(tick.now), "the cluster rejects this member"));
+    if (member_.Runs(kPermissionCleanup)) auth_.RevokeEmptyKeyPermissions(database_, as_root_);
+    if (member_.Runs(kLeaseClock)) lease_expiry_.Step(tick.now);
+    if (member_.Runs(kPromotion)) member_changes_.PromoteJoiningMembers();
+    if (member_.Runs(kAutoCompaction)) auto_compaction_.Step(tick.now);
+    if (member_.Runs(kSpaceChecks)) {
+      quota_.Step();
+      CheckDiskSpace();
+    }
+    return absl::OkStatus();
+  }
+
+  void Extend(ApiDependencies& api) override { api.quota = &quota_; }
+  [[nodiscard]] bool IsReady() const override {
+    return publisher_.done() || storage_.corruption_state().is_corrupt();
+  }
+  void Stop(Stage stage, bool /*graceful*/) override {
+    if (stage == Stage::kReplicaStopped) quarantine_.PersistFinding();  // It may have caused the shutdown.
+  }
+
+ private:
+  void CheckDiskSpace() {
+    const bool low = storage_.disk_monitor().Step();
+    disk_reporter_.Step(low);
+    if (low == std::exchange(disk_is_low_, low)) return;
+    const std::string free = fmt::to_string(storage_.disk_monitor().free_bytes());
+    if (low) {
+      LogWarning(
+          "the disk is low on space: free some; puts are rejected unless a majority of voters has free space",
+          {{"free_bytes", free}});
+    } else {
+      LogInfo("the disk has free space again", {{"free_bytes", free}});
+    }
+  }
+
+  [[nodiscard]] MemberInfo OwnInfo() const {
+    MemberInfo self;
+    self.id = member_.self();
+    self.name = settings_.name;
+    self.client_urls = settings_.advertise_client_urls;
+    self.peer_urls = settings_.advertise_peer_urls;
+    self.incarnation = storage_.identity().incarnation;
+    return self;
+  }
+
+  const PartContext& member_;
+  const Settings& settings_ = member_.settings;
+  NodeStorage& storage_ = member_.storage;
+  KvDatabase& database_ = member_.database();
+  NodeAuth& auth_;
+  MemberChanges& member_changes_;
+  RootGroup as_root_{member_.replica, database_};
+  const std::function<std::shared_ptr<const Alarms>()> alarms_ = [this] { return database_.alarms(); };
+
+  StateComparison state_comparison_{as_root_,
+                                    storage_.divergence_detector(),
+                                    storage_.corruption_state(),
+                                    {.digest = [this] { return database_.digest(); }, .alarms = alarms_},
+                                    {.self = member_.self()}};
+  Quarantine quarantine_{
+      storage_.corruption_state(),
+      member_.replica,
+      {.directory = storage_.directory().path(),
+       .transfer_interval = 2 * settings_.election_timeout,
+       .is_only_voter = [this] { return database_.members()->IsOnlyVoter(member_.self()); },
+       .can_self_repair = [this] { return member_.CanSelfRepair(); }}};
+  Publisher publisher_{member_.replica, [this] { return database_.members(); }, OwnInfo()};
+  LeaseExpiry lease_expiry_{
+      member_.replica,
+      [this] { return database_.leases(); },
+      {.election_timeout = settings_.election_timeout, .wall_clock = RevisionClock::Read}};
+  AutoCompaction auto_compaction_;
+  Quota quota_{as_root_,
+               {.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = member_.self()},
+               [this] { return database_.reader().sizes().allocated; },
+               alarms_};
+  DiskReporter disk_reporter_{member_.replica, member_.self(), alarms_};
+  bool disk_is_low_ = false;  // As last logged.
+};
+
+}  // namespace
+
+std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes,
+                               std::chrono::steady_clock::time_point now) {
+  return std::make_unique<Jobs>(member, auth, member_changes, now);
+}
+
+}  // namespace cairn::kv::node

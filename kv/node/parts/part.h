@@ -1,0 +1,65 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <chrono>
+#include <cstdint>
+
+#include "cairn/diagnosis.pb.h"
+#include "kv/api/admin/metric_families.h"
+#include "kv/api/backend/dependencies.h"
+#include "kv/config/settings.h"
+#include "kv/node/node_storage.h"
+#include "kv/node/node_tls.h"
+#include "kv/node/resources/resources.h"
+#include "raft/replica/runtime/runtime.h"
+#include "raft/transport/unary_request.h"
+
+namespace cairn::kv::node {
+
+// The core of a member. It outlives the parts; the methods are thread-safe.
+struct PartContext {
+  [[nodiscard]] KvDatabase& database() const { return storage.database(); }
+  [[nodiscard]] raft::NodeId self() const { return storage.identity().member; }
+  [[nodiscard]] api::MemberPhase phase() const;
+  // Whether the data is intact, and the phase table admits the job.
+  [[nodiscard]] bool Runs(api::BackgroundJob job) const;
+  [[nodiscard]] bool CanSelfRepair() const;
+
+  const Settings& settings;
+  const Resources& resources;
+  NodeTls& tls;
+  NodeStorage& storage;
+  raft::ReplicaRuntime& replica;
+  raft::Group* client_group = &replica;  // For clients' requests. A part may replace it when it is made.
+};
+
+// A feature that runs beside the core. It is made once the store is recovered, and destroyed after the ports
+// have closed and before the store does. Parts stop and are destroyed in reverse order.
+class Part {
+ public:
+  struct Tick {
+    std::chrono::steady_clock::time_point now;
+    bool ready;  // Node::IsReady().
+    const raft::TransportStats& transport;
+  };
+  enum class Stage : std::uint8_t { kServing, kClientsDrained, kReplicaStopped };
+
+  virtual ~Part() = default;
+
+  // --- On the main thread ---
+  virtual void Extend(ApiDependencies& /*api*/) {}  // Once for each port, before it opens.
+  virtual void Start() {}                           // The ports listen, and the replica runs.
+  // Called about every 100 ms, and must not block. An error stops the member.
+  virtual absl::Status Step(const Tick& /*tick*/) { return absl::OkStatus(); }
+  [[nodiscard]] virtual bool IsReady() const { return true; }
+  // Called at each stage of a shutdown, also without Start(). Only a graceful one has time to finish work.
+  virtual void Stop(Stage /*stage*/, bool /*graceful*/) {}
+
+  // --- On any thread, while a port is open; these must not block ---
+  virtual bool ServePeer(raft::UnaryRequest& /*request*/) { return false; }  // True if it took the request.
+  virtual void Describe(cairn::v1::MemberDetails& /*details*/) const {}      // For `cairnctl doctor`.
+  virtual void AddMetrics(api::MetricFamilies& /*out*/) {}
+};
+
+}  // namespace cairn::kv::node

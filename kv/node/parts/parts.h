@@ -1,0 +1,33 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <memory>
+
+#include "kv/datadir/repair_files.h"
+#include "kv/membership/member_changes.h"
+#include "kv/node/node_auth.h"
+#include "kv/node/parts/part.h"
+#include "kv/recovery/backup/backup_schedule.h"
+
+namespace cairn::kv::node {
+
+// Each is defined in the file of its name. The arguments must outlive the part. A part whose flags are not
+// set only reports its metrics.
+
+// The periodic jobs that propose entries: publication, lease expiry, auto-compaction, space checks, digests.
+std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes,
+                               std::chrono::steady_clock::time_point now);
+std::unique_ptr<Part> MakeSurvey(const PartContext& member);
+std::unique_ptr<Part> MakeTracing(const PartContext& member);
+// Serves the peers that repair themselves, and reports this member's past repairs.
+std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);
+// With --follow-etcd, puts itself between the clients and Raft, and between the database and `hub`.
+absl::StatusOr<std::unique_ptr<Part>> MakeTakeover(PartContext& member, RevisionFeed& hub);
+std::unique_ptr<Part> MakeBackups(const PartContext& member);
+
+// For --backup-dir and for the archive's bases.
+recovery::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
+                                                  std::chrono::milliseconds interval);
+
+}  // namespace cairn::kv::node
