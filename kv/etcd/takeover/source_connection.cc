@@ -11,6 +11,7 @@
 #include "kv/tls/dial_protocol.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -19,7 +20,7 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   if (path.empty()) return std::string();
   absl::StatusOr<std::string> text = files::ReadAll(path);
   if (!text.ok()) return Annotate(text.status(), "--follow-etcd-password-file");
-  if (text->starts_with("\xef\xbb\xbf")) text->erase(0, 3);
+  *text = std::string(SkipByteOrderMarks(*text));
   while (text->ends_with('\n') || text->ends_with('\r')) text->pop_back();
   return text;
 }

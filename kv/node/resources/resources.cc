@@ -5,11 +5,10 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
-#include <sstream>
 #include <thread>
 
 #include "kv/telemetry/log/log.h"
+#include "raft/base/files.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -21,11 +20,7 @@ constexpr std::uint64_t kMemoryPerRequestByte = 32;
 constexpr std::uint64_t kMemoryForBudgets = std::uint64_t{4} << 30;
 
 // These files report a size of 0, so files::ReadAll() would read nothing.
-std::string ReadKernelFile(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return std::move(text).str();
-}
+std::string ReadKernelFile(const std::string& path) { return files::ReadHead(path, SIZE_MAX).bytes; }
 
 int AffinityCores() {
   std::array<cpu_set_t, 8> sets{};  // Linux supports up to 8,192 processors.
