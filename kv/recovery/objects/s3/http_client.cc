@@ -93,7 +93,8 @@ class Transfer {
   }
 
   void DescribeProbe(const HttpProbe& probe) {
-    Set(CURLOPT_TIMEOUT_MS, long{absl::ToInt64Milliseconds(timeout_)});
+    Set(CURLOPT_TIMEOUT_MS, long{absl::ToInt64Milliseconds(5 * timeout_)});
+    awaits_lookup_ = true;  // A resolver waits 5 s for a failed name server.
     Set(CURLOPT_WRITEFUNCTION, &RejectBody);
     Set(CURLOPT_SSL_VERIFYPEER, 0L);
     Set(CURLOPT_SSL_VERIFYHOST, 0L);
@@ -139,6 +140,11 @@ class Transfer {
     Transfer& transfer = *static_cast<Transfer*>(self);
     const auto now = std::chrono::steady_clock::now();
     if (std::exchange(transfer.bytes_, received + sent) != received + sent) transfer.progressed_ = now;
+    if (curl_off_t lookup = 0; transfer.awaits_lookup_) {
+      curl_easy_getinfo(transfer.curl_, CURLINFO_NAMELOOKUP_TIME_T, &lookup);
+      transfer.awaits_lookup_ = lookup == 0;
+      transfer.progressed_ = now;
+    }
     return absl::FromChrono(now - transfer.progressed_) > transfer.timeout_ ||
            transfer.client_.PastFinalDeadline();
   }
@@ -149,6 +155,7 @@ class Transfer {
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> error_ = {};
   HttpResponse response_;
+  bool awaits_lookup_ = false;
   curl_off_t bytes_ = 0;
   std::chrono::steady_clock::time_point progressed_ = std::chrono::steady_clock::now();
 };

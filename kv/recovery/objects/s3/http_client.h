@@ -13,8 +13,8 @@
 
 namespace cairn::kv::recovery::s3 {
 
-// For a request that only asks which server responds. It ends with the response's headers, or after the
-// client's timeout. The server is not verified, so the request must hold no secret.
+// For a request that only asks which server responds. It ends with the response's headers, and takes at most
+// five timeouts. The server is not verified, so the request must hold no secret.
 struct HttpProbe {
   std::string unix_socket;  // Dialled in place of the URL's host, unless empty.
   std::string cert_pem;     // A client certificate and its key, or empty.
