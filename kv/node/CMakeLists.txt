@@ -5,5 +5,5 @@ cairn_library(cairn_node
           parts/archive.cc parts/backups.cc parts/jobs.cc parts/part.cc parts/repair.cc parts/survey.cc parts/takeover.cc
           parts/tracing.cc peer_credentials.cc peer_listener.cc resources/memory_budgets.cc storage_details.cc
   DEPS cairn_swap cairn_resources cairn_tls_dial cairn_repair_runtime cairn_member_lifecycle cairn_api cairn_integrity cairn_profile cairn_watch
-       cairn_version cairn_takeover cairn_archive
+       cairn_version cairn_takeover cairn_archive cairn_backup
   PCH grpc)
