@@ -1,6 +1,6 @@
 # The few kinds of targets there are. Each folder lists its files; flags, precompiled headers and test registration are here.
 #
-# Three precompiled headers: `light` (the standard library, Abseil, fmt), `grpc` (light plus gRPC and Protobuf) and `client`
+# Three precompiled headers: `light` (the standard library, Abseil, fmt), `grpc` (light plus gRPC and etcd's messages) and `client`
 # (grpc plus the stubs of our API); tests have each with GoogleTest in it. A target takes `light` unless it says PCH grpc or
 # PCH client. raft/core cannot include gRPC by accident: its include path is common, but it links nothing of it, and
 # tests/tidy checks what it includes.
@@ -49,7 +49,7 @@ foreach(pch IN LISTS precompiled)
     target_precompile_headers(cairn_pch_${pch}_test PRIVATE <gmock/gmock.h>)
     target_compile_options(cairn_pch_${pch}_test PRIVATE ${CAIRN_TEST_OPTIMISATION})
   endif()
-  if(pch STREQUAL "client")
+  if(NOT pch STREQUAL "light")
     foreach(host IN LISTS hosts)
       target_include_directories(${host} SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
       add_dependencies(${host} cairn_proto_etcd_sources cairn_proto_etcd_stubs_sources cairn_proto_members_sources
@@ -90,6 +90,13 @@ function(cairn_library name)
   add_library(${name} STATIC ${ARG_SOURCES})
   cairn_common_(${name} "${ARG_PCH}")
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
+endfunction()
+
+# cairn_cold(TARGET...): for code that is on no request's path and moves no bulk data. -O1 compiles a third faster (ADR 17).
+function(cairn_cold)
+  if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS_RELEASE MATCHES "-O2" AND NOT CAIRN_PROFILE)
+    set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
+  endif()
 endfunction()
 
 # cairn_layers(FOLDER...): adds kv's folders, and the target that checks their order.
@@ -186,6 +193,15 @@ function(cairn_proto_library name)
   cairn_protoc_("${ARG_MESSAGES}" .pb --cpp_out=${out})
   cairn_protoc_("${ARG_STUBS}" .grpc.pb --grpc_out=${out} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
   add_custom_target(${name}_sources DEPENDS ${generated})
+  # Stubs are compiled together, since they instantiate the same templates. Messages have static names that would clash.
+  set(stubs ${generated})
+  list(FILTER stubs INCLUDE REGEX "grpc\\.pb\\.cc$")
+  if(stubs)
+    set_source_files_properties(${stubs} PROPERTIES HEADER_FILE_ONLY ON)
+    string(REGEX REPLACE "([^;]+)\\.proto;?" "#include \"\\1.grpc.pb.cc\"\n" text "${ARG_STUBS}")
+    file(CONFIGURE OUTPUT ${name}.cc CONTENT "${text}" @ONLY)
+    list(APPEND generated ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  endif()
   add_library(${name} STATIC ${generated})
   add_dependencies(${name} ${name}_sources)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)

@@ -6,5 +6,5 @@ cairn_library(cairn_swap_core
   PCH grpc)
 cairn_library(cairn_swap
   SOURCES conversion.cc converted_store.cc inspect.cc layout.cc participant.cc peer_server.cc peers.cc
-  DEPS cairn_swap_core cairn_datadir cairn_objects cairn_proto_repair_stubs cairn_repair_runtime
+  DEPS cairn_swap_core cairn_datadir cairn_objects cairn_proto_admin_stubs cairn_repair_runtime
   PCH grpc)
