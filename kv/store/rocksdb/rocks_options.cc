@@ -79,6 +79,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     result.write_buffer_size = options.memtable_bytes / 2;
     result.target_file_size_base = 16 << 20;  // A file's block index must fit in a cache shard.
     table.block_size = 8 << 10;
+    // Each small file of the write-behind spans all keys, so every few of them rewrite the whole first level.
+    // RocksDB's default lets that level grow to 256 MiB.
+    result.max_bytes_for_level_base = 32 << 20;
+    result.max_bytes_for_level_multiplier = 5;
   } else if (family == Family::kLease) {
     // Mass expiry deletes both kinds of rows in ascending order.
     result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
