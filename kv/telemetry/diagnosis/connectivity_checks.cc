@@ -186,6 +186,8 @@ void CheckConnectivity(const Reports& all, const Commands& commands, Findings& o
       if (is_unexplained(all[j]) && is_unexplained(all[i])) CheckLinks(all[j], all[i], commands, out);
     }
   }
+  // No member can catch up without a leader, and that has its own finding.
+  if (std::ranges::any_of(out, [](const Finding& finding) { return finding.check == "no-quorum"; })) return;
   for (const MemberReport& member : all) {
     if (is_unexplained(member)) CheckLag(all, member, commands, out);
   }

@@ -65,6 +65,12 @@ TEST(Rules, LagIsMeasuredInTimeAndIncludesTheLog) {
             "warning lagging-member;");
 }
 
+TEST(Rules, LagWithoutALeaderIsNoFindingOfItsOwn) {
+  EXPECT_EQ(FindingsWith("status {leader: 0} details {earlier_commit: 100}",
+                         "status {leader: 0 raftAppliedIndex: 99}"),
+            "critical no-quorum;");
+}
+
 TEST(Rules, AnAlarmThatOnlyALaggingMemberListsHasEnded) {
   EXPECT_EQ(FindingsWith("status {raftAppliedIndex: 99 errors: 'alarm:NOSPACE '}"), "");
 }
