@@ -9,8 +9,12 @@ cairn_library(cairn_api_http2
   PCH grpc)
 target_include_directories(cairn_api_http2 SYSTEM PUBLIC ${CAIRN_NGHTTP2_INCLUDE})
 
-# Distributions have added this function to older versions.
+# Distributions have added these functions to older versions.
 file(STRINGS ${CAIRN_NGHTTP2_INCLUDE}/nghttp2/nghttp2.h has_reset_limit REGEX "set_stream_reset_rate_limit")
 if(has_reset_limit)
   target_compile_definitions(cairn_api_http2 PRIVATE CAIRN_NGHTTP2_LIMITS_RESETS)
+endif()
+file(STRINGS ${CAIRN_NGHTTP2_INCLUDE}/nghttp2/nghttp2.h has_glitch_limit REGEX "set_glitch_rate_limit")
+if(has_glitch_limit)
+  target_compile_definitions(cairn_api_http2 PRIVATE CAIRN_NGHTTP2_LIMITS_GLITCHES)
 endif()
