@@ -1,2 +1,4 @@
-add_test(NAME model.membership COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh)
-set_tests_properties(model.membership PROPERTIES TIMEOUT 1200 LABELS long SKIP_RETURN_CODE 77)
+foreach(model membership self_managed)
+  add_test(NAME model.${model} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${model})
+  set_tests_properties(model.${model} PROPERTIES TIMEOUT 1200 LABELS long SKIP_RETURN_CODE 77)
+endforeach()

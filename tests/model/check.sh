@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# Checks membership.pml exhaustively, and then that it fails without each of its rules.
+# Checks a model exhaustively, and then that it fails without each of its rules. Argument: its name.
 set -euo pipefail
 command -v spin >/dev/null || { echo "skipped: install spin"; exit 77; }
+model=${1:-membership}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cp "$(dirname "${BASH_SOURCE[0]}")/membership.pml" "$work"
+cp "$(dirname "${BASH_SOURCE[0]}")/$model.pml" "$work"
 cd "$work"
 
 # expect PATTERN [-DMACRO...]
 expect() {
-  spin -a "${@:2}" membership.pml
+  spin -a "${@:2}" "$model.pml"
   cc -O1 -w -DSAFETY -DNOREDUCE -DMEMLIM=4096 -o pan pan.c
-  ./pan -n -w24 >out
+  ./pan -n -w24 -m1000000 >out
   if ! grep -qE "$1" out || grep -qE 'depth too small|MEMLIM bound|out of memory' out; then
     cat out
     echo "expected '$1' with: ${*:2}"
@@ -19,6 +20,17 @@ expect() {
   fi
   echo "${*:2}: $(grep -oE 'errors: [0-9]+' out),$(grep -oE ' [0-9.e+]+ states, stored' out)"
 }
+
+if [ "$model" = self_managed ]; then
+  expect 'errors: 0' -DFAULTS=3 -DJOINS=3
+  expect 'assertion violated.*founded' -DNO_UNANIMITY
+  expect 'assertion violated.*founded' -DNO_NEW_ID
+  expect 'assertion violated.*_pid.*up' -DNO_SILENCE
+  expect 'assertion violated.*size' -DNO_SIZE
+  expect 'assertion violated \(\(2\*' -DNO_HEALTH
+  expect 'assertion violated.*trusted' -DNO_PROOF
+  exit
+fi
 
 expect 'errors: 0' -DENTRIES=3 -DFAULTS=2
 expect 'errors: 0' -DENTRIES=4 -DFAULTS=1  # Reaches elections after a replacement.

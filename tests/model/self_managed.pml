@@ -1,0 +1,140 @@
+/*
+ * Members that found, replace and resize their cluster without commands (docs/adr/0035-self-managed-membership.md).
+ *
+ * As in membership.pml, Raft is assumed: one step elects a leader and commits an entry with any majority of the
+ * running voters. Incarnations and lineage are left out, so these rules have to be safe without them.
+ *
+ * Hosts 0 to 2 are the founders, with the IDs 1 to 3. Host 3 has the name of host 2, and may lack the credentials.
+ * Each of these macros removes one rule: NO_UNANIMITY, NO_NEW_ID, NO_SILENCE, NO_SIZE, NO_HEALTH, NO_PROOF.
+ */
+#define N 4
+#ifndef FAULTS
+#define FAULTS 2
+#endif
+#ifndef JOINS
+#define JOINS 2
+#endif
+
+/* By host. */
+bool up[N];
+byte id[N];        /* 0: its directory is empty, or its files are set aside. */
+bool has_entries[N];
+bool current[N];   /* It holds the latest committed entry. */
+bool trusted;      /* Host 3 has the credentials. */
+
+/* Replicated, by name; 0: none. */
+byte voter[3] = {1, 2, 3};
+byte learner[3];
+byte size = 3;
+bool founded;
+
+byte next_id = 4;
+byte faults;
+hidden byte k;
+
+#define name(h) (h == 3 -> 2 : h)
+#define votes(h) (id[h] != 0 && voter[name(h)] == id[h])
+#define learns(h) (id[h] != 0 && learner[name(h)] == id[h])
+#define voters ((voter[0] != 0) + (voter[1] != 0) + (voter[2] != 0))
+#define count(p) (p(0) + p(1) + p(2) + p(3))
+#define active_voter(h) (up[h] && votes(h))
+#define current_voter(h) (active_voter(h) && current[h])
+#define holds_data(h) (votes(h) && current[h])
+#define has_quorum (2 * count(active_voter) > voters)
+#define me _pid
+#define namesake_runs(h) (name(h) == name(me) && active_voter(h))
+#define last_name (voter[2] != 0 -> 2 : 1)
+#define stays(h) (name(h) != last_name && current_voter(h))
+
+#ifdef NO_UNANIMITY
+#define agrees(h) (!up[h] || !has_entries[h])
+#else
+#define agrees(h) (up[h] && !has_entries[h])
+#endif
+/* Host 3 is not listed. The manual promises nothing if it has data and is down while all founders are empty. */
+#define may_found (agrees(0) && agrees(1) && agrees(2) && !has_entries[3])
+
+#ifdef NO_SILENCE
+#define is_vacant true
+#else
+#define is_vacant (count(namesake_runs) == 0)
+#endif
+#ifdef NO_SIZE
+#define has_room true
+#else
+#define has_room (voter[name(me)] != 0 || voters < size)
+#endif
+#ifdef NO_HEALTH
+#define may_shrink true
+#else
+#define may_shrink (2 * count(stays) > voters - 1)
+#endif
+#ifdef NO_PROOF
+#define proves true
+#else
+#define proves (me != 3 || trusted)
+#endif
+
+inline commit() {
+  /* The leader has every committed entry, unless all their copies are lost. */
+  assert(!founded || count(current_voter) > 0 || count(holds_data) == 0);
+  founded = true;
+  for (k : 0 .. N - 1) {
+    current[k] = active_voter(k);
+    has_entries[k] = has_entries[k] || current[k]
+  }
+  skip
+}
+
+inline empty_directory() {
+  id[me] = 0;
+  has_entries[me] = false;
+  current[me] = false
+}
+
+/* The host may crash before it has stored the ID. */
+inline enroll(stored) {
+  commit();
+  empty_directory();
+#ifdef NO_NEW_ID
+  id[me] = voter[name(me)];
+#else
+  learner[name(me)] = next_id;
+  id[me] = (stored -> next_id : 0);
+#endif
+  next_id++
+}
+
+#define may_enroll (up[me] && !votes(me) && !learns(me) && has_quorum && next_id < 4 + JOINS && proves && is_vacant && has_room)
+
+inline promote() {
+  assert(me != 3 || trusted);
+  assert(count(namesake_runs) == 0);
+  assert(voter[name(me)] != 0 || voters < size);
+  commit();
+  voter[name(me)] = id[me];
+  learner[name(me)] = 0;
+  commit()
+}
+
+inline shrink() {
+  voter[last_name] = 0;
+  assert(has_quorum);
+  commit()
+}
+
+active [N] proctype host() {
+end:
+  do
+  :: d_step { up[me] = !up[me] }
+  :: d_step { me == 3 && !founded -> trusted = true }
+  :: d_step { !up[me] && id[me] != 0 && faults < FAULTS -> faults++; empty_directory() }
+  :: d_step { me < 3 && up[me] && id[me] == 0 && may_found -> id[me] = me + 1 }
+  :: d_step { me < 3 && has_quorum -> commit(); size = me + 1 }
+  :: d_step { may_enroll -> enroll(true) }
+  :: d_step { may_enroll -> enroll(false) }
+  :: d_step { up[me] && learns(me) && count(current_voter) > 0 -> current[me] = true; has_entries[me] = true }
+  :: d_step { up[me] && learns(me) && current[me] && has_quorum && is_vacant && has_room -> promote() }
+  :: d_step { me == 0 && founded && has_quorum && voters > size && may_shrink -> shrink() }
+  od
+}
