@@ -12,12 +12,18 @@
 #include "kv/model/command.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
+#include "raft/replica/cluster_clock.h"
 
 namespace cairn::kv {
 
 using std::chrono::steady_clock;
 
 namespace {
+
+// A leader change or a restart loses the time since the last entry. These two bound that (ADR 8).
+constexpr std::chrono::milliseconds kMaxClockInterval{5000};
+constexpr std::uint64_t kClockIntervalsUntilDeadline = 50;
+static_assert(kMaxClockInterval < std::chrono::milliseconds(raft::ClusterClock::kMaxIdleMs));
 
 struct Due {
   std::vector<LeaseId> leases;
@@ -33,11 +39,13 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
       : group_(group), state_(std::move(state)), options_(options), order_(options.leases_per_entry) {}
 
   void Step(steady_clock::time_point now) {
-    if (!group_.status().is_leader()) return;
+    const raft::GroupStatus status = group_.status();
+    if (!status.is_leader()) return;
+    if (std::exchange(term_, status.term) != status.term) elected_at_ = now;
     const LeaseState state = state_();
     if (state.leases->size() == 0 && state.sessions->size() == 0) return;
     const Due due = FindDue(state);
-    if (due.none() && !ClusterTimeIsStale(state.time, now)) return;
+    if (due.none() && !ClusterTimeIsStale(state, now)) return;
     {
       absl::MutexLock lock(&mu_);
       if (closed_ || in_flight_) return;
@@ -64,13 +72,19 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   }
 
   // Whether an entry is needed to advance cluster time. Runs on Step()'s thread.
-  [[nodiscard]] bool ClusterTimeIsStale(ClusterTime time, steady_clock::time_point now) {
-    if (time != seen_time_ || !seen_at_) {
-      seen_time_ = time;
+  [[nodiscard]] bool ClusterTimeIsStale(const LeaseState& state, steady_clock::time_point now) {
+    if (state.time != seen_time_ || !seen_at_) {
+      seen_time_ = state.time;
       seen_at_ = now;
     }
-    // Cluster time should lag by at most half a timeout, including the wait for the next Step().
-    return now - *seen_at_ >= options_.election_timeout / 4;
+    const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - *seen_at_);
+    // Near a deadline, cluster time lags by at most half a timeout, including the wait for the next Step().
+    if (age < options_.election_timeout / 4) return false;
+    // The interval doubles after an election, so that time also passes under short-lived leaders.
+    if (!options_.has_idle_time() || age >= kMaxClockInterval || age >= *seen_at_ - elected_at_) return true;
+    const ClusterTime near{state.time.value() +
+                           static_cast<std::uint64_t>(age.count()) * kClockIntervalsUntilDeadline};
+    return !state.leases->DueBy(near, 1).empty() || !state.sessions->DueBy(near, 1).empty();
   }
 
   // REQUIRES: the caller has set `in_flight_`.
@@ -108,6 +122,8 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   raft::Group& group_;
   const std::function<LeaseState()> state_;
   const LeaseExpiryOptions options_;
+  raft::Term term_;
+  steady_clock::time_point elected_at_;
   ClusterTime seen_time_;                            // Used only by Step()'s thread.
   std::optional<steady_clock::time_point> seen_at_;  // When Step() first saw `seen_time_`.
   absl::Mutex mu_;

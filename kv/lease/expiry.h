@@ -18,6 +18,8 @@ struct LeaseExpiryOptions {
   // The maximum number of leases, and of sessions, per entry. Other requests run between entries.
   std::size_t leases_per_entry = 256;
   WallClock wall_clock = NoWallClock;  // For the times of revisions.
+  // Whether cluster time passes without entries (Replica::AllowIdleTime), so that few of them suffice.
+  std::function<bool()> has_idle_time = [] { return false; };
 };
 
 // Proposes the expiry of leases and sessions whose deadline has passed; ApplyLeaseExpire() removes them. In

@@ -132,6 +132,18 @@ void Core::Tick() {
   }
 }
 
+int Core::deferrable_ticks() const {
+  // After a pause of the process, deferred ticks must not use up the election timeout.
+  const int most = state_->options.election_ticks / 2;
+  if (const Leader* leader = state_->as_leader()) {
+    if (leader->transfer) return 0;
+    return leader->peers.empty() ? most : state_->options.heartbeat_ticks - 1 - leader->ticks_since_heartbeat;
+  }
+  const Follower* follower = state_->as_follower();
+  if (follower == nullptr || !follower->leader || follower->leader_stream_broken) return 0;
+  return std::max(most - state_->timer.elapsed(), 0);
+}
+
 ProposeResult Core::Propose(std::span<Proposal> proposals, ClusterTime now) {
   return ProposeEntries(*state_, proposals, now);
 }
@@ -234,7 +246,7 @@ CoreStatus Core::status() const {
                     .applied = state.applied,
                     .last = state.log.last(),
                     .first_kept = state.log.base(),
-                    .time = state.time,
+                    .time = state.log.last_time(),
                     .config = state.config(),
                     .peers = {},
                     .transferring_to = {}};

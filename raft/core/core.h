@@ -39,7 +39,7 @@ struct CoreStatus {
   Index applied;
   EntryId last;
   EntryId first_kept;  // The id before the first entry held in memory.
-  ClusterTime time;
+  ClusterTime time;    // Of the last entry. A discarded entry must not move the clock of a later term.
   MemberConfig config;
   std::vector<PeerStatus> peers;  // Leader only.
   std::optional<NodeId> transferring_to;
@@ -62,6 +62,8 @@ class Core {
   void Step(NodeId from, Message message);
 
   void Tick();
+  // How many of the next ticks send nothing, so that the owner may deliver them late, before the next input.
+  [[nodiscard]] int deferrable_ticks() const;
 
   // Leader only. `now` is the proposed cluster time; the core raises it if time would go backwards.
   ProposeResult Propose(std::span<Proposal> proposals, ClusterTime now);

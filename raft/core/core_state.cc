@@ -29,7 +29,6 @@ CoreState::CoreState(const CoreOptions& core_options, RestoredState restored)
       writes(log.last().index),
       applying(restored.applied),
       applied(restored.applied),
-      time(log.last_time()),
       timer(core_options.election_ticks, rng),
       forwarded_reads(ReadToken{rng.Next()}, core_options.max_pending_reads),
       outbox(core_options.self) {
@@ -55,7 +54,6 @@ std::optional<NodeId> CoreState::known_leader() const {
 }
 
 void CoreState::AppendEntry(Entry entry) {
-  time = std::max(time, entry.time);
   if (entry.kind == EntryKind::kMembership) configs.Add(entry.id.index, ConfigOf(entry));
   log.Append(std::move(entry));
 }

@@ -32,9 +32,8 @@ struct CoreState {
   LogView log;
   ConfigHistory configs;  // Follows the log entry by entry.
   WriteTracker writes;
-  Index applying;    // The last index in an Output::committed. Invariant: applied <= applying.
-  Index applied;     // Invariant: <= log.commit().
-  ClusterTime time;  // The maximum over entries, heartbeats and proposals. Never decreases.
+  Index applying;  // The last index in an Output::committed. Invariant: applied <= applying.
+  Index applied;   // Invariant: <= log.commit().
 
   Role role;
   ElectionTimer timer;  // Unused on a leader.

@@ -81,7 +81,7 @@ void BecomeLeader(CoreState& state) {
   SyncPeersWithConfig(state);
   // Append a no-op: entries of earlier terms commit only through one of the current term (Raft §5.4.2, §8).
   if (!Sabotaged("lead-without-an-entry-of-the-own-term"))
-    AppendAsLeader(state, EntryKind::kEmpty, {.sequence = state.options.nonce}, {}, state.time);
+    AppendAsLeader(state, EntryKind::kEmpty, {.sequence = state.options.nonce}, {}, state.log.last_time());
   AdvanceCommit(state);
 }
 

@@ -91,7 +91,6 @@ void ForgetLeader(CoreState& state) {
 void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   // While a snapshot is being installed the log is about to be replaced; the leader probes again later.
   if (state.installing) return;
-  state.time = std::max(state.time, request.time);
   if (!HasPrevious(state.log, request.previous)) return Reject(state, from, request.previous);
   if (Contradicts(state.log, request.entries)) {
     CAIRN_PROBE("append_contradicts_committed");
@@ -107,7 +106,6 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
 }
 
 void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatRequest& request) {
-  state.time = std::max(state.time, request.time);
   // The leader goes by earlier acknowledgements, which an older copy of this member's disk does not back. A
   // log that ends in the leader's term matches the leader's in any case.
   const bool matches =

@@ -22,7 +22,6 @@ bool WouldRemoveSelf(const CoreState& state, const SnapshotMeta& meta) {
 void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot& request) {
   if (state.installing) return;
   const SnapshotMeta& meta = request.meta;
-  state.time = std::max(state.time, meta.time);
   if (meta.last.index <= state.log.commit() || WouldRemoveSelf(state, meta)) {
     // Report the commit index, so that the leader can resume from there.
     CAIRN_PROBE("snapshot_ignored");

@@ -38,8 +38,6 @@ void CheckLog(const CoreState& state, std::span<const Entry> tail) {
   // Only entries passed to the disk can be durable.
   CAIRN_ASSERT(state.writes.durable() < log.first_unwritten(), "durable={} first_unwritten={}",
                state.writes.durable(), log.first_unwritten());
-  // Otherwise the next entry's time could decrease.
-  CAIRN_ASSERT(state.time >= log.last_time(), "time={} last={}", state.time, log.last_time());
   const Entry* before = nullptr;
   for (const Entry& entry : tail) {
     if (before != nullptr) {
@@ -188,7 +186,7 @@ void MemberInvariants::Check(const Core& core) {
                     .base = state.log.base().index,
                     .commit = state.log.commit(),
                     .applied = state.applied,
-                    .time = state.time,
+                    .time = state.log.last_time(),
                     .last_as_leader = std::nullopt};
   if (state.as_leader() != nullptr) now.last_as_leader = state.log.last();
   if (before_) {
@@ -201,9 +199,9 @@ void MemberInvariants::Check(const Core& core) {
     CAIRN_ASSERT(before_->base <= now.base, "base falls: {} {}", before_->base, now.base);
     CAIRN_ASSERT(before_->commit <= now.commit, "commit falls: {} {}", before_->commit, now.commit);
     CAIRN_ASSERT(before_->applied <= now.applied, "applied falls: {} {}", before_->applied, now.applied);
-    CAIRN_ASSERT(before_->time <= now.time, "time falls: {} {}", before_->time, now.time);
     // A leader only appends (Raft §5.3).
     if (before_->last_as_leader && now.last_as_leader && before_->hard_state.term == state.term) {
+      CAIRN_ASSERT(before_->time <= now.time, "time falls: {} {}", before_->time, now.time);
       CAIRN_ASSERT(before_->last_as_leader->index <= now.last_as_leader->index,
                    "a leader truncated its log to {}", now.last_as_leader->index);
     }

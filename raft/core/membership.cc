@@ -59,7 +59,8 @@ void ActOnCommittedConfig(CoreState& state) {
   if (state.configs.last_changed() > state.log.commit()) return;
   if (state.config().joint()) {
     CAIRN_PROBE("left_joint_config");
-    return AppendConfig(state, {}, {.config = LeaveJoint(state.config()), .context = {}}, state.time);
+    return AppendConfig(state, {}, {.config = LeaveJoint(state.config()), .context = {}},
+                        state.log.last_time());
   }
   if (state.config().IsVoter(state.self()) || Sabotaged("removed-leader-goes-on")) return;
   CAIRN_PROBE("leader_removed_itself");

@@ -45,7 +45,7 @@ struct AppendRequest {
   EntryId previous;
   std::vector<Entry> entries;
   Index commit;
-  ClusterTime time;                  // The leader's cluster time now.
+  ClusterTime time;                  // Of the leader's last entry. Only earlier releases read it.
   std::uint64_t previous_nonce = 0;  // Of the term of `previous` (raft/lineage), or 0. The core ignores it.
 };
 struct AppendReply {

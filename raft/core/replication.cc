@@ -32,7 +32,7 @@ void SendAppendsTo(CoreState& state, NodeId to, Progress& peer) {
                          AppendRequest{.previous = {.term = *previous_term, .index = previous},
                                        .entries = {entries.begin(), entries.end()},
                                        .commit = log.commit(),
-                                       .time = state.time});
+                                       .time = state.log.last_time()});
     peer.OnSent(entries.size(), bytes, log.commit());
   }
 }
@@ -71,7 +71,7 @@ void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload pay
   leader.flush_due = true;
   state.AppendEntry({.id = {.term = state.term, .index = Next(state.log.last().index)},
                      .kind = kind,
-                     .time = Sabotaged("cluster-time-falls") ? now : std::max(now, state.time),
+                     .time = Sabotaged("cluster-time-falls") ? now : std::max(now, state.log.last_time()),
                      .proposal = id,
                      .payload = std::move(payload)});
   if (kind == EntryKind::kMembership) SyncPeersWithConfig(state);
@@ -107,7 +107,7 @@ void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
                                                         ? state.log.commit()
                                                         : std::min(state.log.commit(), peer.match()),
                                           .round = leader.reads.round(),
-                                          .time = state.time});
+                                          .time = state.log.last_time()});
   }
 }
 

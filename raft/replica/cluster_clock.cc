@@ -10,14 +10,19 @@ namespace cairn::raft {
 void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
   anchor_time_ = std::max(time, applied_);
   anchor_now_ = now;
+  idle_ = {};
   if (Sabotaged("extend-leases-at-a-change-of-leader")) anchor_now_ = MonotonicTime{now.value() + 60'000};
 }
 
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
 
+void ClusterClock::Idle(MonotonicTime now) {
+  idle_ = std::min(TimeForProposal(now), ClusterTime{applied_.value() + kMaxIdleMs});
+}
+
 ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const std::uint64_t elapsed = now > anchor_now_ ? now.value() - anchor_now_.value() : 0;
-  const ClusterTime limit{applied_.value() + election_timeout_ms_};
+  const ClusterTime limit{std::max(applied_, idle_).value() + election_timeout_ms_};
   const ClusterTime wanted{anchor_time_.value() + elapsed};
   if (wanted > limit) CAIRN_PROBE("replica_cluster_time_capped");
   // Moving the anchor discards the capped time. An anchor above the limit stays: time never decreases.

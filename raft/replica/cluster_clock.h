@@ -15,14 +15,20 @@ using MonotonicTime = Strong<struct MonotonicTimeTag>;
 // do not expire leases that clients had no chance to renew.
 class ClusterClock {
  public:
+  // How far Idle() can move the time past the last applied entry.
+  static constexpr std::uint64_t kMaxIdleMs = 6000;
+
   explicit ClusterClock(std::uint64_t election_timeout_ms) : election_timeout_ms_(election_timeout_ms) {}
 
-  // Call on election. `time` is the greatest that this member has seen (CoreStatus::time).
+  // Call on election. `time` is that of the log's last entry.
   void StartLeading(ClusterTime time, MonotonicTime now);
 
   // Records the time of a locally applied entry.
   void Applied(ClusterTime time);
 
+  // Call while a leader has applied its whole log. No renewal is then delayed, so the cap moves on as if an
+  // entry had been applied.
+  void Idle(MonotonicTime now);
   // The time for an entry proposed now.
   [[nodiscard]] ClusterTime TimeForProposal(MonotonicTime now);
 
@@ -31,6 +37,7 @@ class ClusterClock {
   ClusterTime anchor_time_;  // Cluster time at anchor_now_; a lower bound of proposed times.
   MonotonicTime anchor_now_;
   ClusterTime applied_;
+  ClusterTime idle_;  // At the last Idle() of this term.
 };
 
 }  // namespace cairn::raft

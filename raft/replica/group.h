@@ -83,6 +83,9 @@ struct GroupStatus {
   std::vector<FollowerStatus> followers = {};  // On the leader; else empty.
   bool disk_stalled = false;  // A log write has hung for so long that this member will not lead.
   Term last_term = {};        // Of the entry at `last`.
+  // The tick since which the log has completed none of its pending writes.
+  std::optional<std::uint64_t> log_waits_since = {};
+  bool flush_overdue = false;  // A flush of the state blocks writes, or has run for a minute.
   [[nodiscard]] bool is_leader() const { return leader == self; }
 };
 

@@ -39,7 +39,7 @@ class DurationHistogram {
 };
 
 // A replica's metrics. Written by the replica, log writer and applier threads; read by any thread. The
-// atomics are relaxed: use them for monitoring, never for decisions.
+// atomics are relaxed: use them for monitoring, never for safety.
 struct ReplicaMetrics {
   using Counter = std::atomic<std::uint64_t>;
 
@@ -62,6 +62,8 @@ struct ReplicaMetrics {
   Counter peer_messages_dropped{0};
   Counter commits_contradicting{0};  // Entries naming a local proposal that was not sent in their term.
   Counter throttled{0};              // A gauge: 1 while writes are slowed (Throttle).
+  Counter timer_wakeups{0};          // Of the replica thread, for a tick.
+  Counter timer_delay_micros{0};     // The sum of the times by which those were late.
   Counter snapshot_points{0};
   Counter snapshots_sent{0};
   Counter snapshots_failed{0};  // Outgoing; includes aborts at ReplicaOptions::max_pinned_bytes.

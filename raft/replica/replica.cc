@@ -18,6 +18,10 @@ namespace {
 // How long requests wait for a leader, in maximum election timeouts. An election takes one, or two after a
 // split vote.
 constexpr std::uint64_t kHoldTimeouts = 2;
+// Leaving the idle state costs a wake-up, which a sequential client should not pay for each request.
+constexpr std::uint64_t kTicksUntilIdle = 3;
+constexpr int kMaxDeferredTicks = 15;
+constexpr std::chrono::minutes kFlushOverdue{1};
 
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
@@ -135,6 +139,11 @@ void Replica::Tick() {
   ReleaseLog();
 }
 
+int Replica::deferrable_ticks() const {
+  if (IsRejecting() || tick_ - busy_tick_ < kTicksUntilIdle) return 0;
+  return std::min(core_.deferrable_ticks(), kMaxDeferredTicks);
+}
+
 void Replica::SetThrottle() {
   const bool follower_lags =
       retention_.UpdateFollowerLag(core_.is_leader() ? core_.status().peers : std::vector<PeerStatus>{});
@@ -147,6 +156,7 @@ void Replica::SetThrottle() {
 void Replica::TickSnapshots() {
   if (retention_.ShouldFlush(tick_, ports_.machine.unflushed_bytes())) {
     retention_.FlushStarted();
+    flush_tick_ = tick_;
     metrics_.snapshot_points.fetch_add(1, std::memory_order_relaxed);
     ports_.apply.StartFlush();
   }
@@ -309,9 +319,17 @@ void Replica::Run(MonotonicTime now) {
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
     UpdateLeader(now);
     if (std::exchange(sent_, false)) ports_.peers.Flush();
+    NoteIdleness(now);
   }
   UpdateMetrics();
   clients_.DeliverResponses(metrics_);
+}
+
+void Replica::NoteIdleness(MonotonicTime now) {
+  const bool all_applied = backlog_.applied() == log_end_;
+  if (allows_idle_time_ && leader_ == self_ && all_applied) clock_.Idle(now);
+  if (!all_applied || !clients_.empty() || log_.waits_since() || !snapshots_.idle() || flush_at_tick_)
+    busy_tick_ = tick_;
 }
 
 void Replica::UpdateLeader(MonotonicTime now) {
@@ -498,7 +516,11 @@ GroupStatus Replica::Describe() const {
           .lost_acknowledged = std::move(lost_acknowledged),
           .followers = std::move(followers),
           .disk_stalled = transfer_.disk_stalled(),
-          .last_term = status.last.term};
+          .last_term = status.last.term,
+          .log_waits_since = log_.waits_since(),
+          .flush_overdue =
+              retention_.FlushLags() ||
+              (retention_.flushing() && tick_ - flush_tick_ > TicksOf(kFlushOverdue, options_.tick))};
 }
 
 void Replica::UpdateMetrics() {

@@ -67,6 +67,10 @@ class Replica final : public ReplicaEvents {
 
   // Advances time by one core tick.
   void Tick();
+  // As Core::deferrable_ticks(), but 0 unless the replica has been idle for a few ticks.
+  [[nodiscard]] int deferrable_ticks() const;
+  // Lets cluster time pass without entries (ADR 8). REQUIRES, for true: no member runs an earlier release.
+  void AllowIdleTime(bool allow) { allows_idle_time_ = allow; }
 
   // ReplicaEvents, from the owner's thread.
   void OnLogPersisted(WriteNumber number) override;
@@ -103,6 +107,7 @@ class Replica final : public ReplicaEvents {
   void ProposeWaiting(MonotonicTime now);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
+  void NoteIdleness(MonotonicTime now);
   void UpdateMetrics();
 
   // Processes one core output, in the order that raft/core/output.h specifies.
@@ -155,6 +160,9 @@ class Replica final : public ReplicaEvents {
   Index log_end_;  // The last entry that was given to the log.
 
   std::uint64_t tick_ = 0;
+  std::uint64_t busy_tick_ = 0;   // Of the last turn that had work.
+  std::uint64_t flush_tick_ = 0;  // When the last flush started.
+  bool allows_idle_time_ = false;
   std::optional<NodeId> leader_;        // As of the last turn.
   Term term_;                           // As of the last turn.
   std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.

@@ -67,6 +67,7 @@ struct ReadCommitted {
   absl::AnyInvocable<void(std::vector<Entry>)> done;
 };
 struct PeersChanged {};
+struct WakeUp {};
 struct BeginStop {
   bool transfer_leadership = false;
   std::chrono::steady_clock::time_point deadline;
@@ -77,7 +78,7 @@ using Event =
     std::variant<event::LogPersisted, event::Applied, event::Installed, event::Flushed, event::PeerMessages,
                  event::PeerUnreachable, event::StreamBroken, event::SnapshotSent, event::SnapshotReceived,
                  event::Fatal, event::TransferLeadership, event::ChangeMembership, event::PeersChanged,
-                 event::ReadCommitted, event::BeginStop>;
+                 event::ReadCommitted, event::WakeUp, event::BeginStop>;
 
 // The replica thread's bounded queue: many producers, and one consumer that takes everything at once. A
 // producer wakes the consumer only if it sleeps, so there are no wake-ups under load. A producer with an

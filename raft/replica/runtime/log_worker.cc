@@ -17,11 +17,8 @@ constexpr std::size_t kMaxGroupBytes = 8 << 20;
 // Idle time before each step of SegmentedLog::PrepareSpares(). Long enough that a sequential client does not
 // hit a step between every two writes.
 constexpr std::chrono::milliseconds kIdlePause{20};
-// Enough steps to fill a spare segment. An idle writer sleeps after that.
-constexpr int kIdlePreparations = 80;
 // Idle time before the commit index is synced. Until then the next batch is likely to record it.
 constexpr std::chrono::milliseconds kCommitSyncPause{1200};
-static_assert(kCommitSyncPause < kIdlePause * kIdlePreparations);
 // Under continuous load, one step runs per this many bytes written.
 constexpr std::size_t kPrepareEveryBytes = 1 << 20;
 
@@ -86,7 +83,6 @@ void LogWorker::Add(Task task) {
 
 void LogWorker::Loop() {
   std::vector<Task> tasks;
-  idle_preparations_left_ = kIdlePreparations;
   while (true) {
     const Wake wake = Take(tasks);
     if (wake == Wake::kStop) {
@@ -109,9 +105,13 @@ LogWorker::Wake LogWorker::Take(std::vector<Task>& tasks) {
   bool idle = false;
   while (waiting_.empty() && !stopping_ && !idle) {
     asleep_ = true;
-    if (idle_preparations_left_ == 0 && committed_ == passed_commit_) {
+    if (idle_work_ != IdleWork::kSteps && committed_ == passed_commit_) {
       idle_steps_done_ = true;
-      arrived_.wait(lock);
+      if (idle_work_ == IdleWork::kNone) {
+        arrived_.wait(lock);
+      } else {
+        idle = arrived_.wait_until(lock, last_write_ + kCommitSyncPause) == std::cv_status::timeout;
+      }
       idle_steps_done_ = false;
     } else {
       idle = arrived_.wait_for(lock, kIdlePause) == std::cv_status::timeout;
@@ -120,19 +120,19 @@ LogWorker::Wake LogWorker::Take(std::vector<Task>& tasks) {
   }
   passed_commit_ = committed_;
   log_->SetCommitted(committed_);
-  if (waiting_.empty()) {
-    if (idle_preparations_left_ > 0) --idle_preparations_left_;
-    return stopping_ ? Wake::kStop : Wake::kIdle;
-  }
-  idle_preparations_left_ = kIdlePreparations;
+  if (waiting_.empty()) return stopping_ ? Wake::kStop : Wake::kIdle;
+  idle_work_ = IdleWork::kSteps;
   tasks.swap(waiting_);
   return Wake::kTasks;
 }
 
 absl::Status LogWorker::RunIdleStep() {
+  const std::uint64_t before = log_->bytes_on_disk();
   CAIRN_RETURN_IF_ERROR(Prepare());
-  if (std::chrono::steady_clock::now() - last_write_ < kCommitSyncPause) return absl::OkStatus();
-  return log_->SyncCommitted();
+  const bool syncs = std::chrono::steady_clock::now() - last_write_ >= kCommitSyncPause;
+  idle_work_ = syncs ? IdleWork::kNone : IdleWork::kCommitSync;
+  if (log_->bytes_on_disk() > before) idle_work_ = IdleWork::kSteps;  // A spare may be unfinished.
+  return syncs ? log_->SyncCommitted() : absl::OkStatus();
 }
 
 absl::Status LogWorker::Prepare() {

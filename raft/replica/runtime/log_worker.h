@@ -52,6 +52,7 @@ class LogWorker final : public LogPort {
   void Loop();
   // Why the thread woke up.
   enum class Wake { kTasks, kIdle, kStop };
+  enum class IdleWork { kSteps, kCommitSync, kNone };
   Wake Take(std::vector<Task>& tasks);
   absl::Status RunTasks(std::vector<Task>& tasks);
   absl::Status WriteGroup(std::span<const LogWrite> group, std::size_t bytes);
@@ -63,7 +64,7 @@ class LogWorker final : public LogPort {
   ReplicaEvents* events_ = nullptr;
   std::thread thread_;
   std::size_t written_since_prepared_ = 0;            // Bytes. Writer thread only.
-  int idle_preparations_left_ = 0;                    // Writer thread only.
+  IdleWork idle_work_ = IdleWork::kSteps;             // Writer thread only.
   std::chrono::steady_clock::time_point last_write_;  // Writer thread only.
   EntryId passed_commit_;                             // To the log. Writer thread only.
   absl::Status failure_;                              // Writer thread only, until it is joined.
@@ -73,7 +74,7 @@ class LogWorker final : public LogPort {
   std::condition_variable arrived_;
   std::vector<Task> waiting_;
   bool asleep_ = false;
-  bool idle_steps_done_ = false;  // It sleeps without a timeout.
+  bool idle_steps_done_ = false;  // No idle step is about to pick up a commit.
   EntryId committed_;
   bool stopping_ = false;
 };

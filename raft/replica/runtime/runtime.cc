@@ -85,8 +85,11 @@ struct ReplicaRuntime::State final : TurnRunner {
   }
   void Deliver(event::PeersChanged& /*e*/) { replica->PeersChanged(); }
   void Deliver(event::ReadCommitted& e) { e.done(replica->core().CommittedEntries(e.from, e.max_bytes)); }
+  static void Deliver(event::WakeUp& /*e*/) {}
   void Deliver(event::BeginStop& e);
   void Tick();
+  void RunDeferredTicks();
+  [[nodiscard]] int DeferrableTicks() const { return stop_by ? 0 : replica->deferrable_ticks(); }
   // kOnLeaderChange publishes only if the term or leader changed. Other fields may lag by a tick.
   enum class Publishing : std::uint8_t { kOnLeaderChange, kAlways };
   void Publish(Publishing when);
@@ -119,6 +122,7 @@ struct ReplicaRuntime::State final : TurnRunner {
 
   // Accessed only within a turn, from Start() until the replica thread is joined.
   std::unique_ptr<Replica> replica;
+  TickSchedule plan{clock->Now(), options.tick};
   ReplicaEvents* events = nullptr;
   std::optional<NodeClock::Time> stop_by;
   EntryId reported_flush;
@@ -126,22 +130,31 @@ struct ReplicaRuntime::State final : TurnRunner {
 
   std::thread thread;
   std::atomic<bool> stopped{false};
+  std::atomic<bool> allows_idle_time{false};
   std::atomic<PeerPort*> peers{nullptr};  // Null before Start(). For RejectForwards() only.
 };
 
 // ---- The replica's thread ----
 
 void ReplicaRuntime::State::Loop() {
-  TickSchedule plan(clock->Now(), options.tick);
   while (true) {
-    Deliver(inbox.Take(clock->ToMachineTime(plan.next())));
+    const NodeClock::Time due = clock->ToMachineTime(plan.next());
+    Inbox::Batch batch = inbox.Take(due);
+    RunDeferredTicks();
+    Deliver(std::move(batch));
     const NodeClock::Time now = clock->Now();
     const bool tick = plan.TakeDue(now);
-    if (tick) Tick();
+    if (tick) {
+      const auto delay = (std::chrono::steady_clock::now() - due) / std::chrono::microseconds(1);
+      metrics.timer_delay_micros += static_cast<std::uint64_t>(std::max<std::int64_t>(delay, 0));
+      ++metrics.timer_wakeups;
+      Tick();
+    }
     replica->Run(ToMonotonic(now));
     Publish(tick ? Publishing::kAlways : Publishing::kOnLeaderChange);
     ReportFailure();
     if (Finished(now)) break;
+    plan.Defer(tick ? DeferrableTicks() : std::min(plan.deferred(), DeferrableTicks()));
   }
   inbox.Close();
   replica->Abandon();
@@ -153,10 +166,17 @@ void ReplicaRuntime::State::Loop() {
 void ReplicaRuntime::State::MaybeTakeTurn() {
   std::optional<Inbox::Batch> batch = inbox.MaybeBeginTurn();
   if (!batch) return;
+  RunDeferredTicks();
   Deliver(*std::move(batch));
   replica->Run(ToMonotonic(clock->Now()));
   Publish(Publishing::kOnLeaderChange);
+  if (plan.deferred() > 0 && plan.deferred() > DeferrableTicks()) inbox.Add(event::WakeUp{});
   inbox.EndTurn();
+}
+
+// Before the turn's events, so that no timer that these start counts earlier time.
+void ReplicaRuntime::State::RunDeferredTicks() {
+  while (plan.deferred() > 0 && plan.TakeDeferred(clock->Now())) Tick();
 }
 
 void ReplicaRuntime::State::Deliver(Inbox::Batch batch) {
@@ -177,6 +197,7 @@ void ReplicaRuntime::State::Deliver(event::BeginStop& e) {
 }
 
 void ReplicaRuntime::State::Tick() {
+  replica->AllowIdleTime(allows_idle_time);
   replica->Tick();
   // The store flushes in the background without a completion callback, so poll it.
   const EntryId flushed = machine.flushed();
@@ -306,6 +327,10 @@ void ReplicaRuntime::Submit(Requests requests) {
 }
 
 void ReplicaRuntime::PeersChanged() { state_->inbox.Add(event::PeersChanged{}); }
+
+void ReplicaRuntime::AllowIdleTime(bool allow) { state_->allows_idle_time = allow; }
+
+bool ReplicaRuntime::allows_idle_time() const { return state_->allows_idle_time; }
 
 Term ReplicaRuntime::term() const { return state_->published_term.load(std::memory_order_relaxed); }
 

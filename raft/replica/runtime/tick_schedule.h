@@ -13,11 +13,23 @@ class TickSchedule {
 
   TickSchedule(Time now, std::chrono::milliseconds tick) : tick_(tick), next_(now + tick) {}
 
-  [[nodiscard]] Time next() const { return next_; }
+  // When the first tick that is not deferred is due.
+  [[nodiscard]] Time next() const { return next_ + deferred_ * tick_; }
+
+  // The next `ticks` need no wake-up of their own.
+  void Defer(int ticks) { deferred_ = ticks; }
+  [[nodiscard]] int deferred() const { return deferred_; }
+  // Takes one deferred tick, if its time has passed. Take them all before TakeDue().
+  [[nodiscard]] bool TakeDeferred(Time now) {
+    if (deferred_ == 0 || now < next_) return false;
+    --deferred_;
+    next_ += tick_;
+    return true;
+  }
 
   // Returns whether a tick is due, and if so schedules the next one after `now`.
   [[nodiscard]] bool TakeDue(Time now) {
-    if (now < next_) return false;
+    if (deferred_ > 0 || now < next_) return false;
     next_ += tick_;
     if (next_ <= now) next_ = now + tick_;
     return true;
@@ -26,6 +38,7 @@ class TickSchedule {
  private:
   const std::chrono::milliseconds tick_;
   Time next_;
+  int deferred_ = 0;
 };
 
 }  // namespace cairn::raft
