@@ -28,7 +28,7 @@ cairn_library(cairnctl_parts
           commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
-          cli/etcd_names.cc commands/snapshot/hashkv.cc
+          cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc
           commands/migrate_check/cluster_checks.cc commands/migrate_check/migrate_check.cc commands/migrate_check/readiness.cc
           commands/migrate_check/settings_check.cc commands/migrate_check/v2_check.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json

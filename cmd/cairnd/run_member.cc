@@ -12,9 +12,11 @@
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
+#include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/datadir/swap_marker.h"
 #include "kv/membership/membership_monitor.h"
+#include "kv/node/managed/await_admission.h"
 #include "kv/node/node.h"
 #include "kv/node/node_conversion.h"
 #include "kv/telemetry/log/log.h"
@@ -50,6 +52,9 @@ int FailToStart(const absl::Status& status) {
 // Keeps systemd's start timeout from expiring for as long as it exists.
 class StartTimeoutExtension {
  public:
+  explicit StartTimeoutExtension(const std::string& activity)
+      : state_("EXTEND_TIMEOUT_USEC=90000000\nSTATUS=" + activity) {}
+
   ~StartTimeoutExtension() {
     done_.Notify();
     thread_.join();
@@ -59,9 +64,10 @@ class StartTimeoutExtension {
  private:
   void Run() {
     for (absl::Duration wait; !done_.WaitForNotificationWithTimeout(wait); wait = absl::Seconds(5))
-      NotifySystemd("EXTEND_TIMEOUT_USEC=90000000\nSTATUS=Converting etcd's data directory");
+      NotifySystemd(state_.c_str());
   }
 
+  const std::string state_;
   absl::Notification done_;
   std::thread thread_{[this] { Run(); }};
 };
@@ -71,14 +77,18 @@ class MemberRunner {
   MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
 
   absl::Status PrepareDirectory() {
+    CAIRN_RETURN_IF_ERROR(FormerMember::Resume(settings_.data_directory));
     std::optional<StartTimeoutExtension> extension;
-    return ConvertEtcdDirectory(settings_, resources_, [&extension] { extension.emplace(); });
+    return ConvertEtcdDirectory(settings_, resources_,
+                                [&extension] { extension.emplace("Converting etcd's data directory"); });
   }
 
   // Starts the member and runs it until it stops. Returns the exit code, or nullopt to restart it.
   std::optional<int> RunOnce();
 
  private:
+  absl::StatusOr<std::optional<Admission>> Admit();
+  std::optional<int> RejoinOrFail(const absl::Status& status);
   absl::Status Serve(Node& node);
   void UpdateMemberFolder();
   void OnFatal(const absl::Status& status);
@@ -94,32 +104,63 @@ class MemberRunner {
   const std::shared_ptr<const raft::NodeClock> clock_ = ClockFromEnvironment();
   RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
   std::optional<std::uint64_t> repairs_at_last_failure_;
+  absl::Status rejoin_cause_;
+  bool awaits_first_run_ = false;  // It has joined, and not started since.
   absl::Mutex mu_;
   absl::Status fatal_ ABSL_GUARDED_BY(mu_);
 };
 
+absl::StatusOr<std::optional<Admission>> MemberRunner::Admit() {
+  if (!settings_.self_managed) return std::nullopt;
+  const StartTimeoutExtension extension("Waiting to join the cluster");
+  CAIRN_ASSIGN_OR_RETURN(
+      std::optional<Admission> admission,
+      AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, absl::OkStatus())));
+  if (admission) {
+    settings_.force_new_cluster = false;
+    repairs_ = {};
+    awaits_first_run_ = true;
+  }
+  return admission;
+}
+
+// If even a new directory does not start, further IDs would not help.
+std::optional<int> MemberRunner::RejoinOrFail(const absl::Status& status) {
+  if (!CanRejoinAfter(status, settings_) || settings_.force_new_cluster || awaits_first_run_)
+    return FailToStart(status);
+  rejoin_cause_ = status;
+  return std::nullopt;
+}
+
 std::optional<int> MemberRunner::RunOnce() {
-  absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(
-      settings_, resources_, clock_, repairs_, [this](const absl::Status& status) { OnFatal(status); });
+  const absl::StatusOr<std::optional<Admission>> admission = Admit();
+  if (!admission.ok()) return FailToStart(admission.status());
+  absl::StatusOr<std::unique_ptr<Node>> node =
+      Node::Start(settings_, resources_, clock_, repairs_, *admission,
+                  [this](const absl::Status& status) { OnFatal(status); });
   if (!node.ok()) {
     const std::optional<recovery::Damage> damage = recovery::DamageOf(node.status());
-    if (!damage) return FailToStart(node.status());
+    if (!damage) return RejoinOrFail(node.status());
     if (settings_.self_repair && !settings_.force_new_cluster)
       return Repair(*damage, recovery::IfRepairFails::kRetry);
     return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, recovery::kDamageAdvice)));
   }
+  settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
+  awaits_first_run_ = false;
   const absl::Status ended = Serve(**node);
   if (ended.ok()) UpdateMemberFolder();
   const std::optional<recovery::Damage> damage =
       ended.ok() ? (*node)->RepairableDamage() : recovery::DamageOf(ended);
-  if (!damage || !settings_.self_repair) return Shutdown(**node, ended);
+  const bool rejoins = !damage && CanRejoinAfter(ended, settings_);
+  if (!rejoins && (!damage || !settings_.self_repair)) return Shutdown(**node, ended);
 
   (*node)
-      ->Stop(ended.ok() ? kStopTimeout : std::chrono::milliseconds(0))
+      ->Stop(ended.ok() || rejoins ? kStopTimeout : std::chrono::milliseconds(0))
       .IgnoreError();  // A damaged store may not flush.
   node->reset();
   TakeFatal().IgnoreError();
   if (!stop_.Reset()) return kExitOk;
+  if (rejoins) return RejoinOrFail(ended);
   // Quarantine turns off compactions, which may avoid the failure. A second one shows that it does not.
   const bool failed_again =
       !ended.ok() && std::exchange(repairs_at_last_failure_, repairs_.completed) == repairs_.completed;
@@ -143,6 +184,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       UpdateMemberFolder();
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
+      if (CanRejoinAfter(step, settings_)) return step;
       LogError(
           IsRemovalError(step) ? "this member was removed from the cluster" : "this member cannot continue",
           {{"reason", std::string(MessageOf(step))}});
@@ -197,9 +239,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
 
 std::optional<int> MemberRunner::Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails) {
   const absl::Status status = RepairMember(settings_, resources_, damage, if_fails, repairs_);
-  if (!status.ok()) return FailToStart(status);
-  settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
-  return std::nullopt;
+  return status.ok() ? std::nullopt : RejoinOrFail(status);
 }
 
 }  // namespace

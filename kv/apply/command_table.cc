@@ -28,6 +28,8 @@ constexpr CommandRules RowOf(CommandKind kind) {
     case kCompact:               return {ApplyCompact,               kOrdinary, kRoot,      1, kNeedsIntact, kToBoth};
     case kPublishMember:         return {ApplyPublishMember,         kOrdinary, kMember,    1, kIgnored,     kApplied};
     case kUpdateMember:          return {ApplyUpdateMember,          kOrdinary, kRoot,      1, kIgnored,     kApplied};
+    // The first one raises the cluster version itself.
+    case kDeclareSize:           return {ApplyDeclareSize,           kOrdinary, kRoot,      1, kIgnored,     kApplied};
     case kLeaseGrant:            return {ApplyLeaseGrant,            kOrdinary, kAnyUser,   1, kNeedsSpace,  kToEtcd};
     case kLeaseRevoke:           return {ApplyLeaseRevoke,           kOrdinary, kPermitted, 1, kNeedsIntact, kToEtcd};
     // Renewals are batched across users, so the API authorises them.

@@ -32,7 +32,10 @@ absl::StatusOr<Members> MembersAfter(const Members& before, std::string_view pay
   } else {
     CAIRN_PROBE("membership_context_unknown");  // All members ignore the same bytes.
   }
-  Members after{.config = std::move(membership.config), .members = {}, .removed = {}};
+  Members after{.config = std::move(membership.config),
+                .members = {},
+                .removed = {},
+                .declared_size = before.declared_size};
   after.removed = RemovedAfter(before, after.config);
   for (const raft::NodeId id : after.config.All()) {
     const MemberInfo* info = from_entry.Find(id);
@@ -40,6 +43,14 @@ absl::StatusOr<Members> MembersAfter(const Members& before, std::string_view pay
     MemberInfo member = info == nullptr ? MemberInfo{.id = id} : *info;
     member.joining = member.joining && after.config.IsLearner(id);
     member.learner = after.config.IsLearner(id) && !member.joining;
+    // A voter that an operator adds must not make another one surplus.
+    if (after.declared_size > 0 && !member.enrolled && !before.config.IsVoter(id) &&
+        after.config.IsVoter(id) && after.config.voters.size() > before.config.voters.size()) {
+      after.declared_size =
+          std::max(after.declared_size, static_cast<std::uint32_t>(after.config.voters.size()));
+    }
+    member.enrolled = member.enrolled && member.learner;
+    if (!member.enrolled || !after.config.Contains(member.replaces)) member.replaces = {};
     after.members.push_back(std::move(member));
   }
   return after;

@@ -78,6 +78,7 @@ CommandHandler ApplyDeleteRange;
 CommandHandler ApplyTxn;
 CommandHandler ApplyCompact;
 CommandHandler ApplyPublishMember;
+CommandHandler ApplyDeclareSize;
 CommandHandler ApplyUpdateMember;
 CommandHandler ApplyLeaseGrant;
 CommandHandler ApplyLeaseRevoke;

@@ -48,6 +48,12 @@ absl::StatusOr<v1::ReplaceResponse> Cluster::MemberReplace(std::uint64_t old_mem
   return caller_.Call(CallKind::kRepeatable, options, std::nullopt, request, &v1::Members::Stub::Replace);
 }
 
+absl::StatusOr<v1::ResizeResponse> Cluster::Resize(std::uint32_t size, const CallOptions& options) {
+  v1::ResizeRequest request;
+  request.set_size(size);
+  return caller_.Call(CallKind::kRepeatable, options, std::nullopt, request, &v1::Members::Stub::Resize);
+}
+
 absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members,
                                                       const TlsCredentials& tls) {
   std::vector<Endpoint> endpoints;

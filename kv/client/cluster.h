@@ -28,6 +28,8 @@ class Cluster {
   // Atomically promotes `learner` and removes `old_member`. Not supported by etcd.
   absl::StatusOr<v1::ReplaceResponse> MemberReplace(std::uint64_t old_member, std::uint64_t learner,
                                                     const CallOptions& options = {});
+  // Declares the number of voters of a self-managed cluster; 0 only reports. Not in etcd.
+  absl::StatusOr<v1::ResizeResponse> Resize(std::uint32_t size, const CallOptions& options = {});
 
  private:
   Caller& caller_;

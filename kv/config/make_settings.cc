@@ -18,6 +18,7 @@
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
 #include "raft/base/status.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::kv {
 namespace {
@@ -123,6 +124,10 @@ absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
   }
   const auto own = std::find_if(settings.initial_cluster.begin(), settings.initial_cluster.end(),
                                 [&](const ClusterEntry& entry) { return entry.name == settings.name; });
+  if (own == settings.initial_cluster.end() && settings.self_managed) {
+    settings.joins = true;
+    return absl::OkStatus();
+  }
   if (own == settings.initial_cluster.end()) {
     return InvalidSetting("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
   }
@@ -143,7 +148,7 @@ absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
     if (flag.kind == FlagKind::kRejected && flags.Has(flag.name))
       return InvalidSetting("--{} is rejected: {}", flag.name, flag.help);
   }
-  if (flags.Switch("force-new-cluster")) {
+  if (flags.Switch("force-new-cluster") && !settings.force_new_cluster) {
     settings.warnings.push_back(
         fmt::format("--force-new-cluster has no effect: {} holds no data", settings.data_directory));
   }
@@ -157,6 +162,24 @@ absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
   }
   settings.joins = state == "existing";
   return ApplyInitialMembers(flags, settings);
+}
+
+absl::Status ApplyMembershipFlags(const FlagValues& flags, bool has_data, Settings& settings) {
+  settings.leader_priority = flags.Number("leader-priority", 0);
+  if (settings.leader_priority < 0)
+    return InvalidSetting("--leader-priority is {}; it must be 0 or more", settings.leader_priority);
+  settings.self_managed = flags.Switch("self-managed");
+  settings.join_secret_file = flags.Text("join-secret-file", "");
+  if (!settings.self_managed && !settings.join_secret_file.empty())
+    return InvalidSetting("--join-secret-file needs --self-managed");
+  // Records that omit the stopped members would let the others found a second cluster.
+  if (settings.self_managed && flags.Has("discovery-srv"))
+    return InvalidSetting("--self-managed needs --initial-cluster instead of --discovery-srv");
+  if (settings.self_managed && !IsUtf8(settings.name))
+    return InvalidSetting("--self-managed needs a --name in UTF-8");
+  if (has_data) ApplyRestartFlags(flags, settings);
+  // A self-managed member may have to join again.
+  return has_data && !settings.self_managed ? absl::OkStatus() : ApplyBootstrapFlags(flags, settings);
 }
 
 absl::Status ApplyTimingFlags(const FlagValues& flags, Settings& settings) {
@@ -382,11 +405,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyHttpFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyTlsFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyAuthFlags(flags, settings));
-  if (has_data && has_data(settings.data_directory)) {
-    ApplyRestartFlags(flags, settings);
-  } else {
-    CAIRN_RETURN_IF_ERROR(ApplyBootstrapFlags(flags, settings));
-  }
+  CAIRN_RETURN_IF_ERROR(ApplyMembershipFlags(flags, has_data && has_data(settings.data_directory), settings));
   CAIRN_RETURN_IF_ERROR(ApplyTimingFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyLimitFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyDiskFlags(flags, settings));

@@ -86,6 +86,10 @@ struct Settings {
   bool joins = false;  // --initial-cluster-state existing: this member was added to a running cluster.
   bool force_new_cluster = false;
   bool self_repair = true;
+  // If set, `initial_cluster` is read at every start, and `joins` is also set if it lacks this member.
+  bool self_managed = false;
+  std::string join_secret_file;
+  std::int64_t leader_priority = 0;
   std::string previous_etcd_version;  // Empty if unknown. Only a conversion reads it.
   std::string trusted_etcd_member;    // A name or a hexadecimal ID. Empty: none.
 

@@ -30,6 +30,12 @@ struct Bootstrap {
   raft::NodeId self;
   Members members;
 };
+// The identity under which a leader has added a self-managed member.
+struct Admission {
+  Bootstrap bootstrap;
+  raft::Incarnation incarnation;
+};
+
 Bootstrap MakeBootstrap(const Settings& settings);
 
 }  // namespace cairn::kv

@@ -121,7 +121,9 @@ bool LockedDirectory::HasContent(const std::string& path) {
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
-    if (name != kLockFile && name != "lost+found" && name != std::string(kIdentityFile) + ".new") return true;
+    if (name != kLockFile && name != "lost+found" && name != kFormerMember &&
+        name != std::string(kIdentityFile) + ".new")
+      return true;
   }
   return false;
 }

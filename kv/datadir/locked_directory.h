@@ -45,7 +45,11 @@ class LockedDirectory {
   // The marker file of a running or interrupted restore (restored_directory.h).
   static constexpr const char* kRestoring = "restoring";
 
-  // Whether `path` holds anything except lost+found, the lock file and a temporary identity file.
+  // Holds the files that a self-managed member has set aside (former_member.h).
+  static constexpr const char* kFormerMember = "former-member";
+
+  // Whether `path` holds anything except lost+found, kFormerMember, the lock file and a temporary identity
+  // file.
   static bool HasContent(const std::string& path);
 
  private:

@@ -93,11 +93,11 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange&
 }
 
 absl::StatusOr<raft::MembershipChange> MemberChanges::Plan(const v1::MemberChange& change,
+                                                           const ClusterView& view,
                                                            raft::NodeId new_id) const {
-  const std::shared_ptr<const Members> members = members_();
-  const raft::GroupStatus status = group_.status();
-  if (!status.is_leader()) return errors::NotLeader();
-  const ClusterView view{.members = *members, .raft = status};
+  if (options_.authorize)
+    CAIRN_RETURN_IF_ERROR(
+        options_.authorize({.user = change.user(), .login_revision = change.login_revision()}));
   switch (change.change_case()) {
     case v1::MemberChange::kAdd:
       return PlanAdd(view,
@@ -120,13 +120,23 @@ absl::StatusOr<raft::MembershipChange> MemberChanges::Plan(const v1::MemberChang
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::Execute(const v1::MemberChange& change,
                                                          absl::Time deadline) {
+  v1::MemberChanged changed;
+  const auto plan = [&](const ClusterView& view, raft::NodeId new_id) {
+    if (change.has_add()) changed.set_added(new_id.value());
+    return Plan(change, view, new_id);
+  };
+  CAIRN_RETURN_IF_ERROR(ExecutePlan(plan, deadline));
+  return changed;
+}
+
+absl::Status MemberChanges::ExecutePlan(Planner plan, absl::Time deadline) {
   {
     const absl::MutexLock lock(&mu_);
     const auto free = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !change_in_flight_; };
     if (!mu_.AwaitWithDeadline(absl::Condition(&free), deadline)) return errors::Timeout();
     change_in_flight_ = true;
   }
-  absl::StatusOr<v1::MemberChanged> changed = ExecuteExclusively(change, deadline);
+  absl::Status changed = ExecuteExclusively(plan, deadline);
   EndChange();
   return changed;
 }
@@ -156,19 +166,19 @@ void MemberChanges::PromoteJoiningMembers() {
   });
 }
 
-absl::StatusOr<v1::MemberChanged> MemberChanges::ExecuteExclusively(const v1::MemberChange& change,
-                                                                    absl::Time deadline) {
+absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline) {
   while (absl::Now() < deadline) {
     // After the barrier all earlier changes are applied, so no member is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     if (members_()->config.joint()) continue;  // The leader is about to leave the joint configuration.
-    if (options_.authorize)
-      CAIRN_RETURN_IF_ERROR(
-          options_.authorize({.user = change.user(), .login_revision = change.login_revision()}));
     raft::NodeId id = RandomId();
     while (members_()->Find(id) != nullptr || members_()->WasRemoved(id)) id = RandomId();
-    CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, Plan(change, id));
-    if (planned.steps.empty()) return v1::MemberChanged();
+    const std::shared_ptr<const Members> members = members_();
+    const raft::GroupStatus status = group_.status();
+    if (!status.is_leader()) return errors::NotLeader();
+    const ClusterView view{.members = *members, .raft = status};
+    CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, plan(view, id));
+    if (planned.steps.empty()) return absl::OkStatus();
     // A leader that removed itself would lose its requests in flight, so its successor makes the change.
     if (Removes(planned, group_.status().self) && TransferLeadership(deadline)) return errors::NotLeader();
 
@@ -178,13 +188,11 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::ExecuteExclusively(const v1::Me
     const absl::Status made = AwaitUntil(result, deadline);
     if (WasNotAppended(made)) continue;  // Another change is in flight, or the leader changed.
     CAIRN_RETURN_IF_ERROR(made);
-    v1::MemberChanged changed;
-    if (change.has_add()) changed.set_added(id.value());
     // A joint change is complete once the joint configuration is left. A removed leader cannot wait for that;
     // its successor completes the change.
     while (members_()->config.joint() && AwaitReadBarrier(deadline).ok()) {
     }
-    return changed;
+    return absl::OkStatus();
   }
   return errors::Timeout();
 }

@@ -2,6 +2,7 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/functional/any_invocable.h>
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "cairn/member_changes.pb.h"
+#include "kv/membership/plan.h"
 #include "kv/model/member.h"
 #include "kv/model/user_command.h"
 #include "raft/replica/group.h"
@@ -50,6 +52,11 @@ class MemberChanges {
   absl::StatusOr<v1::MemberChanged> Execute(const v1::MemberChange& change, absl::Time deadline)
       ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Likewise for the change that `plan` makes of the current view, given an unused ID. It may be called
+  // again.
+  using Planner = absl::FunctionRef<absl::StatusOr<raft::MembershipChange>(const ClusterView&, raft::NodeId)>;
+  absl::Status ExecutePlan(Planner plan, absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
+
   // On the leader, promotes a joining member that has caught up, unless a change is in flight. Call
   // periodically, from any thread; does not block.
   void PromoteJoiningMembers() ABSL_LOCKS_EXCLUDED(mu_);
@@ -62,9 +69,10 @@ class MemberChanges {
 
  private:
   absl::Status AwaitReadBarrier(absl::Time deadline);
-  absl::StatusOr<v1::MemberChanged> ExecuteExclusively(const v1::MemberChange& change, absl::Time deadline);
+  absl::Status ExecuteExclusively(Planner plan, absl::Time deadline);
   void EndChange() ABSL_LOCKS_EXCLUDED(mu_);
-  absl::StatusOr<raft::MembershipChange> Plan(const v1::MemberChange& change, raft::NodeId new_id) const;
+  absl::StatusOr<raft::MembershipChange> Plan(const v1::MemberChange& change, const ClusterView& view,
+                                              raft::NodeId new_id) const;
   absl::StatusOr<v1::MemberChanged> ForwardToLeader(raft::NodeId leader, const v1::MemberChange& change,
                                                     absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
 

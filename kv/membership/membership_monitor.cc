@@ -10,6 +10,7 @@ namespace cairn::kv {
 namespace {
 
 constexpr char kRemoval[] = "cairn/removal";  // Status payload key of a RemovalError().
+constexpr char kIdentityLost[] = "cairn/identity-lost";
 
 }  // namespace
 
@@ -20,6 +21,13 @@ absl::Status RemovalError(const std::string& reason) {
   status.SetPayload(kRemoval, absl::Cord());
   return status;
 }
+
+absl::Status MarkIdentityLost(absl::Status status) {
+  status.SetPayload(kIdentityLost, absl::Cord());
+  return status;
+}
+
+bool IsIdentityLost(const absl::Status& status) { return status.GetPayload(kIdentityLost).has_value(); }
 
 absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());

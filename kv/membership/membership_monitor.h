@@ -17,6 +17,9 @@ namespace cairn::kv {
 // The error that stops a member after its removal from the cluster.
 absl::Status RemovalError(const std::string& reason);
 bool IsRemovalError(const absl::Status& status);
+// Marks an error after which this member has lost its vote or entries, and can continue only under a new ID.
+absl::Status MarkIdentityLost(absl::Status status);
+bool IsIdentityLost(const absl::Status& status);
 
 // Follows the applied membership: this member's promotion or removal, and changes of its peers.
 // Thread-safe, except for Step(). REQUIRES, for every call: the store is open.

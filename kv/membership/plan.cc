@@ -27,19 +27,6 @@ const FollowerStatus* Follower(const ClusterView& view, NodeId id) {
   return found == view.raft.followers.end() ? nullptr : &*found;
 }
 
-bool IsActive(const ClusterView& view, NodeId id) {
-  const FollowerStatus* follower = Follower(view, id);
-  return id == view.raft.self || (follower != nullptr && follower->active);
-}
-
-bool IsInSync(const ClusterView& view, NodeId id) {
-  const FollowerStatus* follower = Follower(view, id);
-  if (follower == nullptr || !follower->active) return false;
-  const std::uint64_t match = follower->match.value();
-  const std::uint64_t last = view.raft.last.value();
-  return match >= last || (last - match <= kMaxLag && match >= last - last / 10);
-}
-
 // Counted as in etcd: voters, including joining ones, and how many of them have ever started.
 struct Voters {
   std::size_t all = 0;
@@ -57,14 +44,31 @@ Voters CountVoters(const ClusterView& view, NodeId without = {}) {
   return voters;
 }
 
-// Rejects a change that would leave no active majority.
+absl::Status JoinsByItself(NodeId id) {
+  return absl::FailedPreconditionError(
+      fmt::format("member {:x} is self-managed, and becomes a voter once it has caught up", id));
+}
+
+}  // namespace
+
+bool IsActive(const ClusterView& view, NodeId id) {
+  const FollowerStatus* follower = Follower(view, id);
+  return id == view.raft.self || (follower != nullptr && follower->active);
+}
+
+bool IsInSync(const ClusterView& view, NodeId id) {
+  const FollowerStatus* follower = Follower(view, id);
+  if (follower == nullptr || !follower->active) return false;
+  const std::uint64_t match = follower->match.value();
+  const std::uint64_t last = view.raft.last.value();
+  return match >= last || (last - match <= kMaxLag && match >= last - last / 10);
+}
+
 absl::StatusOr<MembershipChange> RequireActiveQuorum(const ClusterView& view, MembershipChange change) {
   CAIRN_ASSIGN_OR_RETURN(const raft::MemberConfig after, raft::ApplyChange(view.members.config, change));
   if (!raft::QuorumAgrees(after, [&](NodeId id) { return IsActive(view, id); })) return errors::Unhealthy();
   return change;
 }
-
-}  // namespace
 
 absl::StatusOr<MembershipChange> PlanAdd(const ClusterView& view, const NewMember& member,
                                          std::size_t max_learners) {
@@ -105,6 +109,7 @@ absl::StatusOr<MembershipChange> PlanPromote(const ClusterView& view, NodeId id)
   const MemberInfo* member = view.members.Find(id);
   if (member == nullptr) return errors::MemberNotFound();
   if (!member->learner) return errors::NotALearner();
+  if (member->enrolled) return JoinsByItself(id);
   if (!IsInSync(view, id)) return errors::LearnerNotReady();
   return RequireActiveQuorum(view, {.steps = {{.kind = Kind::kAddVoter, .id = id}}, .context = {}});
 }
@@ -119,6 +124,7 @@ absl::StatusOr<MembershipChange> PlanReplace(const ClusterView& view, NodeId out
     return errors::MemberNotFound();
   }
   if (votes) return errors::NotALearner();
+  if (member->enrolled && member->replaces != outgoing) return JoinsByItself(incoming);
   // Replacing a learner would silently add a voter.
   if (leaves->learner) {
     return absl::FailedPreconditionError(fmt::format(

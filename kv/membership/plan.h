@@ -21,6 +21,12 @@ struct ClusterView {
   const raft::GroupStatus& raft;  // The leader's own.
 };
 
+[[nodiscard]] bool IsActive(const ClusterView& view, raft::NodeId id);
+[[nodiscard]] bool IsInSync(const ClusterView& view, raft::NodeId id);  // False for the leader.
+// Rejects a change that would leave no active majority.
+absl::StatusOr<raft::MembershipChange> RequireActiveQuorum(const ClusterView& view,
+                                                           raft::MembershipChange change);
+
 struct NewMember {
   raft::NodeId id;
   std::vector<std::string> peer_urls;

@@ -10,6 +10,7 @@ using ClusterVersion = std::uint32_t;
 inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Assumed if a member announces none.
 inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
 inline constexpr ClusterVersion kClusterVersionWithFollow = 3;  // Only for a cluster that follows etcd.
-inline constexpr ClusterVersion kSupportedClusterVersion = 3;
+inline constexpr ClusterVersion kClusterVersionWithSize = 4;    // Only for a self-managed cluster.
+inline constexpr ClusterVersion kSupportedClusterVersion = 4;
 
 }  // namespace cairn::kv

@@ -20,6 +20,7 @@ enum class CommandKind : std::uint8_t {
   kCompact = 4,                 // etcdserverpb.CompactionRequest
   kPublishMember = 5,           // cairn.kv.v1.PublishMember: name, client URLs, incarnation
   kUpdateMember = 6,            // etcdserverpb.MemberUpdateRequest: peer URLs
+  kDeclareSize = 7,             // cairn.kv.v1.DeclareSize. The first one sets cluster version 4.
   kLeaseGrant = 16,             // etcdserverpb.LeaseGrantRequest, with the final ID and TTL
   kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
   kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases

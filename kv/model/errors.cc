@@ -46,6 +46,9 @@ absl::Status TimeoutWaitAppliedIndex() {
 absl::Status TooManyRequests() { return absl::UnknownError("etcdserver: too many requests"); }
 absl::Status Unhealthy() { return absl::UnavailableError("etcdserver: unhealthy cluster"); }
 absl::Status Corrupt() { return absl::DataLossError("etcdserver: corrupt cluster"); }
+absl::Status Stalled() {
+  return absl::UnavailableError("etcdserver: this member is stalled, ask another one");
+}
 absl::Status Quarantined() {
   return absl::UnavailableError("etcdserver: the data of this member is damaged, ask another one");
 }

@@ -33,6 +33,7 @@ absl::Status TooManyRequests();  // UNKNOWN on the wire, as etcd sends it.
 absl::Status Unhealthy();
 absl::Status Corrupt();
 absl::Status Quarantined();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.
+absl::Status Stalled();      // Not in etcd: this member makes no progress. Clients retry elsewhere.
 absl::Status MemberNotFound();
 absl::Status MemberUrlsInvalid();
 absl::Status PeerUrlExists();

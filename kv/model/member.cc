@@ -1,6 +1,7 @@
 #include "kv/model/member.h"
 
 #include <algorithm>
+#include <cstring>
 
 namespace cairn::kv {
 
@@ -20,5 +21,7 @@ bool Members::IsOnlyVoter(raft::NodeId id) const {
 }
 
 bool Members::WasRemoved(raft::NodeId id) const { return std::ranges::binary_search(removed, id); }
+
+bool NamePrecedes(const std::string& a, const std::string& b) { return strverscmp(a.c_str(), b.c_str()) < 0; }
 
 }  // namespace cairn::kv

@@ -21,16 +21,24 @@ struct MemberInfo {
   // Added as a voter, but a Raft learner until it has caught up, because an empty voter would only enlarge
   // the quorum (Raft thesis §4.2.1).
   bool joining = false;
-  bool learner = false;  // Stays a learner until it is promoted explicitly.
+  bool learner = false;     // Stays a learner until it is promoted explicitly.
+  bool enrolled = false;    // A learner that joined by itself, and that the leader promotes or removes.
+  raft::NodeId replaces{};  // The voter whose place an enrolled learner takes; 0: none.
 
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
+
+inline constexpr std::uint32_t kMaxDeclaredSize = 15;
+
+// Compares runs of digits by their value, so that "cairn-9" precedes "cairn-10".
+[[nodiscard]] bool NamePrecedes(const std::string& a, const std::string& b);
 
 // The members of a cluster as of one applied entry, sorted by id: exactly those `config` names.
 struct Members {
   raft::MemberConfig config{};
   std::vector<MemberInfo> members{};
   std::vector<raft::NodeId> removed{};  // Former members, sorted. IDs are never reused.
+  std::uint32_t declared_size = 0;      // The number of voters that self-managed members keep; 0: none.
 
   [[nodiscard]] const MemberInfo* Find(raft::NodeId id) const;
   [[nodiscard]] bool WasRemoved(raft::NodeId id) const;

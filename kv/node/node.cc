@@ -91,7 +91,7 @@ class Member final : public Node {
     if (!stopped_) Stop(milliseconds(0)).IgnoreError();
   }
 
-  absl::Status Start();
+  absl::Status Start(const std::optional<Admission>& admission);
   absl::Status Step(steady_clock::time_point now) override;
   absl::Status Stop(milliseconds timeout) override;
   [[nodiscard]] bool IsReady() const override {
@@ -125,6 +125,7 @@ class Member final : public Node {
 
   // In construction order; each component uses only those above it.
   EtcdLogLines etcd_log_lines_;
+  health::JobTracker jobs_;
   NodeTls tls_;
   NodeAuth auth_;
   NodeArchive archive_;
@@ -146,7 +147,7 @@ class Member final : public Node {
 
 // --- Start ---
 
-absl::Status Member::Start() {
+absl::Status Member::Start(const std::optional<Admission>& admission) {
   if (settings_.pprof) profile::StartHeapSampling();
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
@@ -154,7 +155,7 @@ absl::Status Member::Start() {
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
   CAIRN_RETURN_IF_ERROR(archive_.Open(settings_));
-  CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound()));
+  CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound(), admission));
   if (settings_.force_new_cluster) {
     CAIRN_RETURN_IF_ERROR(Annotate(ForceNewCluster(storage_.directory(), settings_.advertise_peer_urls),
                                    "--force-new-cluster"));
@@ -217,7 +218,9 @@ absl::Status Member::MakeParts() {
                                                       .resources = resources_,
                                                       .tls = tls_,
                                                       .storage = storage_,
-                                                      .replica = *replica_});
+                                                      .replica = *replica_,
+                                                      .jobs = jobs_});
+  parts_.push_back(MakeWatchdog(context));
   parts_.push_back(MakeSurvey(context));
   parts_.push_back(MakeTracing(context));
   parts_.push_back(MakeJobs(context, auth_, *member_changes_, clock_->Now()));
@@ -226,6 +229,9 @@ absl::Status Member::MakeParts() {
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> self_management,
+                         MakeSelfManagement(context, *member_changes_));
+  parts_.push_back(std::move(self_management));
   return absl::OkStatus();
 }
 
@@ -268,6 +274,9 @@ void Member::MakeTransport() {
   hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
   hooks.notice = [this](raft::TransportHooks::Severity severity, std::string_view message) {
     etcd_log_lines_.OnNotice(storage_.identity().member, message);
+    // Until it takes its place, a successor listens at its predecessor's URL.
+    if (settings_.self_managed && message.find(" looks for member ") != std::string_view::npos)
+      return LogDebug(message);
     severity == raft::TransportHooks::Severity::kWarning ? LogWarning(message) : LogInfo(message);
   };
   transport_ = std::make_unique<raft::Transport>(std::move(options), std::move(hooks));
@@ -319,6 +328,7 @@ absl::Status Member::StartServers() {
   ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_details = [this](auto& details) {
     DescribeStorage(storage_, details);
+    DescribePlatform(details);
     for (const auto& part : parts_) part->Describe(details);
   };
   options.add_metrics = [this](api::MetricFamilies& out) {
@@ -356,9 +366,12 @@ absl::Status Member::StartServers() {
 
 absl::Status Member::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
+  jobs_.Enter("recording the membership");
   CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
   const raft::TransportStats transport = transport_->stats();
+  jobs_.Enter("reloading the TLS files");
   if (tls_.Step(now)) transport_->RedialTls();
+  jobs_.Enter("logging");
   auth_.Step(database());
   if (settings_.self_repair && storage_.corruption_state().is_corrupt() && !majority_monitor_)
     majority_monitor_.emplace(database(), storage_.identity(), repairs_, tls_.outbound(), storage_.lineage());
@@ -368,7 +381,14 @@ absl::Status Member::Step(steady_clock::time_point now) {
   event_logger_->LogChanges(replica_->status(), replica_->metrics().snapshots_installed);
   RevisionClock::Track();
   const Part::Tick tick{.now = now, .ready = IsReady(), .transport = transport};
-  for (const auto& part : parts_) CAIRN_RETURN_IF_ERROR(part->Step(tick));
+  for (const auto& part : parts_) {
+    jobs_.Enter("a periodic job");
+    const absl::Status status = part->Step(tick);
+    if (status.ok()) continue;
+    CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());  // That may be the cause.
+    return status;
+  }
+  jobs_.Enter("the main loop");
   return absl::OkStatus();
 }
 
@@ -429,9 +449,11 @@ absl::Status Member::Stop(milliseconds timeout) {
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, const Resources& resources,
                                                   std::shared_ptr<const raft::NodeClock> clock,
-                                                  const RepairHistory& repairs, FatalCallback on_fatal) {
+                                                  const RepairHistory& repairs,
+                                                  const std::optional<Admission>& admission,
+                                                  FatalCallback on_fatal) {
   auto node = std::make_unique<Member>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
-  CAIRN_RETURN_IF_ERROR(node->Start());
+  CAIRN_RETURN_IF_ERROR(node->Start(admission));
   return node;
 }
 

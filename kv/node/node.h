@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "kv/config/settings.h"
+#include "kv/datadir/identity.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/node/resources/resources.h"
 #include "kv/recovery/repair/damage.h"
@@ -28,7 +29,9 @@ class Node {
   // operator and leaves nothing running. `repairs` must not change while the Node exists.
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
-                                                     const RepairHistory& repairs, FatalCallback on_fatal);
+                                                     const RepairHistory& repairs,
+                                                     const std::optional<Admission>& admission,
+                                                     FatalCallback on_fatal);
   virtual ~Node() = default;  // Calls Stop() with a zero timeout, unless already stopped.
 
   // Runs periodic work such as lease expiry, auto-compaction and digest comparison. Call about every 100 ms.

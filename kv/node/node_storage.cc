@@ -9,6 +9,7 @@
 #include "kv/integrity/scrubbed_log.h"
 #include "kv/membership/join.h"
 #include "kv/membership/lineage_file.h"
+#include "kv/membership/membership_monitor.h"
 #include "kv/membership/stored_member.h"
 #include "kv/recovery/repair/damage.h"
 #include "kv/store/directory/disk_store_directory.h"
@@ -22,18 +23,20 @@
 
 namespace cairn::kv::node {
 
-absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials) {
-  const auto new_identity = [this] {
+absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials,
+                                        const std::optional<Admission>& admission) {
+  if (admission) bootstrap_ = admission->bootstrap;
+  const auto new_identity = [&] {
     return Identity{.cluster = bootstrap_.cluster,
                     .member = bootstrap_.self,
-                    .incarnation = raft::Incarnation{RandomNonZero()}};
+                    .incarnation = admission ? admission->incarnation : raft::Incarnation{RandomNonZero()}};
   };
   DataDirectory::Options options{.path = settings_.data_directory,
                                  .log_path = settings_.log_directory,
                                  .identity = new_identity(),
                                  .fetch_identity = nullptr,
                                  .store_may_be_lost = settings_.self_repair && !settings_.force_new_cluster};
-  if (settings_.joins) {
+  if (settings_.joins && !admission) {
     options.fetch_identity = [this, new_identity, &credentials]() -> absl::StatusOr<Identity> {
       absl::StatusOr<Bootstrap> joined = JoinCluster(settings_, credentials);
       if (!joined.ok()) return Annotate(joined.status(), "cannot join the cluster");
@@ -42,6 +45,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
     };
   }
   CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(options));
+  if (!directory_->is_new()) bootstrap_.members = {};  // An emptied store must not pass for a new one.
   // Deletes the previous run's reserve file: on a full disk, opening the store and the log needs that space.
   disk_monitor_ =
       std::make_unique<DiskMonitor>(DiskMonitorOptions{.data_directory = directory_->path(),
@@ -96,11 +100,11 @@ absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_byt
       *log_disk_,
       {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new(), .keep_metadata = true});
   if (absl::IsNotFound(opened.status())) {
-    return absl::FailedPreconditionError(
+    return MarkIdentityLost(absl::FailedPreconditionError(
         fmt::format("{} holds no log ({}): this member has lost its vote and the entries that it "
                     "acknowledged; bring it back, or put a new member in its place ('cairnctl member "
                     "replace')",
-                    directory_->log_path(), MessageOf(opened.status())));
+                    directory_->log_path(), MessageOf(opened.status()))));
   }
   if (!opened.ok())
     return recovery::MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);

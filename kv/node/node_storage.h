@@ -3,6 +3,7 @@
 #include <absl/functional/function_ref.h>
 
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "kv/apply/database.h"
@@ -33,7 +34,8 @@ class NodeStorage {
         response_memory_(response_bytes_in_flight) {}
 
   // Call these four in order. A joining member uses `credentials` to fetch its identity from the cluster.
-  absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials);
+  absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials,
+                             const std::optional<Admission>& admission);
   absl::Status OpenStore(DatabaseOptions options);
   absl::StatusOr<raft::LogContents> OpenLog(std::uint64_t segment_bytes);
   // Until this returns, the store is as old as its last flush.

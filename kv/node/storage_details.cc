@@ -1,5 +1,8 @@
 #include "kv/node/storage_details.h"
 
+#include <unistd.h>
+
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 
@@ -20,6 +23,21 @@ void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& detai
   for (auto& link : *details.mutable_links()) {
     if (const auto known = storage.seen_peers().IncarnationOf(raft::NodeId{link.to()}))
       link.set_incarnation(known->value());
+  }
+}
+
+void DescribePlatform(cairn::v1::MemberDetails& details) {
+  const auto variable = [](const char* name) {
+    const char* const value =
+        std::getenv(name);  // NOLINT(concurrency-mt-unsafe): set only before threads run.
+    return std::string(value == nullptr ? "" : value);
+  };
+  if (!variable("KUBERNETES_SERVICE_HOST").empty()) {
+    details.set_platform(cairn::v1::MemberDetails::KUBERNETES);
+    details.set_pod(variable("POD"));
+    details.set_pod_namespace(variable("NAMESPACE"));
+  } else if (::getpid() == 1) {
+    details.set_platform(cairn::v1::MemberDetails::CONTAINER);
   }
 }
 

@@ -22,7 +22,7 @@ constexpr Usage kClusterUpUsage = {
     .details =
         "Runs the cairnd beside this program, or else the one on PATH, and waits until every node serves.\n"
         "Node 1 has the client port --port, node N has N * 10000 + --port, and the peer ports are one\n"
-        "higher, all on 127.0.0.1. Running nodes and existing data are kept. The cluster commands ignore\n"
+        "higher, all on 127.0.0.1. Running nodes and existing data are kept. All but `resize` ignore\n"
         "--endpoints and the global TLS flags. For the status page of a --secure cluster, add a user with a\n"
         "password, and import certs/ca.crt and a client.p12 into the browser, as in the last examples.",
     .examples =
@@ -42,6 +42,8 @@ class ClusterUpCommand final : public LauncherCommand {
     flags.Add("nodes", &layout_.nodes, "number of nodes, 1 to 5")
         .Add("data", &data_, "directory of the nodes' data; empty: inside --dir")
         .Add("secure", &layout_.secure, "mutual TLS on all ports, and authentication")
+        .Add("self-managed", &layout_.self_managed,
+             "a node without its data replaces itself, and `cluster resize` works")
         .Add("regions", &layout_.regions, "a round trip of 60 ms between the nodes; needs cairn-torture");
     LauncherCommand::AddFlags(flags);
   }

@@ -80,6 +80,7 @@ constexpr std::array kCommandFactories = {
     NewClusterKillCommand,
     NewClusterRestartCommand,
     NewClusterLogsCommand,
+    NewClusterResizeCommand,
     NewVersionCommand,
     NewCompletionCommand,
 };

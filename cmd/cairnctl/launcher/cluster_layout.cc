@@ -34,7 +34,8 @@ absl::StatusOr<std::optional<ClusterLayout>> ClusterLayout::Load(const std::file
                        .data = ReadSmallFile(directory / "data-dir"),
                        .port = default_port,
                        .secure = scheme == "https",
-                       .regions = regions == "1"};
+                       .regions = regions == "1",
+                       .self_managed = ReadSmallFile(directory / "self-managed") == "1"};
   if (!layout.data.is_absolute()) return InvalidStateFile(directory / "data-dir", "an absolute path");
   if (!scheme.empty() && scheme != layout.scheme())
     return InvalidStateFile(directory / "scheme", "http or https");
@@ -57,6 +58,7 @@ absl::Status ClusterLayout::Save() const {
     CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "scheme", scheme()));
     CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "regions", regions ? "1" : "0"));
     CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "port", std::to_string(port)));
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "self-managed", self_managed ? "1" : "0"));
     // Last, because Load() takes it to mean that the others exist.
     CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "nodes", std::to_string(nodes)));
   }
@@ -91,7 +93,8 @@ absl::Status ClusterLayout::CheckChangeFrom(const ClusterLayout& previous) const
   for (int node = 1; node <= kLocalNodesMax; ++node) {
     if (std::filesystem::exists(data / fmt::format("node{}", node), error)) members = node;
   }
-  const bool size_fits = nodes == previous.nodes || (nodes <= members && nodes * 2 > members);
+  const bool size_fits = nodes == previous.nodes || (self_managed && nodes > members) ||
+                         (nodes <= members && nodes * 2 > members);
   const bool peer_urls_fit = members == 1 || (port == previous.port && secure == previous.secure);
   if (members == 0 || (size_fits && peer_urls_fit)) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(

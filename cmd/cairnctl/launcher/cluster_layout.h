@@ -22,6 +22,7 @@ struct ClusterLayout {
   std::int64_t port = 2379;
   bool secure = false;
   bool regions = false;  // A delaying proxy listens on each peer port, and the member one port higher.
+  bool self_managed = false;
 
   // Returns nullopt if no cluster was started in `directory`. Early versions did not store the port.
   static absl::StatusOr<std::optional<ClusterLayout>> Load(const std::filesystem::path& directory,

@@ -50,6 +50,7 @@ absl::StatusOr<std::vector<std::string>> LocalNodeFlags(const ClusterLayout& lay
                                     "--initial-cluster=" + members,
                                     "--initial-cluster-state=new",
                                     "--initial-cluster-token=cairn-dev"};
+  if (layout.self_managed) flags.emplace_back("--self-managed");
   if (!layout.secure) return flags;
   CAIRN_RETURN_IF_ERROR(
       kv::tls::WriteClusterCertificates(layout.certificates(), {"127.0.0.1"}, /*days=*/3650).status());
@@ -174,11 +175,22 @@ absl::Status LocalCluster::StartNode(int node) const {
   return absl::OkStatus();
 }
 
+bool LocalCluster::IsSurplus(int node) const {
+  CommandContext context(ClientOptions({1}));
+  if (!context.PrepareClient().ok()) return false;
+  const auto state = context.client().cluster().Resize(0, context.call_options());
+  if (!state.ok() || std::cmp_less_equal(node, state->size())) return false;
+  report_(fmt::format("node {} waits, because the declared size is {}; 'cairnctl cluster resize' changes it",
+                      node, state->size()));
+  return true;
+}
+
 absl::Status LocalCluster::WaitUntilServing() const {
   for (int node = 1; node <= layout_.nodes; ++node) {
     CommandContext context(ClientOptions({node}));
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
     const auto read = [&] {
+      if (layout_.self_managed && node > 1 && IsSurplus(node)) return absl::OkStatus();
       const absl::Status status = context.client().maintenance().Health(0, context.call_options());
       return IsMissingLogin(status) ? absl::OkStatus() : status;
     };

@@ -40,6 +40,7 @@ class LocalCluster {
   absl::Status CheckPortsOf(int node) const;
   absl::Status EnsureProxy() const;
   absl::Status StartNode(int node) const;
+  bool IsSurplus(int node) const;
   absl::Status WaitUntilServing() const;
   // Repeats `attempt` until it succeeds, a member exits or the timeout passes.
   absl::Status Retry(const std::string& goal, const std::function<absl::Status()>& attempt) const;

@@ -34,6 +34,7 @@ constexpr auto kJobs = std::to_array<std::pair<BackgroundJob, Handlings>>({
     {kFenceCleanup,              {kLocal,  kLocal,  kLocal,  kLocal,  kReject, kReject, kReject}},
     {kPublication,               kAlways},
     {kPromotion,                 kLoaded},
+    {kSelfManagement,            kTakenOver},
     {kLeaseClock,                kAlways},  // The state machine expires nothing until the takeover is complete.
     {kSpaceChecks,               kAlways},
     {kStateComparison,           kAlways},
@@ -96,6 +97,7 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kClientRpc, "/grpc.health.v1.Health/Check", kAlways},
     {kClientRpc, "/grpc.health.v1.Health/Watch", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Replace", kLoaded},
+    {kClientRpc, "/cairn.v1.Members/Resize", kTakenOver},
     {kClientRpc, "/cairn.v1.Members/Version", kAlways},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kWithUsers},
     {kClientRpc, "/cairn.v1.History/Resolve", kKeys},
@@ -120,6 +122,9 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Survey/Ask", kAlways},
+    {kPeerRpc, "/cairn.kv.v1.Enrollment/Probe", kAlways},
+    {kPeerRpc, "/cairn.kv.v1.Enrollment/Enroll", kTakenOver},
+    {kPeerRpc, "/cairn.kv.v1.MemberHealth/Compare", kAlways},
 
     // The linearizable checks of /health and /readyz fail where Range is rejected.
     {kHttp, "/version", kAlways},

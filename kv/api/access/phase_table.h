@@ -39,6 +39,7 @@ enum class Handling : std::uint8_t {
 enum class BackgroundJob : std::uint8_t {
   kPublication,
   kPromotion,
+  kSelfManagement,
   kLeaseClock,
   kSpaceChecks,
   kStateComparison,

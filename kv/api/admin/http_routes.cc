@@ -96,7 +96,13 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   if (path == "/version") return respond(Version());
   if (path == "/health") return Health(request, std::move(respond));
   if (path == "/livez") return Checks(request, LivezChecks(), std::move(respond));
-  if (path == "/readyz") return Checks(request, ReadyzChecks(), std::move(respond));
+  if (path == "/readyz") {
+    // Before etcd's checks, which may block on the disk.
+    const std::string cause = backend_.health().degradation;
+    if (cause.empty() || Contains(request.QueryValues("exclude"), "progress"))
+      return Checks(request, ReadyzChecks(), std::move(respond));
+    return respond({.status = 503, .body = fmt::format("[-]progress failed: {}\n", cause), .headers = {}});
+  }
   if (livez) return Checks(request, {*livez}, std::move(respond));
   if (readyz) return Checks(request, {*readyz}, std::move(respond));
   respond(MetricsResponse(request, MetricsText(backend_)));
@@ -132,6 +138,8 @@ void HttpRoutes::Health(const HttpRequest& request, HttpServer::Respond respond)
     return respond(HealthResponse(RangeError(ReadOneKey())));
   }
   if (!health.leader.ok()) return respond(HealthResponse("RAFT NO LEADER"));
+  if (backend_.deps.degradation->rejects_requests())
+    return respond(HealthResponse("STALLED: " + health.degradation));
   AfterReadBarrier([this, respond = std::move(respond)](std::string failure) mutable {
     if (failure.empty()) failure = ReadOneKey();
     respond(HealthResponse(RangeError(failure)));

@@ -12,6 +12,7 @@ MemberPhase Backend::phase() const {
 
 MemberHealth Backend::health() const {
   return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
+          .degradation = deps.degradation->cause(),
           .running = draining.load() ? errors::Stopped() : absl::OkStatus(),
           .keys = CheckHasKeys(),
           .leader = deps.group.has_leader() ? absl::OkStatus() : errors::NoLeader()};
@@ -30,6 +31,7 @@ bool Backend::IsUninitialized() const {
 absl::Status Backend::CheckServes(MethodIndex index) const {
   if (const MemberPhase now = phase(); HandlingOf(index, now) == Handling::kReject) return RejectionIn(now);
   const MethodInfo& method = Methods()[index];
+  if (deps.degradation->rejects_requests() && !method.allowed_in_quarantine) return errors::Stalled();
   if (deps.corruption_state == nullptr || method.allowed_in_quarantine ||
       !deps.corruption_state->is_corrupt())
     return absl::OkStatus();

@@ -32,9 +32,12 @@ inline constexpr int kMaxBackups = 2;
 
 // What /health, /readyz and gRPC's health service report. Each selects the parts that etcd's would.
 struct MemberHealth {
-  [[nodiscard]] bool serving() const { return corruption.empty() && running.ok() && keys.ok(); }
+  [[nodiscard]] bool serving() const {
+    return corruption.empty() && degradation.empty() && running.ok() && keys.ok();
+  }
 
   std::string corruption;  // The finding, if this member's data is corrupt.
+  std::string degradation;
   absl::Status running;
   absl::Status keys;
   absl::Status leader;
@@ -64,8 +67,8 @@ struct Backend {
   // Fails while the cluster loads etcd's data, or follows etcd without this member.
   [[nodiscard]] absl::Status CheckHasKeys() const;
 
-  // Fails if the phase table or corruption bars this member from serving the method. A sole voter with
-  // damaged files rejects writes but serves reads, since the readable data is correct.
+  // Fails if the phase table, a stall or corruption bars this member from serving the method. A sole voter
+  // with damaged files rejects writes but serves reads, since the readable data is correct.
   [[nodiscard]] absl::Status CheckServes(MethodIndex index) const;
 
   const ApiOptions options;
@@ -113,6 +116,8 @@ struct Backend {
   CallCount pending_calls;             // Unary requests without a response yet.
   CallCount live_calls;                // Calls that have not ended, streams included.
   std::atomic<std::size_t> leases{0};  // Number of leases at the last tick.
+  // When this member proposed the last applied entry that only advanced cluster time.
+  std::atomic<std::chrono::steady_clock::time_point> lease_clock_advanced{};
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
   RequestQueue requests{options, pending_calls, request_bytes_in_flight, response_memory.files()};

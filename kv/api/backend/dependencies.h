@@ -19,6 +19,7 @@
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/corruption_state.h"
+#include "kv/model/degradation.h"
 #include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
@@ -50,6 +51,8 @@ struct ClusterDependencies {
   std::function<ClusterVersion()> version = [] { return kFirstClusterVersion; };
   // OK if every member supports the version. May block. Empty: there is no other member.
   std::function<absl::Status(ClusterVersion)> check_support = nullptr;
+  bool self_managed = false;
+  absl::Status allows_auth = {};  // Why authentication must not be enabled.
 };
 
 // For the Maintenance service and compactions.
@@ -101,6 +104,7 @@ struct ApiDependencies {
   MaintenanceDependencies maintenance = {};
   MetricsDependencies metrics = {};
   FollowDependencies follow = {};
+  std::shared_ptr<const Degradation> degradation = std::make_shared<Degradation>();
 };
 
 }  // namespace cairn::kv

@@ -82,7 +82,7 @@ absl::Status ForGoClient(absl::Status status, const MethodInfo& method, std::str
     return absl::UnavailableError(status.message());
   }
   // The Go client retries a write only after this text.
-  if (status == errors::Quarantined() && method.in_session)
+  if ((status == errors::Quarantined() || status == errors::Stalled()) && method.in_session)
     return absl::UnavailableError("there is no connection available");
   return status;
 }

@@ -74,6 +74,7 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
      .urgent = true},
     {.service = kHealth, .name = "Watch", .type = RpcType::kServerStream, .allowed_on_learner = true},
     {services::kMembers, "Replace"},
+    {services::kMembers, "Resize"},
     {.service = services::kMembers,
      .name = "Version",
      .allowed_on_learner = true,

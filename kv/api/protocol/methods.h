@@ -46,7 +46,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 66;
+inline constexpr std::size_t kMethods = 67;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

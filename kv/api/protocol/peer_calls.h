@@ -53,8 +53,10 @@ std::vector<PeerResult<Response>> CallPeers(const std::vector<PeerTarget>& targe
   for (std::size_t i = 0; i < targets.size(); ++i) queue.Next(&tag, &ok);
   for (PeerResult<Response>& result : results) {
     if (!result.status.ok()) result.response.Clear();  // It may be partly parsed.
-    if (result.status.ok() && result.response.header().member_id() != result.target.member) {
-      result.status = {grpc::StatusCode::FAILED_PRECONDITION, "another member responds there"};
+    if constexpr (requires { result.response.header(); }) {
+      if (result.status.ok() && result.response.header().member_id() != result.target.member) {
+        result.status = {grpc::StatusCode::FAILED_PRECONDITION, "another member responds there"};
+      }
     }
   }
   return results;

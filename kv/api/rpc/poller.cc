@@ -15,9 +15,12 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr int kDeadlinesUntilAbandoned = 60;
+constexpr std::chrono::milliseconds kIdleTickDelay{900};  // Without calls, a tick only checks connections.
 // A stream that asked for a leader is ended when this many checks in a row, one per election timeout, saw
 // none: an ordinary election is shorter.
 constexpr int kChecksWithoutLeader = 3;
+constexpr std::chrono::seconds kGoawayDelay{5};
+constexpr std::chrono::seconds kGoawayInterval{15};
 
 }  // namespace
 
@@ -85,7 +88,7 @@ void Poller::Run() {
   while (!ending_ || calls_ > 0) {
     if (!has_more_events && !http2_.has_turns() && !HasPacedWork()) {
       if (round_interval_.get().count() > 0) std::this_thread::sleep_until(now + round_interval_.get());
-      loop_.RunOneUntil(next_tick);
+      loop_.RunOneUntil(calls_ == 0 && !options_.on_tick ? next_tick + kIdleTickDelay : next_tick);
     }
     has_more_events = loop_.RunReady();
     now = std::chrono::steady_clock::now();
@@ -114,8 +117,15 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   CancelStalledResponses(now);
   ReauthorizeStreams();
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
-      !backend_.CheckHasKeys().ok())
+      !backend_.CheckHasKeys().ok() || backend_.deps.degradation->rejects_requests())
     NotifyStreams(&StreamObserver::OnServiceLimited);
+  // The delay lets a load balancer see /readyz fail, so that the clients reconnect to another member.
+  if (!backend_.deps.degradation->is_degraded()) {
+    next_goaway_ = now + kGoawayDelay;
+  } else if (now >= next_goaway_ && !backend_.draining) {
+    next_goaway_ = now + kGoawayInterval;
+    http2_.SendGoaway();
+  }
   if (now >= next_stream_load_) {
     next_stream_load_ = now + std::chrono::seconds(1);
     NotifyStreams(&StreamObserver::OnLoadDue);

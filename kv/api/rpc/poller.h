@@ -111,6 +111,7 @@ class Poller final : public CallReceiver {
   std::uint64_t shortages_ = 0;  // SpillFiles::shortages() at the last tick.
   std::chrono::steady_clock::time_point next_leader_check_{};
   std::chrono::steady_clock::time_point next_stream_load_{};
+  std::chrono::steady_clock::time_point next_goaway_{};
   int checks_without_leader_ = 0;
   std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against.
   Http2Server http2_;

@@ -70,6 +70,7 @@ Task Replicate(UnaryCall& call, AuthChange change, const std::string* password =
 
 Task ServeAuthEnable(UnaryCall& call) {
   CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::AuthEnableRequest>().status());
+  CAIRN_RETURN_IF_ERROR(call.backend().deps.cluster.allows_auth);
   return Replicate(call, NewChange(AuthChange::ENABLE, "", ""));
 }
 

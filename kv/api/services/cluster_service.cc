@@ -1,6 +1,7 @@
 #include "kv/api/services/cluster_service.h"
 
 #include <absl/time/clock.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "cairn/command.pb.h"
 #include "cairn/members.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
@@ -86,6 +88,22 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
   return RespondFromWorker(call, call.backend().members_worker, std::move(job));
 }
 
+cairn::v1::ResizeResponse DescribeSize(Members members) {
+  cairn::v1::ResizeResponse response;
+  response.set_size(members.declared_size);
+  std::ranges::stable_sort(members.members, NamePrecedes, &MemberInfo::name);
+  std::size_t places = 0;
+  for (const MemberInfo& member : members.members) {
+    const bool votes = members.config.IsVoter(member.id);
+    if (votes || member.joining || member.enrolled)
+      Describe(member, votes ? *response.add_voters() : *response.add_joining());
+    // The promotion of a newcomer may have been planned for the previous size.
+    if (votes || (member.enrolled && member.replaces == raft::NodeId{})) ++places;
+  }
+  response.set_has_surplus(places > members.declared_size);
+  return response;
+}
+
 }  // namespace
 
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend) {
@@ -127,6 +145,31 @@ Task ServeMemberReplace(UnaryCall& call) {
   v1::MemberChange change;
   *change.mutable_replace() = *request;
   return Change<cairn::v1::ReplaceResponse>(call, std::move(change));
+}
+
+Task ServeResize(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::ResizeRequest>());
+  const ApiDependencies& deps = call.backend().deps;
+  if (request->size() > kMaxDeclaredSize)
+    co_return absl::InvalidArgumentError(
+        fmt::format("etcdserver: a cluster has 1 to {} voters", kMaxDeclaredSize));
+  if (!deps.cluster.self_managed)
+    co_return absl::FailedPreconditionError(
+        "etcdserver: a declared size needs --self-managed on all members");
+  v1::DeclareSize declare;
+  declare.set_size(request->size());
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+  // The leader declares the first size once it has seen that every member knows the command.
+  if (deps.members()->declared_size == 0)
+    co_return absl::UnavailableError("etcdserver: not all members have responded with --self-managed yet");
+  if (declare.size() != 0) {
+    const std::string body = declare.SerializeAsString();
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kDeclareSize, body));
+    CAIRN_CO_RETURN_IF_ERROR(call.result().status);
+  }
+  cairn::v1::ResizeResponse response = DescribeSize(*deps.members());
+  FillHeader(call.backend(), kNoRevision, response);
+  co_return call.Respond(response);
 }
 
 // The set of voters does not change, so this is an ordinary command.

@@ -15,6 +15,7 @@ Task ServeMemberRemove(UnaryCall& call);
 Task ServeMemberUpdate(UnaryCall& call);
 Task ServeMemberPromote(UnaryCall& call);
 Task ServeMemberReplace(UnaryCall& call);
+Task ServeResize(UnaryCall& call);
 
 // These read local state.
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend);

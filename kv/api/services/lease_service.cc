@@ -62,6 +62,18 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
   return ResultOf(response, revision);
 }
 
+// An idle leader records the time only every few seconds. One entry serves all calls for half a timeout.
+Task AdvanceLeaseClock(UnaryCall& call) {
+  Backend& backend = call.backend();
+  const auto now = std::chrono::steady_clock::now();
+  if (now - backend.lease_clock_advanced.load() < backend.options.election_timeout / 2)
+    co_return absl::OkStatus();
+  CAIRN_CO_RETURN_IF_ERROR(
+      co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
+  backend.lease_clock_advanced = now;
+  co_return absl::OkStatus();
+}
+
 }  // namespace
 
 LeaseId RandomLeaseId() {
@@ -94,6 +106,7 @@ Task ServeLeaseTimeToLive(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseTimeToLiveRequest>());
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   CAIRN_CO_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
+  CAIRN_CO_RETURN_IF_ERROR(co_await AdvanceLeaseClock(call));
   if (!request->keys()) {
     CAIRN_CO_ASSIGN_OR_RETURN(const KvResult result,
                               ReadTimeToLive(call.backend(), call.caller(), *request, {}));

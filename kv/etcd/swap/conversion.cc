@@ -133,6 +133,8 @@ absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
     CAIRN_RETURN_IF_ERROR(Convert(settings, open_environment, layout));
   }
   if (!layout.IsTakenOver()) {
+    // A converted member that has joined under a new ID keeps its log beside etcd's.
+    if (files::Size(layout.log() + (settings.self_managed ? "/LOCK" : "/identity")).ok()) return layout.log();
     // A new log stays out of `member` here too, since operators delete that folder.
     return layout.log() == settings.data_directory + "/log" ? layout.log() : settings.log_directory;
   }

@@ -1,8 +1,5 @@
 #include "kv/etcd/swap/peer_server.h"
 
-#include <grpcpp/resource_quota.h>
-#include <grpcpp/security/server_credentials.h>
-
 #include <chrono>
 #include <utility>
 
@@ -23,32 +20,6 @@ absl::Status CheckKnownCaller(const Members& members, const v1::RepairRequest& r
 }
 
 }  // namespace
-
-PeerServer::~PeerServer() {
-  listener_.reset();
-  if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
-}
-
-absl::Status PeerServer::Start(const Environment& environment) {
-  grpc::ServerBuilder builder;
-  connections_ = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-      grpc::InsecureServerCredentials());
-  builder.SetResourceQuota(grpc::ResourceQuota().SetMaxThreads(64));
-  builder.SetMaxReceiveMessageSize(64 << 10);
-  builder.RegisterService(this);
-  server_ = builder.BuildAndStart();
-  if (server_ == nullptr) return absl::InternalError("cannot start the gRPC server");
-  const auto add_connection = [this](UniqueFd socket, const std::string& first_bytes) {
-    const grpc::Slice slice(first_bytes);
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.listener_fd = connection.fd = socket.release();
-    connection.read_buffer = grpc::ByteBuffer(&slice, 1);
-    connections_->HandleNewConnection(&connection);
-  };
-  CAIRN_ASSIGN_OR_RETURN(listener_, environment.listen_for_peers(add_connection));
-  return absl::OkStatus();
-}
 
 void PeerServer::Publish(const State& state) {
   const absl::MutexLock lock(&mu_);

@@ -1,14 +1,13 @@
 #pragma once
 
 #include <absl/synchronization/mutex.h>
-#include <grpcpp/server.h>
-#include <grpcpp/server_builder.h>
 
 #include <map>
 #include <memory>
 #include <optional>
 
 #include "cairn/repair.grpc.pb.h"
+#include "kv/api/peer/offline_server.h"
 #include "kv/datadir/identity.h"
 #include "kv/etcd/swap/agreement.h"
 #include "kv/etcd/swap/environment.h"
@@ -24,9 +23,10 @@ inline constexpr std::size_t kMaxPeers = 256;
 class PeerServer final : private v1::Repair::Service {
  public:
   PeerServer(const Identity& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}
-  ~PeerServer() override;
 
-  absl::Status Start(const Environment& environment);
+  absl::Status Start(const Environment& environment) {
+    return server_.Start(*this, environment.listen_for_peers);
+  }
   void Publish(const State& state);
   // Closes the previous store, which fails the copies in flight. `store` may be null.
   void Offer(std::unique_ptr<KvDatabase> store);
@@ -48,9 +48,7 @@ class PeerServer final : private v1::Repair::Service {
   absl::Mutex store_mu_;  // Held during disk reads.
   std::unique_ptr<KvDatabase> store_ ABSL_GUARDED_BY(store_mu_);
   std::optional<repair::OpenSnapshots> snapshots_ ABSL_GUARDED_BY(store_mu_);
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
-  std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<api::Acceptor> listener_;
+  api::OfflinePeerServer server_;  // Last, so that it stops first.
 };
 
 }  // namespace cairn::kv::etcd::swap

@@ -29,16 +29,18 @@ class Jobs final : public Part {
 
   absl::Status Step(const Tick& tick) override {
     using enum api::BackgroundJob;
+    member_.jobs.Enter("the comparison of digests");
     if (api::Runs(kStateComparison, member_.phase())) state_comparison_.Step(tick.now);
     // The other jobs propose entries based on local state, so a corrupt member skips them.
     if (!quarantine_.CheckIntact(tick.now)) return absl::OkStatus();
-    if (member_.Runs(kPublication))
+    if (Begins(kPublication, "the publication of its name"))
       CAIRN_RETURN_IF_ERROR(Annotate(publisher_.Step(tick.now), "the cluster rejects this member"));
-    if (member_.Runs(kPermissionCleanup)) auth_.RevokeEmptyKeyPermissions(database_, as_root_);
-    if (member_.Runs(kLeaseClock)) lease_expiry_.Step(tick.now);
-    if (member_.Runs(kPromotion)) member_changes_.PromoteJoiningMembers();
-    if (member_.Runs(kAutoCompaction)) auto_compaction_.Step(tick.now);
-    if (member_.Runs(kSpaceChecks)) {
+    if (Begins(kPermissionCleanup, "the cleanup of permissions"))
+      auth_.RevokeEmptyKeyPermissions(database_, as_root_);
+    if (Begins(kLeaseClock, "lease expiry")) lease_expiry_.Step(tick.now);
+    if (Begins(kPromotion, "the promotion of learners")) member_changes_.PromoteJoiningMembers();
+    if (Begins(kAutoCompaction, "auto-compaction")) auto_compaction_.Step(tick.now);
+    if (Begins(kSpaceChecks, "the check of disk space")) {
       quota_.Step();
       CheckDiskSpace();
     }
@@ -54,6 +56,11 @@ class Jobs final : public Part {
   }
 
  private:
+  bool Begins(api::BackgroundJob job, const char* name) {
+    member_.jobs.Enter(name);
+    return member_.Runs(job);
+  }
+
   void CheckDiskSpace() {
     const bool low = storage_.disk_monitor().Step();
     disk_reporter_.Step(low);
@@ -100,10 +107,11 @@ class Jobs final : public Part {
        .is_only_voter = [this] { return database_.members()->IsOnlyVoter(member_.self()); },
        .can_self_repair = [this] { return member_.CanSelfRepair(); }}};
   Publisher publisher_{member_.replica, [this] { return database_.members(); }, OwnInfo()};
-  LeaseExpiry lease_expiry_{
-      member_.replica,
-      [this] { return database_.leases(); },
-      {.election_timeout = settings_.election_timeout, .wall_clock = RevisionClock::Read}};
+  LeaseExpiry lease_expiry_{member_.replica,
+                            [this] { return database_.leases(); },
+                            {.election_timeout = settings_.election_timeout,
+                             .wall_clock = RevisionClock::Read,
+                             .has_idle_time = [this] { return member_.replica.allows_idle_time(); }}};
   AutoCompaction auto_compaction_;
   Quota quota_{as_root_,
                {.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = member_.self()},

@@ -1,5 +1,6 @@
 #include "kv/node/parts/part.h"
 
+#include "kv/api/protocol/peer_messages.h"
 #include "kv/integrity/repair/source_search.h"
 
 namespace cairn::kv::node {
@@ -19,6 +20,15 @@ bool PartContext::Runs(api::BackgroundJob job) const {
 
 bool PartContext::CanSelfRepair() const {
   return settings.self_repair && repair::HasQuorumWithout(database().members()->config, self());
+}
+
+bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message) {
+  constexpr std::size_t kMaxBytes = 8192;
+  if (request.message.Length() <= kMaxBytes && message.ParseFromString(api::ContentOf(request.message)))
+    return true;
+  request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed " + std::string(message.GetTypeName())},
+                  {});
+  return false;
 }
 
 }  // namespace cairn::kv::node

@@ -4,11 +4,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/backend/dependencies.h"
 #include "kv/config/settings.h"
+#include "kv/health/job_tracker.h"
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/resources/resources.h"
@@ -31,7 +33,9 @@ struct PartContext {
   NodeTls& tls;
   NodeStorage& storage;
   raft::ReplicaRuntime& replica;
+  health::JobTracker& jobs;              // Of the main thread.
   raft::Group* client_group = &replica;  // For clients' requests. A part may replace it when it is made.
+  std::function<bool(raft::NodeId)> is_degraded = nullptr;  // Set when the watchdog is made.
 };
 
 // A feature that runs beside the core. It is made once the store is recovered, and destroyed after the ports
@@ -61,5 +65,8 @@ class Part {
   virtual void Describe(cairn::v1::MemberDetails& /*details*/) const {}      // For `cairnctl doctor`.
   virtual void AddMetrics(api::MetricFamilies& /*out*/) {}
 };
+
+// Parses a peer's request. Responds with an error and returns false if it is malformed or too large.
+bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message);
 
 }  // namespace cairn::kv::node

@@ -19,6 +19,11 @@ namespace cairn::kv::node {
 std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes,
                                std::chrono::steady_clock::time_point now);
 std::unique_ptr<Part> MakeSurvey(const PartContext& member);
+// Watches this member's progress, and moves the leadership to a healthier or preferred member.
+std::unique_ptr<Part> MakeWatchdog(PartContext& member);
+// With --self-managed, admits, promotes and removes members.
+absl::StatusOr<std::unique_ptr<Part>> MakeSelfManagement(const PartContext& member,
+                                                         MemberChanges& member_changes);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);
 // Serves the peers that repair themselves, and reports this member's past repairs.
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);

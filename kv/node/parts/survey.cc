@@ -15,6 +15,7 @@
 #include "kv/api/protocol/peer_calls.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/membership/lineage_file.h"
+#include "kv/membership/membership_monitor.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/membership/peer_survey.h"
 #include "kv/node/parts/parts.h"
@@ -24,7 +25,6 @@
 namespace cairn::kv::node {
 namespace {
 
-constexpr std::size_t kMaxSurveyBytes = 8192;
 // A member that lags during an ordinary election causes no warning.
 constexpr int kLeaderlessRoundsBeforeWarning = 3;
 // A step takes about a second.
@@ -175,7 +175,7 @@ void SurveyPart::Run(const std::stop_token& stop) {
   }
   Record(/*with_commit_index=*/true);
   const absl::MutexLock status_lock(&mu_);
-  status_ = std::move(status);
+  status_ = MarkIdentityLost(std::move(status));
 }
 
 // Under a leader the commit index changes all the time, and the log records it.
@@ -237,12 +237,8 @@ void SurveyPart::LogFindings() {
 bool SurveyPart::ServePeer(raft::UnaryRequest& request) {
   if (request.method != kSurveyPath) return false;
   v1::SurveyState caller;
-  if (request.message.Length() > kMaxSurveyBytes ||
-      !caller.ParseFromString(api::ContentOf(request.message))) {
-    request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed SurveyState"}, {});
-  } else {
+  if (ParsePeerRequest(request, caller))
     request.respond(grpc::Status::OK, api::ToByteBuffer(survey_.Respond(caller)));
-  }
   return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kv/model/text.h"
 #include "kv/recovery/repair/report.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
@@ -37,7 +38,7 @@ api::HttpResponse OfflineProbes::Health(std::string_view problem) {
   api::HttpResponse response;
   response.status = problem.empty() ? 200 : 503;
   response.content_type = "application/json";
-  response.body = fmt::format(R"({{"health":"{}","reason":"{}"}})", problem.empty(), problem);
+  response.body = fmt::format(R"({{"health":"{}","reason":{}}})", problem.empty(), JsonString(problem));
   return response;
 }
 

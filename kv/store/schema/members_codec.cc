@@ -22,8 +22,11 @@ std::string EncodeMembers(const Members& members) {
     for (const std::string& url : member.peer_urls) attributes.add_peer_urls(url);
     attributes.set_incarnation(member.incarnation ? member.incarnation->value() : 0);
     attributes.set_joining(member.joining);
+    attributes.set_enrolled(member.enrolled);
+    attributes.set_replaces(member.replaces.value());
   }
   for (const raft::NodeId id : members.removed) directory.add_removed(id.value());
+  directory.set_declared_size(members.declared_size);
   return raft::EncodeMembership({.config = members.config, .context = directory.SerializeAsString()});
 }
 
@@ -33,7 +36,10 @@ absl::StatusOr<Members> DecodeMembers(std::string_view value) {
   if (!directory.ParseFromString(membership.context)) {
     return absl::InvalidArgumentError("the context of a membership is not a directory of members");
   }
-  Members members{.config = std::move(membership.config), .members = {}, .removed = {}};
+  Members members{.config = std::move(membership.config),
+                  .members = {},
+                  .removed = {},
+                  .declared_size = directory.declared_size()};
   for (const std::uint64_t id : directory.removed()) members.removed.emplace_back(id);
   std::ranges::sort(members.removed);
   for (const v1::MemberAttributes& attributes : directory.members()) {
@@ -44,7 +50,9 @@ absl::StatusOr<Members> DecodeMembers(std::string_view value) {
                       .peer_urls = {attributes.peer_urls().begin(), attributes.peer_urls().end()},
                       .incarnation = std::nullopt,
                       .joining = attributes.joining(),
-                      .learner = members.config.IsLearner(id) && !attributes.joining()};
+                      .learner = members.config.IsLearner(id) && !attributes.joining(),
+                      .enrolled = attributes.enrolled(),
+                      .replaces = raft::NodeId{attributes.replaces()}};
     if (attributes.incarnation() != 0) member.incarnation = raft::Incarnation{attributes.incarnation()};
     members.members.push_back(std::move(member));
   }

@@ -10,6 +10,10 @@ namespace cairn::kv::diagnosis {
 void CheckConnectivity(const Reports& all, const Commands& commands, Findings& out);
 // Returns whether it found a split.
 bool CheckSplitHistory(const Reports& all, const Commands& commands, Findings& out);
+void CheckDeclaredSize(const Reports& all, const Commands& commands, Findings& out);
+// Returns whether the member is replacing itself, which explains its other symptoms.
+bool CheckRejoining(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out);
+void CheckProgress(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out);
 void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
 void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
 void CheckArchive(const Reports& all, const Commands& commands, Findings& out);

@@ -26,6 +26,10 @@ std::string LauncherCommandFor(const MemberReport& member, std::string_view verb
   return fmt::format("cairnctl cluster {} {}", verb, member.member().name().back());
 }
 
+std::string ObjectOf(const MemberReport& member, const std::string& prefix) {
+  return ShellWord(prefix + (member.details().pod().empty() ? DisplayName(member) : member.details().pod()));
+}
+
 std::string CtlWith(std::string_view arguments, const ConnectionFlags& flags) {
   std::string command = fmt::format("cairnctl {}", arguments);
   for (const std::string& words : {flags.endpoints, flags.others}) {
@@ -37,7 +41,35 @@ std::string CtlWith(std::string_view arguments, const ConnectionFlags& flags) {
 }  // namespace
 
 Commands::Commands(const Reports& all, ConnectionFlags flags)
-    : all_(all), flags_(std::move(flags)), local_(!all.empty() && std::ranges::all_of(all, IsLocalNode)) {}
+    : all_(all), flags_(std::move(flags)), local_(!all.empty() && std::ranges::all_of(all, IsLocalNode)) {
+  for (const MemberReport& member : all) {
+    const auto& details = member.details();
+    // Without the pod's name, as under kubeadm, the commands would be guesses.
+    if (local_ || !member.has_details() ||
+        (details.platform() == cairn::v1::MemberDetails::KUBERNETES && details.pod().empty()))
+      continue;
+    platform_ = details.platform();
+    if (!details.pod_namespace().empty()) kubectl_ = "kubectl -n " + ShellWord(details.pod_namespace());
+  }
+}
+
+bool Commands::self_managed() const {
+  return std::ranges::any_of(all_,
+                             [](const MemberReport& each) { return each.details().declared_size() > 0; });
+}
+
+std::string Commands::ListProcesses() const {
+  if (local_) return "cairnctl cluster status";
+  if (under_systemd()) return "systemctl start cairnd";
+  return in_kubernetes() ? kubectl_ + " get pods -o wide" : "docker ps --all";
+}
+
+std::string Commands::Empty(const MemberReport& member) const {
+  if (in_kubernetes())
+    return fmt::format("{} delete {} {}", kubectl_, ObjectOf(member, "pvc/data-"), ObjectOf(member, "pod/"));
+  // A removed member sets its files aside, and joins again.
+  return CtlWithout(member, fmt::format("member remove {:x}", member.member().id()));
+}
 
 std::string Commands::Ctl(std::string_view arguments) const { return CtlWith(arguments, flags_); }
 
@@ -58,19 +90,31 @@ std::string Commands::RenewCertificates() const {
 }
 
 std::string Commands::Start(const MemberReport& member) const {
-  return local_ ? LauncherCommandFor(member, "restart") : "systemctl start cairnd";
+  return under_systemd() ? "systemctl start cairnd" : ServiceStatus(member);
 }
 
 std::string Commands::ServiceStatus(const MemberReport& member) const {
-  return local_ ? LauncherCommandFor(member, "restart") : "systemctl status cairnd";
+  if (local_) return LauncherCommandFor(member, "restart");
+  if (in_kubernetes()) return fmt::format("{} describe {}", kubectl_, ObjectOf(member, "pod/"));
+  return under_systemd() ? "systemctl status cairnd" : ListProcesses();
 }
 
 std::string Commands::Log(const MemberReport& member) const {
-  return local_ ? LauncherCommandFor(member, "logs") : "journalctl -u cairnd -n 50";
+  if (local_) return LauncherCommandFor(member, "logs");
+  if (in_kubernetes()) return fmt::format("{} logs --tail=50 {}", kubectl_, ObjectOf(member, "pod/"));
+  return under_systemd() ? "journalctl -u cairnd -n 50"
+                         : "docker compose logs --tail=50 -- " + ShellWord(DisplayName(member));
 }
 
 std::string Commands::RestartWithQuota(std::int64_t bytes) const {
   const std::string setting = fmt::format("ETCD_QUOTA_BACKEND_BYTES={}", bytes);
+  if (in_kubernetes()) {
+    const std::string pod =
+        std::ranges::max(all_, {}, [](const auto& each) { return each.details().pod(); }).details().pod();
+    return fmt::format("{0} set env {1} {2} && {0} rollout status {1}", kubectl_,
+                       ShellWord("statefulset/" + pod.substr(0, pod.rfind('-'))), setting);
+  }
+  if (!local_ && !under_systemd()) return fmt::format("echo {} >> .env && docker compose up -d", setting);
   if (!local_) return fmt::format("echo {} >> /etc/default/cairnd && systemctl restart cairnd", setting);
   std::vector<std::string> restarts;
   for (const MemberReport& member : all_)
@@ -79,6 +123,7 @@ std::string Commands::RestartWithQuota(std::int64_t bytes) const {
 }
 
 std::string Commands::ReplaceStopped(const MemberReport& member) const {
+  if (self_managed()) return Empty(member);
   const auto& urls = member.member().peerurls();
   // The launcher cannot start a member that joins, and a learner has no vote to hand over.
   if (local_ || !member.voter() || urls.empty())
@@ -93,6 +138,16 @@ Commands::Remedy Commands::Replace(const MemberReport& member) const {
                 "others first; failing that, see \"Recover from lost quorum\" and \"Restore\" in the "
                 "runbook.",
             .command = Ctl("endpoint status -w table")};
+  }
+  if (self_managed())
+    return {.advice = "After the command, it joins again by itself under a new ID.",
+            .command = Empty(member)};
+  if (!local_ && !under_systemd() && member.voter()) {
+    return {.advice = fmt::format("Replace it: run the command. While it waits, start {} with "
+                                  "--initial-cluster-state=existing and an empty volume{}. "
+                                  "With --self-managed, members do this themselves.",
+                                  DisplayName(member), in_kubernetes() ? " (`" + Empty(member) + "`)" : ""),
+            .command = ReplaceStopped(member)};
   }
   if (local_ || !member.voter()) {
     return {

@@ -16,12 +16,15 @@ struct ConnectionFlags {
 };
 
 // Builds the shell commands that findings suggest. Members started by `cairnctl cluster up` get launcher
-// commands, because systemd's would act on an unrelated service. The reports must outlive this object.
+// commands, and those in a container get kubectl's or Docker's. The reports must outlive this object.
 class Commands {
  public:
   Commands(const Reports& all, ConnectionFlags flags);
 
   [[nodiscard]] bool local() const { return local_; }
+  [[nodiscard]] bool under_systemd() const { return !local_ && platform_ == cairn::v1::MemberDetails::HOST; }
+  [[nodiscard]] bool self_managed() const;
+  [[nodiscard]] std::string ListProcesses() const;
 
   [[nodiscard]] std::string Ctl(std::string_view arguments) const;
   // Like Ctl(), with the endpoints of the members other than `member`.
@@ -45,9 +48,15 @@ class Commands {
   [[nodiscard]] std::string ReplaceStopped(const MemberReport& member) const;
 
  private:
+  [[nodiscard]] bool in_kubernetes() const { return platform_ == cairn::v1::MemberDetails::KUBERNETES; }
+  [[nodiscard]] std::string Empty(const MemberReport& member) const;
+
   const Reports& all_;
   const ConnectionFlags flags_;
   const bool local_;
+  // From the members that reported; the others probably run in the same way.
+  cairn::v1::MemberDetails::Platform platform_ = cairn::v1::MemberDetails::HOST;
+  std::string kubectl_ = "kubectl";
 };
 
 }  // namespace cairn::kv::diagnosis

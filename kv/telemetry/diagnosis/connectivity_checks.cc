@@ -35,8 +35,8 @@ void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
     finding.advice =
         "Enough voters run, so the other findings name the cause. Without any, an election is in progress.";
     finding.command = commands.Ctl("endpoint status -w table");
-  } else if (commands.local()) {
-    finding.command = "cairnctl cluster status";
+  } else {
+    finding.command = commands.ListProcesses();
   }
 }
 
@@ -180,6 +180,7 @@ void CheckConnectivity(const Reports& all, const Commands& commands, Findings& o
     return IsRunning(all, member) && !HasLostData(all, member) && !HasExpiredCertificate(member);
   };
   for (int i = 0; i < all.size(); ++i) {
+    if (CheckRejoining(all, all[i], commands, out)) continue;
     CheckReachable(all, all[i], commands, out);
     CheckDataLost(all, all[i], commands, out);
     for (int j = 0; j < i; ++j) {

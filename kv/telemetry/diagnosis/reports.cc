@@ -79,7 +79,9 @@ bool HasExpiredCertificate(const MemberReport& member) {
 bool HasNewDataDirectory(const Reports& all, const MemberReport& member) {
   const std::uint64_t own = member.details().incarnation();
   // An empty member exits once it has asked its peers.
-  if (own == 0) return AnyLinkTo(all, member, [](const auto& link) { return link.new_directory(); });
+  if (own == 0)
+    return AnyLinkTo(all, member,
+                     [](const auto& link) { return link.new_directory() || link.waits_to_join(); });
   return AnyLinkTo(all, member,
                    [own](const auto& link) { return link.incarnation() != 0 && link.incarnation() != own; });
 }

@@ -27,7 +27,7 @@ void CheckElections(const Reports& all, const Commands& commands, Findings& out)
                        most->details().leader_changes(), kChurnWindow.count(), most->status().raftterm()),
        .advice =
            "Look for restarts, CPU starvation and packet loss. On a slow network, raise --election-timeout.",
-       .command = commands.local() ? commands.Log(*most) : "journalctl -u cairnd --since -10min"});
+       .command = commands.under_systemd() ? "journalctl -u cairnd --since -10min" : commands.Log(*most)});
 }
 
 void CheckVersions(const Reports& all, const Commands& commands, Findings& out) {
@@ -103,6 +103,8 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckLoginQuorum(client, findings);
   } else {
     CheckConnectivity(all, commands, findings);
+    CheckDeclaredSize(all, commands, findings);
+    for (const MemberReport& member : all) CheckProgress(all, member, commands, findings);
     CheckSpace(all, commands, findings);
     CheckStorage(all, commands, findings);
     CheckArchive(all, commands, findings);

@@ -332,8 +332,8 @@ void Http2Connection::Tick(Clock::time_point now) {
 // RFC 9113 §6.8: the first GOAWAY allows every stream, and the second follows a round trip later.
 void Http2Connection::BeginGoaway() {
   if (state_ != State::kOpen) return;
-  awaits_goaway_ack_ = true;
-  nghttp2_submit_shutdown_notice(session_.get());
+  if (!last_stream_chosen_ && !std::exchange(awaits_goaway_ack_, true))
+    nghttp2_submit_shutdown_notice(session_.get());
   Wake();
 }
 

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "kv/datadir/locked_directory.h"
+
+namespace cairn::kv {
+
+// The directories of a self-managed member that is not running, which it may have to clear in order to join
+// under a new ID. They are locked for the lifetime of this object. Not thread-safe.
+class FormerMember {
+ public:
+  // Fails for files that are not known to be cairn's. Completes an interrupted SetAside().
+  static absl::StatusOr<FormerMember> Open(const std::string& data, const std::string& log);
+  // Only completes it, for one directory. Call before anything else reads the data directory.
+  static absl::Status Resume(const std::string& directory);
+
+  // Whether a first start has completed, and the identity and the log are there.
+  [[nodiscard]] bool can_start() const { return can_start_; }
+  // Whether a member has ever run on either directory.
+  [[nodiscard]] bool has_past() const { return has_past_; }
+  [[nodiscard]] const std::vector<Identity>& owners() const { return owners_; }  // Those that are readable.
+
+  // Moves the member's files to `former-member` in each directory, in place of the previous ones there.
+  // After a crash, either the member can still start with all its files, or it cannot start.
+  [[nodiscard]] absl::Status SetAside() const;
+
+ private:
+  std::unique_ptr<LockedDirectory> data_;
+  std::unique_ptr<LockedDirectory> log_;  // Null if it is empty, or in its default place.
+  std::vector<Identity> owners_;
+  bool can_start_ = false;
+  bool has_past_ = false;
+};
+
+}  // namespace cairn::kv

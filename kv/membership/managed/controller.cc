@@ -1,0 +1,229 @@
+#include "kv/membership/managed/controller.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "cairn/command.pb.h"
+#include "raft/base/assert.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+#include "raft/core/quorum.h"
+
+namespace cairn::kv {
+namespace {
+
+using StepKind = raft::MembershipStep::Kind;
+
+constexpr std::chrono::seconds kApplicationLifetime{3};
+constexpr std::size_t kMaxApplications = 64;
+// A leader that has not observed for this long cannot tell who was silent.
+constexpr std::chrono::seconds kMaxObservationGap{1};
+
+bool SharePeerUrl(const MemberInfo& a, const MemberInfo& b) {
+  return std::ranges::find_first_of(a.peer_urls, b.peer_urls) != a.peer_urls.end();
+}
+
+bool IsNewcomer(const MemberInfo& member) { return member.enrolled && member.replaces == raft::NodeId{}; }
+
+std::vector<MemberInfo> ByName(std::vector<MemberInfo> members) {
+  std::ranges::stable_sort(members, NamePrecedes, &MemberInfo::name);
+  return members;
+}
+
+raft::MembershipChange OneStep(StepKind kind, raft::NodeId id) {
+  return {.steps = {{.kind = kind, .id = id}}, .context = {}};
+}
+
+raft::MembershipChange AdditionOf(const MemberInfo& member) {
+  v1::MemberDirectory directory;
+  v1::MemberAttributes& attributes = *directory.add_members();
+  attributes.set_member_id(member.id.value());
+  attributes.set_name(member.name);
+  attributes.mutable_peer_urls()->Add(member.peer_urls.begin(), member.peer_urls.end());
+  attributes.mutable_client_urls()->Add(member.client_urls.begin(), member.client_urls.end());
+  attributes.set_incarnation(member.incarnation->value());
+  attributes.set_joining(member.joining);
+  attributes.set_enrolled(member.enrolled);
+  attributes.set_replaces(member.replaces.value());
+  return {.steps = {{.kind = StepKind::kAddLearner, .id = member.id}},
+          .context = directory.SerializeAsString()};
+}
+
+// The members with the applicant's name or address. The learner may be an earlier attempt to join.
+struct Predecessors {
+  const MemberInfo* voter = nullptr;
+  const MemberInfo* learner = nullptr;
+};
+
+absl::StatusOr<Predecessors> FindPredecessors(const Members& members, const Applicant& applicant) {
+  Predecessors found;
+  std::vector<raft::NodeId> strangers = applicant.former_members;
+  std::erase_if(strangers, [&](raft::NodeId id) { return members.WasRemoved(id); });
+  for (const MemberInfo& member : members.members) {
+    if (member.name != applicant.member.name && !SharePeerUrl(member, applicant.member)) continue;
+    const MemberInfo*& place = members.config.IsVoter(member.id) ? found.voter : found.learner;
+    if (place != nullptr) {
+      return absl::FailedPreconditionError(fmt::format(
+          "members {:x} and {:x} both have its name or peer URL; correct its flags, or remove one of them",
+          place->id, member.id));
+    }
+    place = &member;
+    std::erase(strangers, member.id);
+  }
+  if (strangers.empty()) return found;
+  return absl::FailedPreconditionError(
+      fmt::format("its directories hold files of member {:x}, whose name and peer URL it does not have; "
+                  "check --data-dir and --wal-dir",
+                  strangers.front()));
+}
+
+}  // namespace
+
+void MembershipController::Observe(const ClusterView& view, std::vector<raft::NodeId> unfit, Time now) {
+  if (view.raft.term != term_ || !view.raft.is_leader() || now - now_ > kMaxObservationGap) {
+    heard_.clear();
+    responded_.clear();
+  }
+  term_ = view.raft.term;
+  now_ = now;
+  unfit_ = std::move(unfit);
+  std::erase_if(heard_, [&](const auto& each) { return view.members.WasRemoved(each.first); });
+  std::erase_if(responded_, [&](raft::NodeId id) { return !heard_.contains(id); });
+  std::erase_if(waiting_, [&](const auto& each) { return now - each.second > kApplicationLifetime; });
+  for (const MemberInfo& member : view.members.members) {
+    heard_.try_emplace(member.id, now);
+    if (IsActive(view, member.id)) heard_[member.id] = now;
+  }
+  // A follower counts as active before its first response.
+  responded_.insert(view.raft.self);
+  for (const raft::FollowerStatus& follower : view.raft.followers) {
+    if (follower.match > raft::Index{}) responded_.insert(follower.id);
+  }
+}
+
+void MembershipController::NoteRunning(raft::NodeId id) {
+  if (!heard_.contains(id)) return;
+  heard_[id] = now_;
+  responded_.insert(id);
+}
+
+MembershipController::Time::duration MembershipController::SilenceOf(raft::NodeId id) const {
+  const auto found = heard_.find(id);
+  return found == heard_.end() ? Time::duration() : now_ - found->second;
+}
+
+bool MembershipController::HasStopped(const MemberInfo& member, const MemberInfo& successor) const {
+  return SilenceOf(member.id) >= (SharePeerUrl(member, successor) ? kSilenceAtSameUrl : kSilenceAtOtherUrl) ||
+         Sabotaged("displace-a-running-member");
+}
+
+bool MembershipController::IsHealthy(const ClusterView& view, raft::NodeId id) const {
+  return (id == view.raft.self || IsInSync(view, id)) && std::ranges::count(unfit_, id) == 0 &&
+         std::ranges::count(view.raft.lost_acknowledged, id) == 0;
+}
+
+bool MembershipController::ShouldRejoin(const ClusterView& view, raft::NodeId id) const {
+  return view.members.declared_size > 0 && std::ranges::count(view.raft.lost_acknowledged, id) > 0 &&
+         raft::QuorumAgrees(view.members.config, [&](raft::NodeId each) { return IsHealthy(view, each); });
+}
+
+absl::StatusOr<MembershipController::Enrollment> MembershipController::PlanEnrollment(
+    const ClusterView& view, const Applicant& applicant) {
+  MemberInfo member = applicant.member;
+  CAIRN_ASSERT(member.incarnation && !member.name.empty() && view.members.Find(member.id) == nullptr &&
+                   !view.members.WasRemoved(member.id),
+               "applicant {:x}", member.id);
+  if (view.members.declared_size == 0)
+    return absl::UnavailableError("not all members have responded with --self-managed yet");
+  CAIRN_ASSIGN_OR_RETURN(const Predecessors before, FindPredecessors(view.members, applicant));
+  const auto [voter, learner] = before;
+  if (voter != nullptr && Sabotaged("empty-member-keeps-its-id")) return Enrollment{.id = voter->id};
+  // A response was lost, or an operator has added the member and waits for that ID.
+  if (learner != nullptr &&
+      (learner->incarnation ? learner->incarnation == member.incarnation
+                            : !responded_.contains(learner->id) && applicant.former_members.empty()))
+    return Enrollment{.id = learner->id};
+  for (const MemberInfo* other : {voter, learner}) {
+    if (other == nullptr || HasStopped(*other, member)) continue;
+    return absl::UnavailableError(
+        fmt::format("member {:x} has its name or peer URL, and may still be running", other->id));
+  }
+  // A learner that an operator added keeps its role.
+  member.enrolled = learner == nullptr || learner->enrolled;
+  member.joining = learner != nullptr && learner->joining;
+  if (member.enrolled && voter != nullptr) member.replaces = voter->id;
+  if (voter == nullptr && learner == nullptr) CAIRN_RETURN_IF_ERROR(CheckRoom(view.members, member.name));
+  Enrollment enrollment{.id = member.id, .change = AdditionOf(member)};
+  if (learner != nullptr) enrollment.change.steps.push_back({.kind = StepKind::kRemove, .id = learner->id});
+  return enrollment;
+}
+
+// The first names get the free places, since the last ones are those that leave.
+absl::Status MembershipController::CheckRoom(const Members& members, const std::string& name) {
+  if (waiting_.size() < kMaxApplications) waiting_[name] = now_;
+  for (const MemberInfo& member : members.members) waiting_.erase(member.name);
+  const auto taken =
+      std::ranges::count_if(members.members,
+                            [](const MemberInfo& each) { return !each.learner || IsNewcomer(each); }) +
+      std::ranges::count_if(waiting_, [&](const auto& each) { return NamePrecedes(each.first, name); });
+  if (taken < members.declared_size || Sabotaged("join-beyond-the-declared-size")) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      fmt::format("the cluster has its declared size of {}; 'cairnctl cluster resize' changes it",
+                  members.declared_size));
+}
+
+MembershipController::Action MembershipController::PlanNext(const ClusterView& view) const {
+  const Members& members = view.members;
+  if (!view.raft.is_leader() || members.declared_size == 0 || members.config.joint()) return {};
+  std::size_t places = members.config.voters.size();
+  for (const MemberInfo& member : ByName(members.members)) {
+    if (!member.enrolled) continue;
+    const bool has_room = !IsNewcomer(member) || ++places <= members.declared_size ||
+                          Sabotaged("join-beyond-the-declared-size");
+    raft::MembershipChange change = PlanForLearner(view, member, has_room);
+    if (!change.steps.empty()) return {.change = std::move(change)};
+  }
+  return members.config.voters.size() > members.declared_size ? PlanShrink(view) : Action();
+}
+
+raft::MembershipChange MembershipController::PlanForLearner(const ClusterView& view,
+                                                            const MemberInfo& learner, bool has_room) const {
+  CAIRN_ASSERT(view.members.config.IsLearner(learner.id), "member {:x}", learner.id);
+  const MemberInfo* const predecessor = view.members.Find(learner.replaces);
+  const bool must_wait = predecessor != nullptr && !HasStopped(*predecessor, learner);
+  const bool has_returned =
+      must_wait && responded_.contains(predecessor->id) && IsActive(view, predecessor->id);
+  if (!has_room || has_returned || SilenceOf(learner.id) >= kLearnerTimeout)
+    return OneStep(StepKind::kRemove, learner.id);
+  if (must_wait || (!IsHealthy(view, learner.id) && !Sabotaged("promote-a-learner-that-lags"))) return {};
+  raft::MembershipChange change = OneStep(StepKind::kAddVoter, learner.id);
+  if (predecessor != nullptr) change.steps.push_back({.kind = StepKind::kRemove, .id = predecessor->id});
+  return RequireActiveQuorum(view, std::move(change)).value_or(raft::MembershipChange());
+}
+
+MembershipController::Action MembershipController::PlanShrink(const ClusterView& view) const {
+  std::vector<MemberInfo> voters = ByName(view.members.members);
+  std::erase_if(voters, [&](const MemberInfo& member) { return !view.members.config.IsVoter(member.id); });
+  CAIRN_ASSERT(voters.size() > view.members.declared_size && voters.size() > 1, "voters={}", voters.size());
+  if (voters.front().name.empty())
+    return {.obstacle =
+                fmt::format("member {:x} has published no name; start it or remove it", voters.front().id)};
+  const MemberInfo leaves = voters.back();
+  const auto is_healthy = [&](const MemberInfo& member) {
+    return IsHealthy(view, member.id) || Sabotaged("shrink-without-a-healthy-majority");
+  };
+  // Also of the final voters: stopping halfway would only lose redundancy.
+  for (const std::size_t remaining : {voters.size() - 1, std::size_t{view.members.declared_size}}) {
+    voters.resize(remaining);
+    if (2 * std::ranges::count_if(voters, is_healthy) > std::ssize(voters)) continue;
+    return {.obstacle = fmt::format("{} cannot leave while {}, which stays, is down, behind or unhealthy",
+                                    leaves.name, std::ranges::find_if_not(voters, is_healthy)->name)};
+  }
+  if (leaves.id == view.raft.self) return {.transfer_to = std::ranges::find_if(voters, is_healthy)->id};
+  return {.change = OneStep(StepKind::kRemove, leaves.id)};
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include <optional>
+
+#include "kv/datadir/identity.h"
+#include "kv/node/resources/resources.h"
+
+namespace cairn::kv::node {
+
+// Whether a self-managed member that stopped with `status` can continue under a new ID.
+[[nodiscard]] bool CanRejoinAfter(const absl::Status& status, const Settings& settings);
+
+// Call before each start of a self-managed member. Returns nullopt once it may start on its own files, or as
+// a founder. Otherwise waits until a leader has added it, and then sets its files aside. `cause` is OK, or
+// why those files cannot be used. May block indefinitely; the process may be killed at any point.
+absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
+                                                        const absl::Status& cause);
+
+}  // namespace cairn::kv::node

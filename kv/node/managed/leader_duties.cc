@@ -1,0 +1,185 @@
+#include "kv/node/managed/leader_duties.h"
+
+#include <fmt/format.h>
+#include <openssl/rand.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "kv/api/protocol/peer_messages.h"
+#include "kv/model/errors.h"
+#include "kv/node/managed/probe_calls.h"
+#include "kv/store/schema/schema.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/status.h"
+#include "raft/base/utf8.h"
+
+namespace cairn::kv::node {
+namespace {
+
+constexpr absl::Duration kChangeTimeout = absl::Seconds(7);
+constexpr int kMaxClaimedUrls = 16;
+
+void LogChange(const raft::MembershipChange& change) {
+  using enum raft::MembershipStep::Kind;
+  for (const raft::MembershipStep& step : change.steps) {
+    LogInfo(step.kind == kRemove     ? "removed a member"
+            : step.kind == kAddVoter ? "promoted a learner"
+                                     : "admitted a learner",
+            {{"member", fmt::format("{:x}", step.id)}});
+  }
+}
+
+}  // namespace
+
+void LeaderDuties::Observe(const ClusterView& view) {
+  const std::shared_ptr<const Alarms> alarms = member_.database().alarms();
+  std::vector<raft::NodeId> unfit = alarms->quarantined;
+  for (const MemberInfo& each : view.members.members) {
+    // With this alarm it is unknown whose data is right.
+    if (member_.is_degraded(each.id) || (!each.enrolled && alarms->Has(AlarmType::kCorrupt)))
+      unfit.push_back(each.id);
+  }
+  controller_.Observe(view, std::move(unfit), std::chrono::steady_clock::now());
+}
+
+void LeaderDuties::NoteRunning(raft::NodeId id) {
+  const absl::MutexLock lock(&mu_);
+  controller_.NoteRunning(id);
+}
+
+bool LeaderDuties::ShouldRejoin(const ClusterView& view, raft::NodeId id) const {
+  const absl::MutexLock lock(&mu_);
+  return controller_.ShouldRejoin(view, id);
+}
+
+std::string LeaderDuties::obstacle() const {
+  const absl::MutexLock lock(&mu_);
+  return obstacle_;
+}
+
+MembershipController::Action LeaderDuties::PlanNext(const ClusterView& view) {
+  if (stop_.stop_requested() || !member_.Runs(api::BackgroundJob::kSelfManagement)) return {};
+  const absl::MutexLock lock(&mu_);
+  Observe(view);
+  MembershipController::Action action = controller_.PlanNext(view);
+  obstacle_ = action.obstacle;
+  return action;
+}
+
+void LeaderDuties::Step() {
+  const MembershipController::Action action =
+      PlanNext({.members = *member_.database().members(), .raft = member_.replica.status()});
+  if (action.transfer_to || !action.change.steps.empty()) changer_.Run([this] { ExecuteNext(); });
+}
+
+// After an error, the next Step() plans again.
+void LeaderDuties::ExecuteNext() {
+  MembershipController::Action action;
+  const auto plan = [&](const ClusterView& view, raft::NodeId /*unused*/) {
+    action = PlanNext(view);
+    return action.change;
+  };
+  if (!changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout).ok()) return;
+  LogChange(action.change);
+  const auto now = std::chrono::steady_clock::now();
+  if (!action.transfer_to || now < next_transfer_) return;
+  next_transfer_ =
+      now + 8 * member_.settings.election_timeout;  // A transfer that fails holds writes for one.
+  LogInfo("transferring leadership, because this member is surplus");
+  member_.replica.TransferLeadership(action.transfer_to, [](const absl::Status& /*retried*/) {});
+}
+
+void LeaderDuties::ServeEnroll(raft::UnaryRequest request) {
+  v1::EnrollRequest claims;
+  if (!ParsePeerRequest(request, claims)) return;
+  const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
+  const bool accepted = enroller_.Run([this, call, claims] {
+    const absl::StatusOr<v1::EnrollResponse> response = Enroll(claims);
+    if (absl::IsPermissionDenied(response.status()))
+      denied_.Log(fmt::format("{}: {}", claims.name(), MessageOf(response.status())));
+    call->respond(api::ToGrpcStatus(response.status()),
+                  api::ToByteBuffer(response.value_or(v1::EnrollResponse())));
+  });
+  if (!accepted) call->respond(api::ToGrpcStatus(errors::TooManyRequests()), {});
+}
+
+absl::Status LeaderDuties::CheckClaims(const v1::EnrollRequest& request) const {
+  const auto is_text = [](const std::string& text) { return !text.empty() && IsUtf8(text); };
+  if (!is_text(request.name()) || request.incarnation() == 0 || request.peer_urls().empty() ||
+      request.peer_urls_size() > kMaxClaimedUrls || !std::ranges::all_of(request.peer_urls(), is_text) ||
+      !std::ranges::all_of(request.client_urls(), is_text))
+    return absl::InvalidArgumentError(
+        fmt::format("it needs an incarnation, and a name and 1 to {} peer URLs in UTF-8", kMaxClaimedUrls));
+  CAIRN_RETURN_IF_ERROR(credentials_.CheckUsable(member_.database().auth()->enabled));
+  CAIRN_RETURN_IF_ERROR(credentials_.Verify(request, "", request.proof()));
+  if (request.token() != member_.settings.cluster_token)
+    return absl::FailedPreconditionError("it has another --initial-cluster-token");
+  if (request.supported_cluster_version() < member_.database().cluster_version())
+    return absl::FailedPreconditionError("its release does not support the cluster's version: upgrade it");
+  if (request.former_cluster() != 0 &&
+      request.former_cluster() != member_.storage.identity().cluster.value()) {
+    return absl::FailedPreconditionError(fmt::format(
+        "its files are of cluster {:x}, which is another one; empty its directories if they are not needed",
+        request.former_cluster()));
+  }
+  return absl::OkStatus();
+}
+
+// Dialling a URL verifies the certificate for it, and shows that no predecessor listens there.
+absl::Status LeaderDuties::CheckAddresses(const v1::EnrollRequest& request) const {
+  std::array<unsigned char, 16> random{};
+  if (RAND_bytes(random.data(), random.size()) != 1) return absl::InternalError("cannot make a challenge");
+  v1::MemberProbe probe;
+  probe.set_challenge(random.data(), random.size());
+  for (const auto& [url, peer] :
+       ProbeAll({request.peer_urls().begin(), request.peer_urls().end()}, probe, tls_, stop_.get_token())) {
+    if (!peer.ok()) {
+      return absl::UnavailableError(
+          fmt::format("it cannot be reached at {}{}: {}", url,
+                      raft::IsTlsTarget(url) ? ", or its certificate is not valid for that" : "",
+                      MessageOf(peer.status())));
+    }
+    const bool waits = peer->state() == v1::MemberProbe::EMPTY || peer->state() == v1::MemberProbe::FORMER;
+    if (!waits || peer->incarnation() != request.incarnation())
+      return absl::UnavailableError("another process is running at " + url);
+    CAIRN_RETURN_IF_ERROR(credentials_.Verify(request, probe.challenge(), peer->proof()));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::EnrollResponse> LeaderDuties::Enroll(const v1::EnrollRequest& request) {
+  if (!member_.replica.status().is_leader() || !member_.Runs(api::BackgroundJob::kSelfManagement))
+    return absl::UnavailableError("the leader is changing");
+  CAIRN_RETURN_IF_ERROR(CheckClaims(request));
+  CAIRN_RETURN_IF_ERROR(CheckAddresses(request));
+  Applicant applicant{.member = {.name = request.name(),
+                                 .client_urls = {request.client_urls().begin(), request.client_urls().end()},
+                                 .peer_urls = {request.peer_urls().begin(), request.peer_urls().end()},
+                                 .incarnation = raft::Incarnation{request.incarnation()}}};
+  for (const std::uint64_t id : request.former_members()) applicant.former_members.emplace_back(id);
+  MembershipController::Enrollment enrollment;
+  const auto plan = [&](const ClusterView& view,
+                        raft::NodeId unused) -> absl::StatusOr<raft::MembershipChange> {
+    CAIRN_RETURN_IF_ERROR(
+        CheckClaims(request));  // Before the read barrier, the auth state may have been stale.
+    applicant.member.id = unused;
+    const absl::MutexLock lock(&mu_);
+    Observe(view);
+    CAIRN_ASSIGN_OR_RETURN(enrollment, controller_.PlanEnrollment(view, applicant));
+    return enrollment.change;
+  };
+  CAIRN_RETURN_IF_ERROR(changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout));
+  LogChange(enrollment.change);
+  v1::EnrollResponse response;
+  response.set_cluster(member_.storage.identity().cluster.value());
+  response.set_member(enrollment.id.value());
+  response.set_genesis(schema::EncodeMembers(member_.database().genesis()));
+  return response;
+}
+
+}  // namespace cairn::kv::node

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <set>
+#include <stop_token>
+#include <string>
+
+#include "kv/config/settings.h"
+#include "kv/membership/managed/founding.h"
+#include "raft/transport/peer_url.h"
+
+namespace cairn::kv::node {
+
+inline constexpr char kProbePath[] = "/cairn.kv.v1.Enrollment/Probe";
+inline constexpr char kEnrollPath[] = "/cairn.kv.v1.Enrollment/Enroll";
+inline constexpr char kWaitingMetricHelp[] =
+    "1 while this self-managed member waits to found or join a cluster.";
+
+// A probe with the fields that come from the flags.
+v1::MemberProbe ProbeOf(const Settings& settings);
+// The peer URLs in --initial-cluster, without this member's.
+std::set<std::string> OtherFounderUrls(const Settings& settings);
+// Probes all URLs at once, over new connections. Blocks for up to two seconds.
+ProbeRound ProbeAll(const std::set<std::string>& urls, const v1::MemberProbe& own,
+                    const raft::TlsCredentialsFor& tls, const std::stop_token& stop = {});
+absl::StatusOr<v1::EnrollResponse> CallEnroll(const std::string& url, const v1::EnrollRequest& request,
+                                              const raft::TlsCredentialsFor& tls);
+
+}  // namespace cairn::kv::node
