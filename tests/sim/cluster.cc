@@ -143,6 +143,12 @@ void Cluster::Retire(std::uint64_t id) {
   retired_.insert(id);
 }
 
+void Cluster::Reinstate(std::uint64_t id) {
+  retired_.erase(id);
+  restart_disabled_.erase(id);
+  if (std::ranges::count(machines_, id) == 0) machines_.push_back(id);
+}
+
 void Cluster::OnExit(NodeId id, const absl::Status& why) {
   trace_.Add(clock_.now(), TraceEvent::kFailure, id.value(), static_cast<std::uint64_t>(why.code()));
   if (why.message() == "removed") return Retire(id.value());

@@ -73,11 +73,13 @@ class Cluster {
   void Crash(std::uint64_t id, CrashKind loss);
   // A machine for a new member, not started. Returns its id.
   std::uint64_t AddMachine();
-  // Retires a machine permanently, after its removal or the loss of its disk.
+  // Retires a machine, after its removal or the loss of its disk.
   void Retire(std::uint64_t id);
   [[nodiscard]] bool IsRetired(std::uint64_t id) const { return retired_.contains(id); }
   // Disables the automatic restart of a member.
   void DisableRestart(std::uint64_t id) { restart_disabled_.insert(id); }
+  // Undoes Retire() and DisableRestart().
+  void Reinstate(std::uint64_t id);
   // Why the member last refused to run; empty if it never has. Requires a disabled oracle.
   [[nodiscard]] const std::string& refusal(std::uint64_t id) { return refusals_[id]; }
   // A random machine for a client: up or down, but not retired.

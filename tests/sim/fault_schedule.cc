@@ -10,6 +10,7 @@
 #include "raft/base/status.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/crash_loop.h"
+#include "tests/sim/managed/managed_cluster.h"
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
@@ -36,7 +37,9 @@ constexpr std::array<KindOfFault, Fault::kKinds> kKinds = {
      {"move", 2, 0},           {"rot", 4, 4},         {"restart", 4, 2},
      {"rush", 4, 2},           {"rolling", 2, 1},     {"lying-disk", 2, 2},
      {"demote", 6, 6},         {"false-alarm", 2, 0}, {"stranded", 0, 2},
-     {"stray-snapshot", 3, 3}, {"crash-loop", 4, 3},  {"outage", 2, 2}}};
+     {"stray-snapshot", 3, 3}, {"crash-loop", 4, 3},  {"outage", 2, 2},
+     {"wipe", 0, 0},           {"stop-host", 0, 0},   {"resize", 0, 0},
+     {"duplicate-name", 0, 0}}};
 
 constexpr std::array<std::string_view, kTriggerPointCount> kTriggerPointNames = {
     "at any time",
@@ -99,6 +102,30 @@ std::vector<Fault> PlanFaults(std::uint64_t seed, SimClock::Micros begin, SimClo
   }
 }
 
+std::vector<Fault> PlanManagedFaults(std::uint64_t seed, SimClock::Micros begin, SimClock::Micros end) {
+  using enum Fault::Kind;
+  constexpr std::array kExcluded = {kReplace, kMove, kBitRot, kSilentDiskFault, kDemote, kCrashLoop};
+  constexpr std::array kAdded = {kWipe,   kWipe,   kWipe,     kWipe,         kResize,
+                                 kResize, kResize, kStopHost, kDuplicateName};
+  Rng rng(~seed);
+  // A change needs a leader for seconds, so most periods get only a part of the usual faults.
+  const std::uint64_t one_in = rng.Between(1, 4);
+  std::vector<Fault> faults;
+  for (const Fault& fault : PlanFaults(seed, begin, end)) {
+    if (std::ranges::count(kExcluded, fault.kind) == 0 && rng.Chance(1, one_in)) faults.push_back(fault);
+  }
+  for (; begin < end; begin += rng.Below(4 * kSecond)) {
+    const Fault::Kind kind = kAdded.at(rng.Below(kAdded.size()));
+    faults.push_back({.kind = kind,
+                      .begin = begin,
+                      .lasts = rng.Below(kind == kStopHost ? 16 * kSecond : 2 * kSecond),
+                      .a = rng.Next(),
+                      .b = rng.Next()});
+  }
+  std::ranges::stable_sort(faults, {}, &Fault::begin);
+  return faults;
+}
+
 void FaultSchedule::Schedule(std::uint64_t number, const Fault& fault) {
   const SimClock::Micros now = cluster_.clock().now();
   cluster_.clock().After(fault.begin - std::min(fault.begin, now), [this, number, fault] {
@@ -145,6 +172,7 @@ std::uint64_t FaultSchedule::NumberOf(std::uint64_t id, std::uint64_t number) co
 }
 
 FaultSchedule::Undo FaultSchedule::Begin(const Fault& fault) {
+  if (fault.kind >= Fault::Kind::kWipe) return managed_->Inject(fault);
   if (fault.kind <= Fault::Kind::kBreakStreams) return BeginOnNetwork(fault);
   if (fault.kind <= Fault::Kind::kPause) return BeginOnProcess(fault);
   if (fault.kind <= Fault::Kind::kFullDisk) return BeginOnDisk(fault);
@@ -208,7 +236,8 @@ void FaultSchedule::RollingRestart(SimClock::Micros duration) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     cluster_.triggers().After(duration * i / members.size(), [this, id = members[i]] {
       if (!cluster_.member(id).up()) return;
-      if (!cluster_.uses_auth()) cluster_.member(id).UpgradeAtNextStart();  // Old formats have no users.
+      // Old formats have no users and no declared size.
+      if (!cluster_.uses_auth() && managed_ == nullptr) cluster_.member(id).UpgradeAtNextStart();
       cluster_.process(id).Stop();
     });
   }

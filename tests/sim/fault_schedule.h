@@ -16,6 +16,7 @@
 namespace cairn::sim {
 
 class Cluster;
+class ManagedCluster;
 
 // A temporary fault. `a` and `b` depend on the kind, and select members independently of the cluster's size.
 // A fault with a trigger point waits for it, and hits the member that reaches it.
@@ -54,8 +55,13 @@ struct Fault {
     kStraySnapshots,     // A follower receives snapshots that it has not asked for.
     kCrashLoop,          // On a copy of a member's log: see crash_loop.h.
     kOutage,             // All members crash, and at first only one returns.
+    // Only in self-managed clusters.
+    kWipe,      // A host returns empty.
+    kStopHost,  // Also one that waits, and for long enough to be displaced.
+    kResize,
+    kDuplicateName,  // Another host starts with a member's name.
   };
-  static constexpr std::size_t kKinds = 33;
+  static constexpr std::size_t kKinds = 37;
 
   Kind kind;
   SimClock::Micros begin;
@@ -70,11 +76,15 @@ struct Fault {
 
 // Generates faults from a separate seed, so that skipping one does not change the others.
 [[nodiscard]] std::vector<Fault> PlanFaults(std::uint64_t seed, SimClock::Micros begin, SimClock::Micros end);
+// Likewise for a self-managed cluster, in which no operator changes the members.
+[[nodiscard]] std::vector<Fault> PlanManagedFaults(std::uint64_t seed, SimClock::Micros begin,
+                                                   SimClock::Micros end);
 
 // Injects scheduled faults into a cluster.
 class FaultSchedule {
  public:
-  explicit FaultSchedule(Cluster& cluster) : cluster_(cluster), replacement_(cluster), demotion_(cluster) {}
+  explicit FaultSchedule(Cluster& cluster, ManagedCluster* managed = nullptr)
+      : cluster_(cluster), managed_(managed), replacement_(cluster), demotion_(cluster) {}
 
   // `number` identifies the fault in the trace.
   void Schedule(std::uint64_t number, const Fault& fault);
@@ -110,6 +120,7 @@ class FaultSchedule {
   Undo SendStraySnapshots(const Fault& fault);
 
   Cluster& cluster_;
+  ManagedCluster* const managed_;
   Replacement replacement_;
   Demotion demotion_;
 };

@@ -50,6 +50,7 @@ struct Options {
   std::vector<std::uint64_t> without;
   std::string trace;
   bool shrink = true;
+  bool self_managed = false;
 };
 
 using Probes = std::map<std::string, std::uint64_t>;
@@ -111,6 +112,7 @@ std::string CommandFor(const Scenario& scenario) {
   std::string command = fmt::format("./dev sim --seed {} --minutes {}", scenario.seed,
                                     static_cast<double>(scenario.duration) / kMinute);
   if (scenario.members != 3) command += fmt::format(" --members {}", scenario.members);
+  if (scenario.self_managed) command += " --self-managed";
   if (!scenario.without.empty()) command += fmt::format(" --without {}", fmt::join(scenario.without, ","));
   return command;
 }
@@ -183,7 +185,8 @@ int Run(const Options& options) {
                             .members = options.members,
                             .duration = static_cast<SimClock::Micros>(options.minutes * kMinute),
                             .without = {options.without.begin(), options.without.end()},
-                            .trace = options.trace};
+                            .trace = options.trace,
+                            .self_managed = options.self_managed};
     const double before = ProcessorSeconds();
     const std::optional<ScenarioResult> played = RunInChild(scenario, Output::kShown, probes);
     if (!played) {
@@ -219,6 +222,8 @@ int main(int argc, char** argv) {
   app.add_option("--members", options.members, "Of each cluster")->capture_default_str();
   app.add_option("--without", options.without, "Numbers of faults to be left out")->delimiter(',');
   app.add_option("--trace", options.trace, "A file for everything that happens, a line each");
+  app.add_flag("--self-managed", options.self_managed,
+               "The members found, join and resize the cluster by themselves");
   app.add_flag("!--no-shrink", options.shrink, "Do not look for the faults that a failure needs");
   CLI11_PARSE(app, argc, argv);
   // As cairnd does: where a library was built with it, it costs more than the locks.

@@ -54,6 +54,7 @@ void Oracle::OnOutput(raft::NodeId id, const raft::Core& changed, const raft::Ou
   members_[id].Check(changed);
   raft_.Check(changed, output, running_);
   storage_.OnOutput(id, changed, output);
+  membership_.OnOutput(id, changed, output);
   knowledge_[id].OnOutput(changed, output);
 }
 
@@ -62,6 +63,7 @@ void Oracle::Started(raft::NodeId id, const raft::Core& core) {
   members_[id] = {};
   raft_.Restarted(id);
   storage_.Started(id, core);
+  membership_.Started(id);
   knowledge_[id] = KnowledgeInvariants(core);
   running_.push_back(&core);
 }
@@ -71,6 +73,7 @@ void Oracle::Stopped(raft::NodeId id, const raft::Core& core) {
   members_.erase(id);
   std::erase(running_, &core);
   storage_.Stopped(id, core);
+  membership_.Stopped(id);
 }
 
 void Oracle::Applying(const raft::Entry& entry) {

@@ -19,6 +19,7 @@
 #include "raft/core/invariants.h"
 #include "raft/replica/group.h"
 #include "tests/sim/knowledge_invariants.h"
+#include "tests/sim/membership_invariants.h"
 #include "tests/sim/reference_store.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/storage_invariants.h"
@@ -46,6 +47,7 @@ class Oracle {
   void Started(raft::NodeId id, const raft::Core& core);
   void Stopped(raft::NodeId id, const raft::Core& core);
   [[nodiscard]] StorageInvariants& storage() { return storage_; }
+  [[nodiscard]] MembershipInvariants& membership() { return membership_; }
   [[nodiscard]] KnowledgeInvariants& knowledge(raft::NodeId id) { return knowledge_[id]; }
 
   // Call before a member applies the entry.
@@ -111,6 +113,7 @@ class Oracle {
   std::vector<Applied> outcomes_;  // Index 1 first.
   raft::ClusterInvariants raft_;
   StorageInvariants storage_;
+  MembershipInvariants membership_{store_};
   std::map<raft::NodeId, KnowledgeInvariants> knowledge_;
   std::map<raft::NodeId, raft::MemberInvariants> members_;
   std::vector<const raft::Core*> running_;

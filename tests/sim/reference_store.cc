@@ -91,6 +91,8 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
     case CommandKind::kRaiseClusterVersion:
       auth_.RaiseVersion();
       return Success({});
+    case CommandKind::kDeclareSize:
+      return DeclareSize(body);
     case CommandKind::kAuthChange:
       return {.status = auth_.Apply(Parsed<kv::v1::AuthChange>(body)), .revision = revision()};
     case CommandKind::kPut: {
@@ -376,6 +378,14 @@ Outcome ReferenceStore::OpenSession(std::string_view body, std::uint64_t time) {
   response.set_id(request.id());
   response.set_ttl(request.ttl());
   return Success(response.SerializeAsString());
+}
+
+// The simulation's initial size is never below the number of voters.
+Outcome ReferenceStore::DeclareSize(std::string_view body) {
+  const auto request = Parsed<kv::v1::DeclareSize>(body);
+  if (!request.initial() || declared_sizes_.empty()) declared_sizes_.push_back(request.size());
+  auth_.RaiseVersion();
+  return Success({});
 }
 
 Outcome ReferenceStore::Compact(std::int64_t revision) {

@@ -70,6 +70,8 @@ class ReferenceStore {
   [[nodiscard]] std::uint64_t FirstDeadlineOf(std::int64_t lease) const { return first_deadlines_.at(lease); }
   [[nodiscard]] const ReferenceAuth& auth() const { return auth_; }
   [[nodiscard]] const std::map<std::int64_t, Lease>& leases() const { return leases_; }
+  // Every size that has been in force, oldest first.
+  [[nodiscard]] const std::vector<std::uint32_t>& declared_sizes() const { return declared_sizes_; }
   // The leases that the last entry expired.
   [[nodiscard]] const std::vector<std::int64_t>& expired() const { return expired_; }
 
@@ -94,6 +96,7 @@ class ReferenceStore {
   Outcome Revoke(std::int64_t id);
   Outcome Renew(std::string_view body, std::uint64_t time);
   Outcome Expire(std::string_view body, std::uint64_t time);
+  Outcome DeclareSize(std::string_view body);
   Outcome Compact(std::int64_t revision);
   Outcome Alarm(const etcdserverpb::AlarmRequest& request);
 
@@ -117,6 +120,7 @@ class ReferenceStore {
   std::vector<std::int64_t> expired_;
   std::map<std::int64_t, Session> sessions_;
   std::set<etcdserverpb::AlarmType> alarms_;
+  std::vector<std::uint32_t> declared_sizes_;
   ReferenceAuth auth_;
   kv::Principal principal_;  // The current entry's user.
 };

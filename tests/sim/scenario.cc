@@ -12,6 +12,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/disaster.h"
 #include "tests/sim/edge_workload.h"
+#include "tests/sim/managed/managed_cluster.h"
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
@@ -48,6 +49,7 @@ void PrintFailureContext(int /*signal*/) {
 
 MemberOptions OptionsOf(std::uint64_t seed) {
   MemberOptions options = Cluster::SmallOptions();
+  options.idle_time = seed % 7 != 0;
   // With a small ring, watches catch up from the store.
   if (seed % 4 < 2) options.watch.ring_bytes = options.watch.idle_ring_bytes = 8 << 10;
   // Most transactions then span several batches, and a flush can fall between them.
@@ -77,8 +79,8 @@ std::vector<Fault> FaultsOf(const Scenario& scenario) {
   std::vector<Fault> faults;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     const std::uint64_t round = begin / kRound;
-    const std::vector<Fault> more =
-        PlanFaults(scenario.seed * 1'000'003 + round, begin + kSecond, begin + kFaultPeriod);
+    const std::vector<Fault> more = (scenario.self_managed ? PlanManagedFaults : PlanFaults)(
+        scenario.seed * 1'000'003 + round, begin + kSecond, begin + kFaultPeriod);
     faults.insert(faults.end(), more.begin(), more.end());
   }
   return faults;
@@ -91,7 +93,8 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   cluster.trace().WriteTo(file.get());
   g_playing = &cluster;
   const auto before = std::signal(SIGABRT, &PrintFailureContext);
-  FaultSchedule schedule(cluster);
+  const auto managed = scenario.self_managed ? std::make_unique<ManagedCluster>(cluster) : nullptr;
+  FaultSchedule schedule(cluster, managed.get());
   EdgeWorkload edges(cluster);
   cluster.net().ReplayOldVotes();
   const std::vector<Fault> faults = FaultsOf(scenario);
@@ -100,6 +103,7 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   if (scenario.seed % 3 == 0) cluster.UseAuth();
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
+  bool has_quorum = true;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     // A calm that took longer has eaten the beginning of the storm.
     for (; next < faults.size() && faults[next].begin < begin + kFaultPeriod; ++next) {
@@ -109,14 +113,19 @@ ScenarioResult RunScenario(const Scenario& scenario) {
     }
     cluster.StartClients();
     edges.Start();
+    if (managed) managed->BeginFaults();
     if (cluster.clock().now() < begin + kFaultPeriod)
       cluster.Run(begin + kFaultPeriod - cluster.clock().now());
+    has_quorum = !managed || managed->HealAndConverge();
+    if (!has_quorum) break;
     HealAndVerify(cluster, schedule, begin / kRound);
   }
+  if (managed && has_quorum) managed->LoseMajority();
+  if (managed) played.reached = managed->reached();
   Cluster second({.members = scenario.members, .seed = scenario.seed, .member = OptionsOf(scenario.seed)});
   second.trace().WriteTo(file.get());
   g_playing = &second;
-  if (scenario.members >= 3) RunDisaster(second);
+  if (scenario.members >= 3 && !managed) RunDisaster(second);
   std::signal(SIGABRT, before);
   g_playing = nullptr;
   played.hash = cluster.trace().hash() ^ second.trace().hash();

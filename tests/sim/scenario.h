@@ -17,6 +17,7 @@ struct Scenario {
   SimClock::Micros duration = 0;
   std::set<std::uint64_t> without = {};  // Indexes of faults to skip.
   std::string trace = {};                // Path of the trace file; empty: none.
+  bool self_managed = false;             // `members` is then the number of founders.
 };
 
 struct ScenarioResult {
@@ -24,14 +25,15 @@ struct ScenarioResult {
   SimClock::Micros duration = 0;
   std::uint64_t requests = 0;  // Requests that got a response.
   std::uint64_t faults = 0;
+  std::set<std::string> reached = {};  // The situations that a self-managed run has covered.
 };
 
 // All faults of the scenario, including skipped ones.
 [[nodiscard]] std::vector<Fault> FaultsOf(const Scenario& scenario);
 
 // Alternates periods of faults under load with healing, after which the cluster must recover within seconds.
-// Ends with a disaster (disaster.h) on a second cluster. A violated invariant prints the recent trace and
-// aborts.
+// Ends with a disaster (disaster.h) on a second cluster or, if self-managed, with the loss of a majority. A
+// violated invariant prints the recent trace and aborts.
 ScenarioResult RunScenario(const Scenario& scenario);
 
 }  // namespace cairn::sim

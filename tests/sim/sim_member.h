@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -51,6 +52,10 @@ class SimMember {
   void ClearRecoveryBound() { bound_ = {}; }
   // Makes the next start find a store in the previous format. REQUIRES: the member has run before.
   void UpgradeAtNextStart() { upgrades_ = true; }
+  void SetNameAndUrl(const std::string& name, const std::string& peer_url) {
+    options_.name = name;
+    options_.peer_url = peer_url;
+  }
 
   // Suspends the process, like SIGSTOP followed by SIGCONT.
   void Pause(SimClock::Micros duration) { conditions_.paused_until = env_.clock.now() + duration; }
@@ -71,6 +76,11 @@ class SimMember {
   [[nodiscard]] raft::NodeId id() const { return id_; }
   // When its last pause ends, or ended.
   [[nodiscard]] SimClock::Micros awake_since() const { return conditions_.paused_until; }
+  [[nodiscard]] bool paused() const { return conditions_.paused_until > env_.clock.now(); }
+  [[nodiscard]] std::chrono::steady_clock::time_point local_time() const {
+    return std::chrono::steady_clock::time_point(
+        std::chrono::microseconds(conditions_.LocalTime(env_.clock.now())));
+  }
   [[nodiscard]] bool up() const { return process_ != nullptr; }
   [[nodiscard]] std::uint64_t starts() const { return starts_; }
   [[nodiscard]] const MemberFiles& files() const { return files_; }
@@ -84,7 +94,7 @@ class SimMember {
   void EndProcess();
 
   const raft::NodeId id_;
-  const MemberOptions options_;
+  MemberOptions options_;
   const kv::Members genesis_;
   const SimEnvironment& env_;
   Conditions conditions_;

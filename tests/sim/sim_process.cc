@@ -39,12 +39,12 @@ SimClock::Micros MicrosOf(std::chrono::microseconds duration) {
   return static_cast<SimClock::Micros>(duration.count());
 }
 
-kv::MemberInfo SelfInfo(NodeId id, raft::Incarnation incarnation) {
+kv::MemberInfo SelfInfo(NodeId id, raft::Incarnation incarnation, const MemberOptions& options) {
   kv::MemberInfo self;
   self.id = id;
-  self.name = fmt::format("m{}", id);
+  self.name = options.name.empty() ? fmt::format("m{}", id) : options.name;
   self.client_urls = {fmt::format("http://m{}:2379", id)};
-  self.peer_urls = {fmt::format("http://m{}:2380", id)};
+  self.peer_urls = {options.name.empty() ? fmt::format("http://m{}:2380", id) : options.peer_url};
   self.incarnation = incarnation;
   return self;
 }
@@ -72,9 +72,10 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       peer_port_(id, files, *database_, *this, restored),
       member_changes_(*this, [this] { return database_->members(); }, {.max_learners = 1}),
       lease_expiry_(*this, [this] { return database_->leases(); },
-                    {.election_timeout = options.replica.core.election_ticks * options.replica.tick}),
+                    {.election_timeout = options.replica.core.election_ticks * options.replica.tick,
+                     .has_idle_time = [this] { return options_.idle_time; }}),
       publisher_(
-          *this, [this] { return database_->members(); }, SelfInfo(id, files.incarnation)),
+          *this, [this] { return database_->members(); }, SelfInfo(id, files.incarnation, options)),
       repair_service_(
           {.cluster = raft::ClusterId{1},
            .self = id,
@@ -135,6 +136,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
         return peers;
       },
       metrics_);
+  replica_->AllowIdleTime(options_.idle_time);
   env_.oracle.Started(id_, replica_->core());
   // What an idle log does first: from then on damage to what it has is told from a write that was torn.
   if (absl::Status status = log_->PrepareSpares(); !status.ok()) return Exit(std::move(status));
@@ -197,6 +199,7 @@ void SimProcess::Tick() {
   const auto pace = static_cast<SimClock::Micros>(1'000'000 - conditions_.drift_ppm);
   After(kTick * pace / 1'000'000, &SimProcess::Tick);
   if (conditions_.paused_until > now()) return;  // A paused process counts no time.
+  env_.oracle.membership().OnTick(id_);
   replica_->Tick();
   const raft::EntryId flushed = database_->state_machine().flushed();
   if (flushed.index > reported_flush_.index) {
@@ -468,8 +471,10 @@ bool SimProcess::Passes(const absl::Status& handshake) const {
 
 void SimProcess::Receive(NodeId from, raft::PeerMessage message) {
   Post([this, from, kept = std::move(message)](Replica& replica) mutable {
-    if (const auto* output = std::get_if<raft::Message>(&kept))
+    if (const auto* output = std::get_if<raft::Message>(&kept)) {
       env_.oracle.knowledge(id_).OnReceive(from, *output);
+      env_.oracle.membership().OnReceive(id_, from, *output);
+    }
     std::vector<raft::PeerMessage> messages;
     messages.push_back(std::move(kept));
     replica.OnPeerMessages(from, std::move(messages));

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -38,6 +39,9 @@ struct MemberOptions {
   SimClock::Micros disk_min = 50;
   SimClock::Micros disk_max = 2000;
   SimClock::Micros apply_max = 300;
+  bool idle_time = true;  // Off, as beside a member of an earlier release.
+  std::string name = {};  // If empty, this and the URL are derived from the ID.
+  std::string peer_url = {};
 };
 
 class SimProcess;

@@ -44,6 +44,14 @@ std::string ToText(TraceEvent what, std::uint64_t a, std::uint64_t b, std::uint6
       return fmt::format("operator: {} member {}", b == 0 ? "adds" : b == 1 ? "removes" : "wipes", a);
     case TraceEvent::kHealed:
       return fmt::format("calm {} is over, all is well", a);
+    case TraceEvent::kPlan:
+      return fmt::format("member {} plans to {} member {}", a,
+                         b == 0   ? "promote"
+                         : b == 1 ? "admit"
+                                  : "remove",
+                         c);
+    case TraceEvent::kJoin:
+      return fmt::format("host {} becomes member {}", a, b);
   }
   return {};
 }

@@ -25,6 +25,8 @@ enum class TraceEvent : std::uint8_t {
   kFault,        // its number, kind, begin or end
   kMembership,   // requested change, member
   kHealed,       // round
+  kPlan,         // a self-managed leader, kind of step, member
+  kJoin,         // a host, member
 };
 
 // Hashes all events, to check determinism, and keeps the latest for failure reports.

@@ -1,0 +1,226 @@
+#include "tests/sim/managed/managed_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "cairn/command.pb.h"
+#include "raft/base/assert.h"
+#include "raft/core/quorum.h"
+#include "tests/sim/cluster.h"
+
+namespace cairn::sim {
+namespace {
+
+// Below the controller's timeout for learners, which no running host should have to wait for.
+constexpr SimClock::Micros kConvergenceTimeout = 30 * kSecond;
+
+}  // namespace
+
+Payload DeclareSizeCommand(std::uint64_t size, bool initial) {
+  kv::v1::DeclareSize declare;
+  declare.set_size(static_cast<std::uint32_t>(size));
+  declare.set_initial(initial);
+  return kv::EncodeCommand(kv::CommandKind::kDeclareSize, declare.SerializeAsString());
+}
+
+ManagedCluster::ManagedCluster(Cluster& cluster)
+    : cluster_(cluster), founders_(cluster.size()), size_max_(std::max<std::uint64_t>(founders_, 5)) {
+  while (cluster.size() <= size_max_) cluster.DisableRestart(cluster.AddMachine());
+  for (std::uint64_t number = 1; number <= size_max_; ++number) {
+    ManagedHost& host = hosts_.emplace_back(*this, number);
+    cluster.clock().After(cluster.rng().Below(kSecond), [&host] { host.Start(); });
+  }
+}
+
+std::set<std::string> ManagedCluster::ListedUrls() const {
+  std::set<std::string> urls;
+  for (std::uint64_t i = 0; i < listed_; ++i) urls.insert(hosts_[i].url());
+  return urls;
+}
+
+ManagedHost& ManagedCluster::HostAt(const std::string& url) {
+  const auto found = std::ranges::find(hosts_, url, &ManagedHost::url);
+  CAIRN_ASSERT(found != hosts_.end(), "no host has {}", url);
+  return *found;
+}
+
+ManagedHost* ManagedCluster::HostOf(std::uint64_t id) {
+  const auto found = std::ranges::find(hosts_, id, &ManagedHost::id);
+  return found != hosts_.end() && found->has_files() ? &*found : nullptr;
+}
+
+std::string ManagedCluster::Describe() const {
+  std::string text;
+  for (const ManagedHost& host : hosts_) text += "\n  " + host.Describe();
+  return text;
+}
+
+// ---- Faults ----
+
+bool ManagedCluster::LosesResponse(std::uint64_t one_in) {
+  return has_faults_ && cluster_.rng().Chance(1, one_in);
+}
+
+void ManagedCluster::MaybeCrashAt(std::string_view step, ManagedHost* subject) {
+  Rng& rng = cluster_.rng();
+  if (!has_faults_ || subject == nullptr || !rng.Chance(1, step == "transfer" ? 2 : 5)) return;
+  ManagedHost* const leader = HostOf(cluster_.Leader().value_or(0));
+  ManagedHost* const victim = leader != nullptr && rng.Chance(1, 2) ? leader : subject;
+  const std::string what = fmt::format("{}: {} crashes", step, victim == subject ? "member" : "leader");
+  cluster_.triggers().After(rng.Below(kCrashWindow), [this, victim, what] {
+    Note(what);
+    if (cluster_.rng().Chance(1, 5) && CanSpare(*victim)) Wipe(*victim);
+    victim->Stop();
+    cluster_.triggers().After(cluster_.rng().Below(1500 * kMillisecond), [victim] { victim->Start(); });
+  });
+}
+
+SimClock::Event ManagedCluster::Inject(const Fault& fault) {
+  ManagedHost& host = hosts_[fault.a % hosts_.size()];
+  switch (fault.kind) {
+    case Fault::Kind::kResize:
+      Resize(1 + fault.b % size_max_);
+      return {};
+    case Fault::Kind::kDuplicateName:
+      StartDuplicate(fault.a);
+      return {};
+    case Fault::Kind::kWipe:
+      if (!CanSpare(host)) return {};
+      Wipe(host);
+      break;
+    default:  // kStopHost
+      host.Stop();
+  }
+  return [this, &host] {
+    if (has_faults_) host.Start();
+  };
+}
+
+void ManagedCluster::Resize(std::uint64_t size) {
+  const auto leader = cluster_.Leader();
+  if (!leader || cluster_.oracle().store().declared_sizes().empty()) return;
+  ListAllHosts();
+  cluster_.Propose(*leader, DeclareSizeCommand(size, /*initial=*/false));
+}
+
+void ManagedCluster::StartDuplicate(std::uint64_t choice) {
+  const auto leader = cluster_.Leader();
+  if (!leader || hosts_.size() > size_max_) return;
+  const std::shared_ptr<const kv::Members> members = cluster_.process(*leader).database().members();
+  const kv::MemberInfo& original = members->members[choice % members->members.size()];
+  if (members->declared_size == 0 || original.name.empty()) return;
+  ManagedHost& host = hosts_.emplace_back(*this, size_max_ + 1);
+  host.Rename(original.name);
+  ListAllHosts();
+  host.Start();
+  Note("duplicate name");
+}
+
+// Empty founders cannot know of an unlisted member that is down, so the list names all that may have data.
+void ManagedCluster::ListAllHosts() {
+  if (std::exchange(listed_, hosts_.size()) != hosts_.size()) RestartWaitingHosts();
+}
+
+void ManagedCluster::RestartWaitingHosts() {
+  for (ManagedHost& host : hosts_) {
+    if (!host.is_waiting()) continue;
+    host.Stop();
+    host.Start();
+  }
+}
+
+void ManagedCluster::Wipe(ManagedHost& host) {
+  if (host.has_files()) wiped_.insert(host.id());
+  host.Wipe();
+}
+
+// That of the most up-to-date log among the running members.
+raft::MemberConfig ManagedCluster::NewestConfig() {
+  raft::GroupStatus newest;
+  for (const ManagedHost& host : hosts_) {
+    if (!cluster_.member(host.id()).up()) continue;
+    raft::GroupStatus status = cluster_.process(host.id()).status();
+    if (std::pair(status.last_term, status.last) >= std::pair(newest.last_term, newest.last))
+      newest = std::move(status);
+  }
+  return newest.config;
+}
+
+bool ManagedCluster::CanSpare(const ManagedHost& host) {
+  const raft::MemberConfig config = NewestConfig();
+  return !config.voters.empty() && (cluster_.Leader() || cluster_.oracle().applied() == 0) &&
+         raft::QuorumAgrees(config, [&](raft::NodeId id) {
+           return id.value() != host.id() && HostOf(id.value()) != nullptr;
+         });
+}
+
+// ---- After the faults ----
+
+bool ManagedCluster::HasConverged() {
+  const auto leader = cluster_.Leader();
+  const std::vector<std::uint32_t>& sizes = cluster_.oracle().store().declared_sizes();
+  if (!leader || sizes.empty()) return false;
+  const raft::GroupStatus status = cluster_.process(*leader).status();
+  if (status.applied != status.last || status.config.All() != status.config.voters) return false;
+  const std::shared_ptr<const kv::Members> members = cluster_.process(*leader).database().members();
+  std::set<std::string> names;
+  for (const ManagedHost& host : hosts_) {
+    if (host.is_waiting()) continue;
+    const kv::MemberInfo* const member = members->Find(raft::NodeId{host.id()});
+    if (member == nullptr || !cluster_.member(host.id()).up()) return false;
+    names.insert(member->name);
+  }
+  return names.size() == sizes.back() && status.config.voters.size() == sizes.back();
+}
+
+bool ManagedCluster::HealAndConverge() {
+  has_faults_ = false;
+  cluster_.Heal();
+  for (ManagedHost& host : hosts_) host.Start();
+  cluster_.Run(2 * kSecond);  // A resize may be in flight.
+  if (cluster_.RunUntil([this] { return HasConverged(); }, kConvergenceTimeout)) {
+    Note(fmt::format("size {}", cluster_.Members().size()));
+    return true;
+  }
+  const raft::MemberConfig config = NewestConfig();
+  const auto is_intact = [&](raft::NodeId id) {
+    return HostOf(id.value()) != nullptr ||
+           (!wiped_.contains(id.value()) && cluster_.member(id.value()).starts() > 0);
+  };
+  CAIRN_ASSERT(!wiped_.empty() && !config.voters.empty() && !raft::QuorumAgrees(config, is_intact),
+               "the members do not converge after all faults ended:{}", Describe());
+  Note("quorum lost");
+  return false;
+}
+
+void ManagedCluster::LoseMajority() {
+  if (cluster_.Members().size() == 1) {
+    Resize(3);
+    CAIRN_ASSERT(HealAndConverge(), "the quorum was lost without a fault");
+  }
+  const std::vector<std::uint64_t> voters = cluster_.Members();
+  ManagedHost& survivor = *HostOf(voters[cluster_.rng().Below(voters.size())]);
+  listed_ = founders_;  // With the first list, empty hosts derive the survivor's cluster ID.
+  const bool is_listed = ListedUrls().contains(survivor.url());
+  const bool is_down = is_listed && cluster_.rng().Chance(1, 2);
+  Note(is_down ? "survivor down" : is_listed ? "survivor up" : "survivor unlisted");
+  if (is_down) survivor.Stop();
+  for (ManagedHost& host : hosts_) {
+    if (&host == &survivor) continue;
+    Wipe(host);
+    host.Start();
+  }
+  cluster_.Run(6 * kSecond);
+  survivor.Stop();
+  if (is_down) survivor.Start();
+  RestartWaitingHosts();
+  cluster_.Run(6 * kSecond);
+  CAIRN_ASSERT(std::ranges::count_if(hosts_, &ManagedHost::has_files) == 1 && !cluster_.Leader(),
+               "the members do not wait without a quorum:{}", Describe());
+}
+
+}  // namespace cairn::sim
