@@ -36,7 +36,7 @@ metadata:
   name: cairn
 spec:
   serviceName: cairn-peers
-  # Changing this does not change the membership: see docs/operating/runbook.md.
+  # Changing this does not change the membership: see docs/getting-started/containers.md#kubernetes.
   replicas: 3
   # The first member is not ready until a second one runs.
   podManagementPolicy: Parallel
