@@ -3,12 +3,17 @@
 import os
 import pathlib
 import platform
+import re
 import subprocess
 
 from package_test import ROOT, run
 
 # The directory of docker-compose and a Python with CycloneDX's library.
 TOOLS = pathlib.Path(os.environ.get("DEPLOY_TOOLS_BIN", "/nonexistent"))
+CHART = ROOT / "deploy/helm/cairn"
+# Those of Helm 4 and Helm 3 that are installed.
+HELMS = [helm for variable in ("HELM_BIN", "HELM3_BIN")
+         if (helm := pathlib.Path(os.environ.get(variable, "/nonexistent"), "helm")).exists()]
 
 
 def can_unshare():
@@ -25,3 +30,8 @@ def bootstrap(directory):
         platform.freedesktop_os_release()["VERSION_CODENAME"], directory, run(ROOT / ".ci/apt-mirror").strip(), timeout=1200)
     for archive in directory.glob("var/cache/apt/archives/*.deb"):
         archive.unlink()
+
+
+def expand(text, variables):
+    """Expands $(VARIABLE) and $$ as the kubelet does."""
+    return re.sub(r"\$\$|\$\((\w+)\)", lambda match: variables.get(match[1], match[0]) if match[1] else "$", text)

@@ -53,9 +53,10 @@ class ApiServer:
             self.node.kill()
 
     def open(self, path, body=None, method=None):
+        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         return self.opener.open(urllib.request.Request(
             f"https://{self.node.client}{path}", body and json.dumps(body).encode(),
-            {"Authorization": "Bearer secret", "Content-Type": "application/json"}, method=method), timeout=60)
+            {"Authorization": "Bearer secret", "Content-Type": content_type}, method=method), timeout=60)
 
     def status(self, path, body=None):
         try:

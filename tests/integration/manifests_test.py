@@ -6,14 +6,14 @@ names and ports, each on its own loopback address.
 
 import json
 import os
-import re
+import shutil
 import sys
 import unittest
 import urllib.error
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from deploy_tools import TOOLS, can_unshare
+from deploy_tools import TOOLS, can_unshare, expand
 from kubernetes_test import PROGRAMS, ApiServer
 from package_test import ROOT, run
 from pki import TlsCluster
@@ -32,15 +32,11 @@ ISOLATED = os.environ.get("CAIRN_UNSHARED_PID") == str(os.getpid())
 
 
 def pod_arguments(name, namespace):
-    """Expands $(VARIABLE) as the kubelet does."""
     fields, variables = {"metadata.name": name, "metadata.namespace": namespace}, {}
-
-    def expand(text):
-        return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)
-
     for each in CONTAINER["env"]:
-        variables[each["name"]] = expand(each["value"]) if "value" in each else fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
-    return [expand(argument) for argument in CONTAINER["args"]]
+        variables[each["name"]] = (expand(each["value"], variables) if "value" in each
+                                   else fields[each["valueFrom"]["fieldRef"]["fieldPath"]])
+    return [expand(argument, variables) for argument in CONTAINER["args"]]
 
 
 def probe(node, kind):
@@ -88,10 +84,10 @@ class MembersTest(unittest.TestCase):
         node.data.mkdir(exist_ok=True)
         node.run([word.replace("0.0.0.0", address).replace("/var/lib/cairn", str(node.data)) for word in command])
 
-    def start_pod(self, index, address):
+    def start_pod(self, index, address, *flags):
         name = f"{STATEFUL_SET['metadata']['name']}-{index}"
         self.start(self.cluster.nodes[index], f"{name}.{STATEFUL_SET['spec']['serviceName']}.store.svc", address,
-                   [self.cluster.binary, *pod_arguments(name, "store")])
+                   [self.cluster.binary, *pod_arguments(name, "store"), *flags])
 
     @unittest.skipUnless((TOOLS / "docker-compose").exists(), "DEPLOY_TOOLS_BIN has no docker-compose")
     def test_compose_services_form_a_cluster(self):
@@ -116,6 +112,26 @@ class MembersTest(unittest.TestCase):
         self.start_pod(0, "127.0.0.4")
         wait_for(lambda: probe(first, "readiness") == 200, "the moved pod to be ready", 60)
         self.assertEqual(run(os.environ["CAIRNCTL"], "--endpoints", first.client, "get", "k"), "k\nv\n")
+
+    def test_running_pods_opt_in_to_self_managed_membership(self):
+        nodes = self.cluster.nodes
+
+        def restart(index):
+            self.start_pod(index, f"127.0.0.{index + 1}", "--self-managed", "--initial-cluster-state=existing")
+            wait_for(lambda: probe(nodes[index], "readiness") == 200, f"pod {index} to be ready", 60)
+
+        for index in range(3):
+            self.start_pod(index, f"127.0.0.{index + 1}")
+        self.cluster.wait_ready()
+        run(os.environ["CAIRNCTL"], "put", "k", "v")
+        for index in (2, 1, 0):
+            nodes[index].kill()
+            restart(index)
+        run(os.environ["CAIRNCTL"], "cluster", "resize", "3", "--wait")
+        nodes[0].kill()
+        shutil.rmtree(nodes[0].data)
+        restart(0)
+        self.assertEqual(run(os.environ["CAIRNCTL"], "get", "k"), "k\nv\n")
 
 
 if __name__ == "__main__":

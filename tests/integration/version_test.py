@@ -38,6 +38,9 @@ class VersionTest(unittest.TestCase):
         for manifest in ("deploy/compose.yaml", "deploy/kubernetes.yaml"):
             self.assertEqual(find_all(r"image: (\S+)", manifest), [f"localhost/cairn:{VERSION}"], manifest)
 
+    def test_chart_versions(self):
+        self.assertEqual(find_all(r"^(?:version|appVersion): (\S+)", "deploy/helm/cairn/Chart.yaml"), [VERSION, VERSION])
+
     def test_the_changelog_begins_with_this_release(self):
         self.assertEqual(find_all(r"^## (.+)", "docs/changelog.md")[0], VERSION)
 

@@ -1,0 +1,115 @@
+"""The recovery procedures of docs/getting-started/kubernetes.md."""
+
+import json
+
+import chart_fixture
+from deploy_tools import HELMS
+
+REQUEST = "/var/lib/cairn/force-new-cluster"
+ARCHIVE = "--set=archive.url=file:///archive,archive.existingClaim=archive,archive.keySecret=archive"
+
+
+class RecoveryTest(chart_fixture.ChartTest):
+    def assert_value(self, value, count=3):
+        self.wait_for_members(count)
+        for ordinal in range(count):
+            self.assertEqual(self.ctl("get", "k", ordinal=ordinal), f"k\n{value}\n")
+
+    def header(self):
+        return json.loads(self.ctl("get", "k", "-w", "json"))["header"]
+
+    def uninstall(self):
+        self.helm("uninstall", "cairn")
+        self.wait_for_members(0)
+
+    def delete_claims(self):
+        self.kubectl("delete", "pvc", "-l", "app.kubernetes.io/instance=cairn")
+
+    def test_a_lost_quorum_is_forced_once(self):
+        self.install("--set=auth.rootPassword=secret", "--wait")
+        self.ctl("put", "k", "v", ordinal=1)
+        self.lose_volumes(0, 2)
+        self.assert_waiting(0, 2)
+        self.upgrade("--set=hooks.timeoutSeconds=200")
+        self.upgrade("--set=replicas=1", error="cannot resize from 3 to 1")
+
+        self.execute(1, "touch", REQUEST)
+        self.kubectl("delete", "pod", "cairn-1")
+        self.assert_value("v")
+        forced = self.header()["cluster_id"]
+        self.kubectl("delete", "pod", "cairn-1")
+        self.assert_value("v")
+        self.execute(1, "touch", "-d", "11 minutes ago", REQUEST)
+        self.kubectl("delete", "pod", "cairn-1")
+        self.assert_value("v")
+        self.assertEqual(self.header()["cluster_id"], forced)
+        self.assertEqual(sum(pod.log.read_text().count("forced a new cluster") for pod in self.pods()), 1)
+
+    def test_the_archive_is_restored_once(self):
+        self.kubectl("create", "secret", "generic", "archive", "--from-literal=key=" + "5a" * 32)
+        self.runner.api.write("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
+            "metadata": {"name": "archive"},
+            "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.install(ARCHIVE, "--wait")
+        self.wait_until_archived()
+        self.ctl("put", "k", "archived")
+        restore = ("--set=restore.enabled=true", f"--set-string=restore.to={self.header()['revision']}")
+        self.ctl("put", "k", "mistake")
+        self.wait_until_archived()
+        self.upgrade(*restore, error="an upgrade cannot restore")
+        self.lose_volumes(0, 1, 2)
+        self.assert_waiting(0, 1, 2)
+
+        self.uninstall()
+        self.install(ARCHIVE, *restore, error="hold an earlier cluster")
+        self.delete_claims()
+        self.install(ARCHIVE, "--set=restore.enabled=true,restore.to=$(PATH)", error="$(PATH)")
+        self.upgrade(*restore, "--wait")
+        self.assert_value("archived")
+
+        self.ctl("put", "k", "newer")
+        self.lose_volumes(0)
+        self.upgrade("--wait")
+        self.helm("rollback", "cairn", "2", "--wait")
+        self.assert_value("newer")
+        self.assertEqual(sum("restored revision" in pod.log.read_text() for pod in self.pods()), 1)
+
+    def wait_until_archived(self):
+        restore = ("cairnctl snapshot restore --archive=file:///archive --archive-key-file=/etc/cairn/archive/key "
+                   f"--to={self.header()['revision']} --data-dir=$(mktemp -d) || sleep 1")
+        self.wait(lambda: "restored revision" in self.execute(0, "sh", "-c", restore), "the archive")
+
+    def test_an_upgrade_repairs_a_failed_install(self):
+        self.runner.unschedulable = {"cairn-3", "cairn-4"}
+        self.install("--set=replicas=5,hooks.timeoutSeconds=5", error="the cluster did not start")
+        self.kubectl("delete", "statefulset", "cairn", "--cascade=foreground")
+        self.upgrade("--set=replicas=3,hooks.timeoutSeconds=140", "--wait")
+        self.wait_for_members(3)
+
+    def test_an_unrecorded_cluster_is_not_founded_again_beside_claims_with_data(self):
+        self.install("--no-hooks", "--wait")
+        self.kubectl("delete", "statefulset", "cairn", "--cascade=foreground")
+        self.kubectl("delete", "pvc", "data-cairn-0")
+        self.upgrade("--set=replicas=1", "--no-hooks")
+        self.assert_waiting(0)
+
+    def test_a_new_install_continues_from_the_claims_or_starts_empty_without_them(self):
+        self.program = HELMS[-1]
+        self.install("--wait")
+        self.ctl("put", "k", "v")
+        ca = self.root_files()[0].read_text()
+        self.uninstall()
+        self.install("--set=replicas=1", error="install with replicas=3")
+        self.install("--wait")
+        self.assert_value("v")
+        self.assertEqual(self.root_files()[0].read_text(), ca)
+        self.kubectl("delete", "secret", "cairn-peer-ca")
+        self.upgrade(error="cairn-peer-ca is missing")
+        self.uninstall()
+        self.delete_claims()
+        self.install("--set=replicas=1", "--wait")
+        self.assertEqual(self.ctl("get", "k"), "")
+
+
+if __name__ == "__main__":
+    chart_fixture.main()

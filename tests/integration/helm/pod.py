@@ -1,0 +1,158 @@
+"""Runs one pod's spec as a process: with its user, volumes, variables and probes, in a read-only root with the host's /usr."""
+
+import base64
+import contextlib
+import os
+import shlex
+import signal
+import subprocess
+import threading
+import time
+
+from cluster import http_get
+from deploy_tools import expand
+
+
+class Missing(Exception):
+    """The container cannot start yet."""
+
+
+def now():
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+
+
+class Probe:
+    def __init__(self, container, kind, address):
+        self.spec, self.due, self.failures = container.get(f"{kind}Probe"), 0, 0
+        self.passing, self.failed = not self.spec, False
+        if self.spec:
+            (port,) = (each["containerPort"] for each in container["ports"] if each["name"] == self.spec["httpGet"]["port"])
+            self.address = f"{address}:{port}"
+
+    def poll(self):
+        if not self.spec or time.monotonic() < self.due:
+            return
+        self.due = time.monotonic() + self.spec["periodSeconds"]
+        self.failures += 1
+        with contextlib.suppress(OSError):
+            if http_get(self.address, self.spec["httpGet"]["path"], self.spec["timeoutSeconds"])[0] == 200:
+                self.failures, self.passing = 0, True
+        if self.failures >= self.spec["failureThreshold"]:
+            self.passing, self.failed = False, True
+
+
+class Pod:
+    def __init__(self, runner, pod, claims):
+        self.runner, self.metadata, self.spec, self.claims = runner, pod["metadata"], pod["spec"], claims
+        self.name, self.namespace = self.metadata["name"], self.metadata["namespace"]
+        assert "initContainers" not in self.spec, "init containers are not supported"
+        (self.container,) = self.spec["containers"]
+        self.directory = runner.directory / self.metadata["uid"]
+        self.directory.mkdir()
+        self.log = self.directory / "log"
+        self.log.touch()
+        self.deleted = threading.Event()
+        self.address, self.variables, self.mounts, self.ready, self.restarts = None, {}, [], False, 0
+
+    def path(self, resource, name):
+        return f"/api/v1/namespaces/{self.namespace}/{resource}/{name}"
+
+    def data(self, resource, name, optional):
+        found = self.runner.request("GET", self.path(resource, name))
+        if not found and not optional:
+            raise Missing(name)
+        return {key: base64.b64decode(value).decode() if resource == "secrets" else value
+                for key, value in (found or {}).get("data", {}).items()}
+
+    def read_variables(self):
+        variables = {"PATH": "/image:/usr/sbin:/usr/bin", "KUBERNETES_SERVICE_HOST": "127.0.0.1"}
+        for each in self.container.get("envFrom", []):
+            variables |= self.data("secrets", each["secretRef"]["name"], optional=False)
+        for each in self.container.get("env", []):
+            if "valueFrom" not in each:
+                variables[each["name"]] = expand(each.get("value", ""), variables)
+            elif field := each["valueFrom"].get("fieldRef"):
+                variables[each["name"]] = self.metadata[field["fieldPath"].removeprefix("metadata.")]
+            else:
+                source = each["valueFrom"]["configMapKeyRef"]
+                data = self.data("configmaps", source["name"], source.get("optional"))
+                if source["key"] in data or not source.get("optional"):
+                    variables[each["name"]] = data[source["key"]]
+        return variables
+
+    def make_volume(self, name):
+        (volume,) = (each for each in self.spec["volumes"] if each["name"] == name)
+        directory = self.claims.get(name, self.directory / f"volume-{name}")
+        directory.mkdir(exist_ok=True)
+        os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
+        directory.chmod(0o2775)
+        if secret := volume.get("secret"):
+            for key, text in self.data("secrets", secret["secretName"], secret.get("optional")).items():
+                (directory / key).write_text(text)
+        return directory
+
+    def prepare(self):
+        if not self.container["image"].startswith("localhost/cairn:"):
+            raise Missing(self.container["image"])
+        self.variables = self.read_variables()
+        self.mounts = [(path, path, "ro") for path in ("/usr", "/bin", "/lib", "/lib64", "/dev", "/etc/alternatives")
+                       if os.path.exists(path)]
+        self.mounts += [(self.runner.image, "/image", "ro"), ("/proc", "/proc", "rw")]
+        self.mounts += [(self.make_volume(each["name"]), each["mountPath"], "ro" if each.get("readOnly") else "rw")
+                        for each in self.container["volumeMounts"]]
+
+    def spawn(self, command, **streams):
+        root, user = self.directory / "root", self.spec["securityContext"]
+        steps = [["mkdir", "-p", *(f"{root}{target}" for _, target, _ in self.mounts)], ["cp", "/etc/resolv.conf", root / "etc"],
+                 ["mount", "-o", "bind,ro", root, root],
+                 *(["mount", "-o", f"rbind,{mode}", source, f"{root}{target}"] for source, target, mode in self.mounts),
+                 ["exec", "chroot", f"--userspec={user['runAsUser']}:{user['runAsGroup']}", f"--groups={user['fsGroup']}", root,
+                  *command]]
+        return subprocess.Popen(
+            ["nsenter", f"--net=/run/netns/{self.address}", "unshare", "--pid", "--fork", "--mount-proc", "sh", "-ec",
+             "\n".join(shlex.join(map(str, step)) for step in steps)],
+            env=self.variables, stdin=subprocess.DEVNULL, start_new_session=True, text=True, **streams)
+
+    def report(self, phase, ready=False):
+        self.ready = ready
+        status = {"phase": phase, "podIP": self.address, "podIPs": [{"ip": self.address}],
+                  "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now()}]}
+        self.runner.request("PATCH", self.path("pods", self.name) + "/status",
+                            {"metadata": {"uid": self.metadata["uid"]}, "status": status})
+
+    def run_container(self):
+        command = [expand(word, self.variables) for word in self.container["command"] + self.container["args"]]
+        with open(self.log, "a") as log:
+            process = self.spawn(command, stdout=log, stderr=log)
+        self.report("Running")
+        startup, liveness, readiness = (Probe(self.container, kind, self.address)
+                                        for kind in ("startup", "liveness", "readiness"))
+        while process.poll() is None and not (self.deleted.wait(0.2) or startup.failed or liveness.failed):
+            for probe in (liveness, readiness) if startup.passing else (startup,):
+                probe.poll()
+            if readiness.passing != self.ready:
+                self.report("Running", readiness.passing)
+        self.report("Running")
+        if process.poll() is None:
+            os.killpg(process.pid, signal.SIGTERM)
+            try:
+                process.wait(self.spec["terminationGracePeriodSeconds"])
+            except subprocess.TimeoutExpired:
+                os.killpg(process.pid, signal.SIGKILL)
+        return process.wait()
+
+    def run(self):
+        code = None
+        with self.runner.network.attach() as self.address:
+            while not self.deleted.is_set():
+                with contextlib.suppress(Missing):
+                    self.prepare()
+                    code = self.run_container()
+                    if self.spec["restartPolicy"] == "Never" or self.deleted.is_set():
+                        break
+                    self.restarts += 1
+                self.deleted.wait(1)
+        self.report("Succeeded" if code == 0 else "Failed")
+        self.deleted.wait()
+        self.runner.request("DELETE", self.path("pods", self.name),
+                            {"gracePeriodSeconds": 0, "preconditions": {"uid": self.metadata["uid"]}})
