@@ -17,6 +17,7 @@ x-member: &member
     ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
     ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
     ETCD_INITIAL_CLUSTER_TOKEN: cairn-compose
+    ETCD_QUOTA_BACKEND_BYTES: ${ETCD_QUOTA_BACKEND_BYTES:-0}
   healthcheck:
     test: [CMD, cairnctl, endpoint, health]
     interval: 5s
