@@ -33,6 +33,7 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.upgrade("--set=hooks.timeoutSeconds=200")
         self.upgrade("--set=replicas=1", error="cannot resize from 3 to 1")
 
+        self.assertIn("cairn-1 has the most complete log", self.execute(1, "cairnctl", "doctor", code=7))
         self.execute(1, "touch", REQUEST)
         self.kubectl("delete", "pod", "cairn-1")
         self.assert_value("v")
@@ -85,6 +86,15 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.kubectl("delete", "statefulset", "cairn", "--cascade=foreground")
         self.upgrade("--set=replicas=3,hooks.timeoutSeconds=140", "--wait")
         self.wait_for_members(3)
+
+    def test_an_upgrade_finishes_an_install_whose_pods_started_late(self):
+        self.runner.unschedulable = {"cairn-2"}
+        self.install("--set=auth.rootPassword=secret,hooks.timeoutSeconds=5", error="the cluster did not start")
+        self.runner.unschedulable = set()
+        self.wait_for_members(3)
+        self.upgrade("--set=hooks.timeoutSeconds=140")
+        self.assertIn("Status: true", self.ctl("auth", "status"))
+        self.assertEqual(self.get("configmap", "cairn-founded")["data"]["state"], "existing")
 
     def test_an_unrecorded_cluster_is_not_founded_again_beside_claims_with_data(self):
         self.install("--no-hooks", "--wait")
