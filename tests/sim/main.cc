@@ -78,6 +78,7 @@ void StartWatchdog(const Scenario& scenario) {
   if (output == Output::kHidden && std::freopen("/dev/null", "w", stderr) == nullptr) ::_exit(2);
   StartWatchdog(scenario);
   const ScenarioResult played = RunScenario(scenario);
+  if (!played.has_quorum) fmt::print(stderr, "seed {} ends early: wipes took the quorum\n", scenario.seed);
   std::string text =
       fmt::format("{} {} {} {}\n", played.hash, played.duration, played.requests, played.faults);
   for (const Probe::Count& probe : Probe::All()) text += fmt::format("{} {}\n", probe.name, probe.hits);

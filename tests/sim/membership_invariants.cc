@@ -46,6 +46,9 @@ void MembershipInvariants::OnOutput(raft::NodeId id, const raft::Core& core, con
     const raft::MemberConfig& before = raft::Inspect(core).configs.At(Previous(entry.id.index));
     const raft::MemberConfig& after = raft::Inspect(core).configs.At(entry.id.index);
     if (before.joint()) continue;
+    CAIRN_ASSERT(before == running_[id].config_at_plan,
+                 "member {} appends change {}, which it planned without the previous one", id,
+                 entry.id.index);
     CheckSize(id, before.voters.size(), after.voters.size());
     CheckChange(id, before, after);
   }

@@ -103,7 +103,6 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   if (scenario.seed % 3 == 0) cluster.UseAuth();
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
-  bool has_quorum = true;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     // A calm that took longer has eaten the beginning of the storm.
     for (; next < faults.size() && faults[next].begin < begin + kFaultPeriod; ++next) {
@@ -116,11 +115,11 @@ ScenarioResult RunScenario(const Scenario& scenario) {
     if (managed) managed->BeginFaults();
     if (cluster.clock().now() < begin + kFaultPeriod)
       cluster.Run(begin + kFaultPeriod - cluster.clock().now());
-    has_quorum = !managed || managed->HealAndConverge();
-    if (!has_quorum) break;
+    played.has_quorum = !managed || managed->HealAndConverge();
+    if (!played.has_quorum) break;
     HealAndVerify(cluster, schedule, begin / kRound);
   }
-  if (managed && has_quorum) managed->LoseMajority();
+  if (managed && played.has_quorum) managed->LoseMajority();
   if (managed) played.reached = managed->reached();
   Cluster second({.members = scenario.members, .seed = scenario.seed, .member = OptionsOf(scenario.seed)});
   second.trace().WriteTo(file.get());

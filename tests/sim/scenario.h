@@ -25,6 +25,7 @@ struct ScenarioResult {
   SimClock::Micros duration = 0;
   std::uint64_t requests = 0;  // Requests that got a response.
   std::uint64_t faults = 0;
+  bool has_quorum = true;  // False if wipes took the quorum of a self-managed run, which ended it.
   std::set<std::string> reached = {};  // The situations that a self-managed run has covered.
 };
 

@@ -79,6 +79,16 @@ void ManagedCluster::MaybeCrashAt(std::string_view step, ManagedHost* subject) {
   });
 }
 
+void ManagedCluster::MaybeDelayChange(std::uint64_t leader) {
+  Rng& rng = cluster_.rng();
+  if (!has_faults_ || !rng.Chance(1, 12)) return;
+  const SimClock::Micros stall = rng.Between(1500 * kMillisecond, 3 * kSecond);
+  for (const ManagedHost& host : hosts_) {
+    if (host.id() != leader) cluster_.member(host.id()).StallDisk(stall);
+  }
+  cluster_.member(leader).StallApplier(stall + rng.Below(50 * kMillisecond));
+}
+
 SimClock::Event ManagedCluster::Inject(const Fault& fault) {
   ManagedHost& host = hosts_[fault.a % hosts_.size()];
   switch (fault.kind) {
@@ -193,7 +203,6 @@ bool ManagedCluster::HealAndConverge() {
   };
   CAIRN_ASSERT(!wiped_.empty() && !config.voters.empty() && !raft::QuorumAgrees(config, is_intact),
                "the members do not converge after all faults ended:{}", Describe());
-  Note("quorum lost");
   return false;
 }
 

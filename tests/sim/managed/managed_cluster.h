@@ -42,6 +42,8 @@ class ManagedCluster {
   [[nodiscard]] bool LosesResponse(std::uint64_t one_in);
   // May crash the leader or `subject` within kCrashWindow. Does nothing if that is null.
   void MaybeCrashAt(std::string_view step, ManagedHost* subject);
+  // May stall the followers' disks until the change has timed out, and the leader's applier for longer.
+  void MaybeDelayChange(std::uint64_t leader);
   void Note(std::string situation) { reached_.insert(std::move(situation)); }
 
  private:

@@ -12,13 +12,15 @@ namespace {
 
 TEST(SelfManaged, KeepsInvariantsUnderFaults) {
   constexpr std::uint64_t kSeeds = 30;
-  std::multiset<std::string> reached;
+  std::set<std::string> reached;
+  std::uint64_t ended_early = 0;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const std::uint64_t founders = 1 + seed % 5;
     fmt::print(stderr, "cairn-sim --self-managed --seed {} --minutes 2 --members {}\n", seed, founders);
-    reached.merge(
-        RunScenario({.seed = seed, .members = founders, .duration = 120 * kSecond, .self_managed = true})
-            .reached);
+    ScenarioResult result =
+        RunScenario({.seed = seed, .members = founders, .duration = 120 * kSecond, .self_managed = true});
+    reached.merge(result.reached);
+    if (!result.has_quorum) ++ended_early;
   }
   for (const std::string step :
        {"addition", "admission", "learner", "promotion", "joint change", "transfer", "removal"}) {
@@ -29,7 +31,7 @@ TEST(SelfManaged, KeepsInvariantsUnderFaults) {
        {"founding: member crashes", "repeated enrollment", "a removed member returns", "duplicate name",
         "size 1", "size 5", "survivor up", "survivor down", "survivor unlisted"})
     EXPECT_TRUE(reached.contains(situation)) << situation;
-  EXPECT_LE(reached.count("quorum lost"), kSeeds / 10);  // Such a run does not test convergence.
+  EXPECT_LE(ended_early, kSeeds / 10);  // Such a run does not test convergence.
 }
 
 TEST(SelfManaged, IsDeterministic) {

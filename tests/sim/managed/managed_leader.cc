@@ -10,6 +10,7 @@
 namespace cairn::sim {
 namespace {
 
+constexpr SimClock::Micros kPlanTimeout = 7 * kSecond;
 constexpr SimClock::Micros kSurplusTransferInterval = 2400 * kMillisecond;
 
 std::string_view StepNameOf(const raft::MembershipChange& change) {
@@ -56,13 +57,14 @@ void ManagedLeader::Enroll(kv::Applicant applicant, Enrolled done) {
   const auto id = std::make_shared<raft::NodeId>();
   auto plan = [this, id, applicant = std::move(applicant)](
                   const kv::ClusterView& view) mutable -> absl::StatusOr<raft::MembershipChange> {
-    applicant.member.id = raft::NodeId{cluster_.size() + 1};
+    // A retry reuses the ID, which no log has.
+    if (applicant.member.id == raft::NodeId{}) applicant.member.id = raft::NodeId{cluster_.size() + 1};
     CAIRN_ASSIGN_OR_RETURN(const auto enrollment, controller_.PlanEnrollment(view, applicant));
     *id = enrollment.id;
-    if (*id == applicant.member.id) {
+    if (id->value() > cluster_.size()) {
       cluster_.Retire(cluster_.AddMachine());  // Until a host stores the ID.
       managed_.MaybeCrashAt("addition", &managed_.HostAt(applicant.member.peer_urls.front()));
-    } else {
+    } else if (enrollment.change.steps.empty()) {
       managed_.Note("repeated enrollment");
     }
     return enrollment.change;
@@ -74,6 +76,12 @@ void ManagedLeader::Enroll(kv::Applicant applicant, Enrolled done) {
 void ManagedLeader::Execute(Execution execution) {
   if (in_flight_ || !cluster_.process(id_).replica().core().is_leader()) return execution.done(false);
   in_flight_ = std::move(execution);
+  deadline_ = cluster_.clock().now() + kPlanTimeout;
+  AwaitBarrier();
+}
+
+void ManagedLeader::AwaitBarrier() {
+  if (cluster_.clock().now() >= deadline_) return Finish(false);
   cluster_.oracle().membership().PlanBegins(raft::NodeId{id_}, cluster_.oracle().applied());
   cluster_.process(id_).ReadBarrier([this, alive = weak_from_this()](const absl::Status& status) {
     if (alive.expired()) return;
@@ -89,7 +97,9 @@ void ManagedLeader::PlanAndPropose() {
   SimProcess& process = cluster_.process(id_);
   const std::shared_ptr<const kv::Members> members = process.database().members();
   const raft::GroupStatus status = process.status();
-  if (members->config.joint() || !status.is_leader() || cluster_.member(id_).paused()) return Finish(false);
+  if (members->config.joint()) return AwaitBarrier();
+  if (!status.is_leader() || cluster_.member(id_).paused()) return Finish(false);
+  if (status.config != members->config) return AwaitBarrier();  // An earlier change has timed out.
   Observe({.members = *members, .raft = status});
   absl::StatusOr<raft::MembershipChange> change = in_flight_->plan({.members = *members, .raft = status});
   if (!change.ok() || change->steps.empty()) return Finish(change.ok());
@@ -97,9 +107,16 @@ void ManagedLeader::PlanAndPropose() {
     cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kPlan, id_,
                          static_cast<std::uint64_t>(step.kind), step.id.value());
   }
-  managed_.MaybeCrashAt(StepNameOf(*change), managed_.HostOf(change->steps.front().id.value()));
+  cluster_.oracle().membership().PlanMade(raft::NodeId{id_}, members->config);
+  if (!std::exchange(in_flight_->proposed, true)) {
+    managed_.MaybeCrashAt(StepNameOf(*change), managed_.HostOf(change->steps.front().id.value()));
+    managed_.MaybeDelayChange(id_);
+  }
   process.ChangeMembership(*std::move(change), [this, alive = weak_from_this()](const auto& result) {
-    if (!alive.expired()) Finish(result.ok());
+    if (alive.expired()) return;
+    if (absl::IsFailedPrecondition(result.status()) && !raft::RaftErrorOf(result.status()))
+      return AwaitBarrier();
+    Finish(result.ok());
   });
 }
 

@@ -26,13 +26,15 @@ class ManagedLeader : public std::enable_shared_from_this<ManagedLeader> {
   void NoteRunning(raft::NodeId id) { controller_.NoteRunning(id); }
 
  private:
-  // As MemberChanges::ExecutePlan(), without its retries.
+  // As MemberChanges::ExecutePlan().
   struct Execution {
     std::function<absl::StatusOr<raft::MembershipChange>(const kv::ClusterView&)> plan;
     std::function<void(bool ok)> done;
+    bool proposed = false;
   };
 
   void Execute(Execution execution);
+  void AwaitBarrier();
   void PlanAndPropose();
   void Finish(bool ok);
   void Observe(const kv::ClusterView& view);
@@ -44,6 +46,7 @@ class ManagedLeader : public std::enable_shared_from_this<ManagedLeader> {
   const std::weak_ptr<SimProcess> process_;
   kv::MembershipController controller_;
   std::optional<Execution> in_flight_;
+  SimClock::Micros deadline_ = 0;  // Of `in_flight_`.
   SimClock::Micros next_transfer_ = 0;
 };
 
