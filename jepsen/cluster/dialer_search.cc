@@ -54,7 +54,9 @@ std::optional<std::uint32_t> QueryInode(std::uint16_t port, std::uint16_t to_por
 std::string SocketBetween(std::uint16_t port, std::uint16_t to_port) {
   // On a busy machine, reading the tables below can take longer than the dialer waits.
   if (const std::optional<std::uint32_t> inode = QueryInode(port, to_port))
-    return fmt::format("socket:[{}]", *inode);
+    return *inode == 0 ? "" : fmt::format("socket:[{}]", *inode);  // 0: the dialer has closed it.
+  // If the kernel finds the listener, the dialer is gone. Searching for it would make more dialers give up.
+  if (QueryInode(to_port, 0)) return "";
   const std::string from = LoopbackAddress(port);
   const std::string to = LoopbackAddress(to_port);
   // gRPC dials IPv4 addresses from IPv6 sockets; a mapped address ends with the IPv4 address.

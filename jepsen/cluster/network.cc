@@ -20,6 +20,9 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
+// Finding a dialer takes time, and a burst of them must not stop the open connections.
+constexpr int kMaxAcceptsPerRound = 2;
+
 sockaddr_in Loopback(std::uint16_t port) {
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -151,7 +154,7 @@ void Network::ApplyUpdates() {
 
 void Network::Accept(std::size_t node, const Proxy& proxy) {
   if (!proxy.listener.valid()) return;
-  while (true) {
+  for (int accepted = 0; accepted < kMaxAcceptsPerRound; ++accepted) {
     sockaddr_in address{};
     socklen_t size = sizeof(address);
     const int dialer = accept4(proxy.listener.get(), reinterpret_cast<sockaddr*>(&address), &size,
