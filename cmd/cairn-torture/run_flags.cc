@@ -70,6 +70,10 @@ int RunAndPrint(const jepsen::RunOptions& options) {
     fmt::print(stderr, "Error: --archive needs --target cairn and {}\n", options.cairnctl);
     return kUndecided;
   }
+  if (options.self_managed && options.target != "cairn") {
+    fmt::print(stderr, "Error: --self-managed needs --target cairn\n");
+    return kUndecided;
+  }
   jepsen::InterruptOnSignals();
   fmt::print(stderr, "{}\n", options.command);
   const absl::StatusOr<jepsen::RunResult> result = jepsen::Run(options);

@@ -8,11 +8,13 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <random>
 #include <system_error>
 #include <utility>
 
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -33,6 +35,13 @@ kv::client::CallOptions ShortCallOptions(milliseconds timeout) {
 
 }  // namespace
 
+absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const std::string& name) {
+  std::random_device random;
+  CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory));
+  CAIRN_RETURN_IF_ERROR(files::Replace(directory, name, fmt::format("{:08x}{:08x}", random(), random())));
+  return fmt::format("--join-secret-file={}/{}", directory, name);
+}
+
 absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& options) {
   std::unique_ptr<Cluster> cluster(new Cluster());
   cluster->options_ = options;
@@ -45,6 +54,11 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(4 * options.nodes));
   if (options.archive)
     CAIRN_RETURN_IF_ERROR(cluster->archive_.emplace(options.directory + "/archive").Create());
+  std::vector<std::string> common_flags = options.flags;
+  if (options.self_managed) {
+    common_flags.emplace_back("--self-managed");
+    CAIRN_ASSIGN_OR_RETURN(common_flags.emplace_back(), WriteJoinSecret(options.directory, "join-secret"));
+  }
   std::string& members = cluster->initial_cluster_;
   std::vector<kv::client::Endpoint> hidden_endpoints;
   for (std::size_t i = 0; i < options.nodes; ++i) {
@@ -70,7 +84,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     }
     std::vector<std::string> flags = mutual_tls.server_flags;
     if (options.archive) std::ranges::copy(cluster->archive().flags(), std::back_inserter(flags));
-    flags.insert(flags.end(), options.flags.begin(), options.flags.end());
+    flags.insert(flags.end(), common_flags.begin(), common_flags.end());
     CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint,
                            kv::client::ParseEndpoint(config.url(config.client_port), mutual_tls.client));
     cluster->endpoints_.push_back(std::move(endpoint));

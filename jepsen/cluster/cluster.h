@@ -39,7 +39,11 @@ struct ClusterOptions {
   std::string name_prefix = "n";  // Followed by the number, in the name of a member.
   bool archive = false;           // The members write one to `directory`/archive.
   std::string cairnctl = {};      // Its path, for cairnctl.h.
+  bool self_managed = false;      // The members get --self-managed and a join secret.
 };
+
+// Writes a new secret to the file `name` in `directory`, and returns the server flag for it.
+absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const std::string& name);
 
 // A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
 // members; any thread may use the client and the network.

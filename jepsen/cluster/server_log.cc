@@ -27,6 +27,8 @@ std::string LeaderIn(std::string_view line) {
   return winner.empty() ? WordAfter(line, " following leader=") : winner;
 }
 
+std::string MigrationStepIn(std::string_view line) { return WordAfter(line, " step="); }
+
 bool ReportsDamage(std::string_view line) {
   for (const char* words :
        {" is corrupt", " is damaged", "to repair itself", "lacks entries that it had acknowledged"}) {

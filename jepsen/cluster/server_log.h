@@ -25,6 +25,7 @@ class ServerLog {
 std::string WordAfter(std::string_view line, std::string_view label);
 // The leader that a line of cairnd's log announces; empty if there is none.
 std::string LeaderIn(std::string_view line);
+std::string MigrationStepIn(std::string_view line);
 
 // Classifiers for a line of cairnd's log.
 bool ReportsDamage(std::string_view line);

@@ -154,7 +154,7 @@ absl::Status SyncGate::Attach(const Handover& handover) {
 
 void SyncGate::Loop(int listener) {
   struct Waiting {
-    std::uint64_t id;
+    seccomp_notif call;
     Clock::time_point since;
   };
   std::vector<Waiting> waiting;
@@ -166,7 +166,7 @@ void SyncGate::Loop(int listener) {
     ppoll(&events, 1, waiting.empty() ? nullptr : &timeout, nullptr);
     if ((events.revents & POLLIN) != 0) {
       seccomp_notif call{};
-      if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) waiting.push_back({call.id, Clock::now()});
+      if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) waiting.push_back({call, Clock::now()});
       if (const char* part = trigger_; part != nullptr && SyncsPathWith(call, part)) {
         trigger_.compare_exchange_strong(part, kHolding);
       }
@@ -174,10 +174,12 @@ void SyncGate::Loop(int listener) {
       break;  // The process has exited.
     }
     const int delay = delay_ms_;
-    if (delay == kClosed || holds()) continue;
+    const char* const closed_for = closed_for_;
+    if (holds()) continue;
     std::erase_if(waiting, [&](const Waiting& one) {
+      if (delay == kClosed && (closed_for == nullptr || SyncsPathWith(one.call, closed_for))) return false;
       if (delay > 0 && Clock::now() < one.since + milliseconds(delay)) return false;
-      Respond(listener, one.id, delay == kFailing ? EIO : 0);
+      Respond(listener, one.call.id, delay == kFailing ? EIO : 0);
       return true;
     });
   }

@@ -22,7 +22,11 @@ class SyncGate {
   void Open() { delay_ms_ = 0; }
   bool is_open() const { return delay_ms_ == 0; }
   void Delay(std::chrono::milliseconds time) { delay_ms_ = static_cast<int>(time.count()); }
-  void Close() { delay_ms_ = kClosed; }  // Blocks syncs until the gate opens.
+  // Blocks syncs until the gate opens: all, or those of paths that contain `part`, which outlives the gate.
+  void Close(const char* part = nullptr) {
+    closed_for_ = part;
+    delay_ms_ = kClosed;
+  }
   void Fail() { delay_ms_ = kFailing; }  // Syncs return EIO.
 
   // From the next sync of a path that contains `part` on, all syncs block until Release(), whatever the
@@ -49,6 +53,7 @@ class SyncGate {
   void Loop(int listener);
 
   std::atomic<int> delay_ms_ = 0;
+  std::atomic<const char*> closed_for_ = nullptr;
   std::atomic<const char*> trigger_ = nullptr;  // Null, a path fragment, or kHolding.
   std::thread thread_;                          // Exits with the process.
 };

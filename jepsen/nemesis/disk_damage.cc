@@ -76,7 +76,7 @@ class DiskDamage final : public Nemesis {
     const auto poll = [&]() -> absl::Status {
       for (const std::string& line : log_->NewLines()) {
         reported_ = reported_ || ReportsDamage(line);
-        replace_ = replace_ || AsksForReplacement(line);
+        replace_ = replace_ || (AsksForReplacement(line) && !cluster.options().self_managed);
       }
       if (replace_) return absl::OkStatus();
       // Restart once: an overlapping disk fault may have made it exit.

@@ -56,4 +56,19 @@ std::unique_ptr<Nemesis> MakeOldMajority();
 std::unique_ptr<Nemesis> MakeArchiveOutage();
 std::unique_ptr<Nemesis> MakeArchiveFlapping();
 
+std::unique_ptr<Nemesis> MakeManagedWipe();
+std::unique_ptr<Nemesis> MakeManagedIdentity();
+std::unique_ptr<Nemesis> MakeManagedOldCopy();
+std::unique_ptr<Nemesis> MakeManagedResize();
+std::unique_ptr<Nemesis> MakeManagedShrink();
+std::unique_ptr<Nemesis> MakeManagedReturn();
+std::unique_ptr<Nemesis> MakeManagedQuorum();
+std::unique_ptr<Nemesis> MakeManagedDuplicate();
+std::unique_ptr<Nemesis> MakeManagedSecret();
+
+std::unique_ptr<Nemesis> MakeStarvedMember();
+std::unique_ptr<Nemesis> MakeStarvedCluster();
+std::unique_ptr<Nemesis> MakeHungDisk();
+std::unique_ptr<Nemesis> MakeHungStore();
+
 }  // namespace cairn::jepsen

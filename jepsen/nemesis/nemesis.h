@@ -65,6 +65,8 @@ enum class Prerequisite : std::uint8_t {
   kArchive,
   kNoArchive,  // The check of the archive follows one cluster.
   kCairnctl,
+  kSelfManaged,
+  kMemberCommands,  // The harness adds and removes members, which a self-managed cluster does itself.
 };
 
 // An entry of the table in registry.cc.
@@ -74,6 +76,8 @@ struct NemesisKind {
   Layer layer;
   std::vector<Prerequisite> needs;
   std::unique_ptr<Nemesis> (*make)();
+  // If false, `all` includes it only with --self-managed, so that other runs keep the schedule of their seed.
+  bool in_all = true;
 };
 const std::vector<NemesisKind>& NemesisKinds();
 

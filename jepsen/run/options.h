@@ -44,6 +44,7 @@ struct RunOptions {
   std::vector<std::string> endpoints;  // An external cluster to use instead of starting one.
   bool namespaces = false;             // A network namespace per member, instead of proxies.
   bool secure = false;                 // Mutual TLS on client and peer ports, and auth enabled.
+  bool self_managed = false;           // The members replace each other and resize without commands.
   // For `endpoints`.
   kv::client::TlsOptions tls;
   std::string user;

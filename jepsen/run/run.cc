@@ -17,6 +17,7 @@
 #include "jepsen/checker/check_file.h"
 #include "jepsen/checker/known_bugs.h"
 #include "jepsen/cluster/command.h"
+#include "jepsen/nemesis/managed/membership_observer.h"
 #include "jepsen/report/write_report.h"
 #include "jepsen/run/archive_check.h"
 #include "jepsen/run/diverged_etcd.h"
@@ -149,7 +150,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       .bare = options_.kills || (options_.failover && options_.failover->fault != LeaderFault::kIsolate),
       .secure = options_.secure,
       .archive = options_.archive,
-      .cairnctl = options_.cairnctl};
+      .cairnctl = options_.cairnctl,
+      .self_managed = options_.self_managed};
   if (options_.target == "cairn" && !cluster.bare) {
     CAIRN_ASSIGN_OR_RETURN(const ServerSizes sizes, ChooseSizes());
     cluster.flags = sizes.flags;
@@ -224,6 +226,7 @@ absl::Status Torture::StartCluster() {
     CAIRN_RETURN_IF_ERROR(Annotate(cluster_->client().cluster().MemberList().status(), "cannot log in"));
   }
   CAIRN_RETURN_IF_ERROR(Annotate(cluster_->WaitAllServing(kStartUp), "the cluster does not start"));
+  if (options_.self_managed) CAIRN_RETURN_IF_ERROR(MembershipObserver(*cluster_).Start());
   if (options_.secure) CAIRN_RETURN_IF_ERROR(Annotate(EnableAuth(), "cannot enable auth"));
   for (const std::string& note : nemeses_.notes) fmt::print(stderr, "{}\n", note);
   if (options_.archive) CAIRN_RETURN_IF_ERROR(archive_.emplace(*cluster_, options_).Start());
@@ -331,6 +334,9 @@ void Torture::Execute() {
   progress.SetStatus("all faults are over; waiting for every node");
   const absl::Status healed = Heal(checks_.run_verdict() == RunVerdict::kFail ? kHealAfterFailure : kHeal);
   checks_.Add("heals", healed);
+  // A fault that failed may have left another size declared.
+  if (options_.self_managed && checks_.run_verdict() != RunVerdict::kFail)
+    checks_.Add("membership converges", MembershipObserver(*cluster_).Start());
   progress.SetStatus("stopping the clients");
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
   progress.SetStatus("final reads");

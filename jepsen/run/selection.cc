@@ -39,6 +39,12 @@ std::string UnavailableReason(const NemesisKind& kind, const RunOptions& options
       case Prerequisite::kCairnctl:
         if (access(options.cairnctl.c_str(), X_OK) != 0) return "it needs " + options.cairnctl;
         break;
+      case Prerequisite::kSelfManaged:
+        if (!options.self_managed) return "it needs --self-managed";
+        break;
+      case Prerequisite::kMemberCommands:
+        if (options.self_managed) return "it changes the membership by commands";
+        break;
       case Prerequisite::kProxies:
         if (!capabilities.has_proxies) return "links between namespaces are either up or down";
         break;
@@ -59,7 +65,7 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
     if (word == "none") continue;
     bool known = false;
     for (const NemesisKind& kind : NemesisKinds()) {
-      if (word != "all" && !MatchesName(word, kind)) continue;
+      if (word == "all" ? !kind.in_all && !options.self_managed : !MatchesName(word, kind)) continue;
       known = true;
       const std::string reason = UnavailableReason(kind, options, capabilities);
       if (reason.empty()) {

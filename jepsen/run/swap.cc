@@ -7,11 +7,11 @@
 
 #include "jepsen/checker/known_bugs.h"
 #include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/step_log.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/kills.h"
 #include "jepsen/run/migration.h"
 #include "jepsen/run/step_fault.h"
-#include "jepsen/run/step_log.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -7,13 +7,13 @@
 #include <optional>
 #include <utility>
 
+#include "jepsen/cluster/step_log.h"
 #include "jepsen/run/cutover_request.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/followed_etcd.h"
 #include "jepsen/run/kills.h"
 #include "jepsen/run/migration.h"
 #include "jepsen/run/step_fault.h"
-#include "jepsen/run/step_log.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -32,12 +32,7 @@ absl::Status LostMajority::End(Cluster& cluster) {
 
 absl::Status LostMajority::ForceNewCluster(Cluster& cluster) const {
   const std::size_t survivor = casualties_.survivors.front();
-  std::vector<std::string>& flags = cluster.node(survivor).program().flags;
-  flags.emplace_back("--force-new-cluster");
-  const absl::Status started = cluster.Start(survivor);
-  flags.pop_back();
-  CAIRN_RETURN_IF_ERROR(started);
-  CAIRN_RETURN_IF_ERROR(cluster.WaitServing(survivor, kDisasterTimeout));
+  CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor));
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (node != survivor) CAIRN_RETURN_IF_ERROR(cluster.AddMember(node));
   }

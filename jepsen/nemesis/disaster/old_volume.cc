@@ -53,10 +53,7 @@ class OldVolume final : public Nemesis {
     for (std::size_t other = 0; other < cluster.size(); ++other) {
       if (other != node_) CAIRN_RETURN_IF_ERROR(cluster.Start(other));
     }
-    for (std::size_t other = 0; other < cluster.size(); ++other) {
-      if (other != node_) CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, other));
-    }
-    return absl::OkStatus();
+    return AwaitWritesWithout(cluster, node_);
   }
 
   std::size_t node_ = 0;

@@ -72,6 +72,15 @@ absl::StatusOr<std::vector<SnapshotFile>> SnapshotSurvivors(Cluster& cluster, co
   return snapshots;
 }
 
+absl::Status StartAsNewCluster(Cluster& cluster, std::size_t survivor) {
+  std::vector<std::string>& flags = cluster.node(survivor).program().flags;
+  flags.emplace_back("--force-new-cluster");
+  const absl::Status started = cluster.Start(survivor);
+  flags.pop_back();
+  CAIRN_RETURN_IF_ERROR(started);
+  return cluster.WaitServing(survivor, kDisasterTimeout);
+}
+
 absl::Status AwaitWrite(Cluster& cluster, std::size_t node) {
   kv::client::pb::DeleteRangeRequest request;
   request.set_key("absent");  // So it creates no revision.
@@ -81,6 +90,13 @@ absl::Status AwaitWrite(Cluster& cluster, std::size_t node) {
         .Call(kv::client::CallKind::kWrite, {}, node, request, &kv::client::pb::KV::Stub::DeleteRange)
         .status();
   });
+}
+
+absl::Status AwaitWritesWithout(Cluster& cluster, std::size_t node) {
+  for (std::size_t other = 0; other < cluster.size(); ++other) {
+    if (other != node) CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, other));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::jepsen

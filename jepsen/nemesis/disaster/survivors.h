@@ -28,7 +28,12 @@ absl::Status CrashAll(Cluster& cluster, Rng& rng);
 // Starts those survivors that are down, and saves a snapshot of each, which must work without a quorum.
 absl::StatusOr<std::vector<SnapshotFile>> SnapshotSurvivors(Cluster& cluster, const Casualties& casualties);
 
+// Only this start has --force-new-cluster.
+absl::Status StartAsNewCluster(Cluster& cluster, std::size_t survivor);
+
 // Waits until a write that begins now has been applied at `node`, and with it all earlier ones.
 absl::Status AwaitWrite(Cluster& cluster, std::size_t node);
+// The same at every other member.
+absl::Status AwaitWritesWithout(Cluster& cluster, std::size_t node);
 
 }  // namespace cairn::jepsen

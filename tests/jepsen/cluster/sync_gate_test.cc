@@ -73,6 +73,17 @@ TEST_F(SyncGateTest, PassesBlocksAndFailsSyncs) {
   EXPECT_TRUE(WaitFor('.'));
 }
 
+TEST_F(SyncGateTest, ClosesForTheNamedPathOnly) {
+  gate_.Close("/another-file");
+  for (int sync = 0; sync < 3; ++sync) EXPECT_TRUE(WaitFor('.'));
+  gate_.Close("/file");
+  const std::size_t before = Reported().size();
+  std::this_thread::sleep_for(milliseconds(200));
+  EXPECT_LE(Reported().size(), before + 1);  // One may have passed already.
+  gate_.Open();
+  EXPECT_TRUE(WaitFor('.'));
+}
+
 TEST_F(SyncGateTest, HoldsAtTheNamedPathOnly) {
   gate_.HoldAt("/another-file");
   for (int sync = 0; sync < 3; ++sync) EXPECT_TRUE(WaitFor('.'));

@@ -1,11 +1,11 @@
-#include "jepsen/run/step_log.h"
+#include "jepsen/cluster/step_log.h"
 
 namespace cairn::jepsen {
 
 void StepLog::Read() {
   for (std::size_t node = 0; node < logs_.size(); ++node) {
     for (const std::string& line : logs_[node].NewLines()) {
-      const std::string step = WordAfter(line, " step=");
+      const std::string step = step_in_(line);
       if (step.empty()) continue;
       recent_.emplace_back(node, step);
       current_[node] = step;

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -11,9 +12,13 @@
 
 namespace cairn::jepsen {
 
-// Tracks the steps of a migration by the field `step` in the members' logs. Each call reads the new lines.
+// Tracks the steps of a procedure in the members' logs. Each call reads the new lines.
 class StepLog {
  public:
+  using StepIn = std::string (*)(std::string_view line);  // Empty if the line begins no step.
+
+  explicit StepLog(StepIn step_in = MigrationStepIn) : step_in_(step_in) {}
+
   void Follow(const std::string& path) { logs_.emplace_back(path); }
 
   // Makes Find() ignore the steps so far.
@@ -26,6 +31,7 @@ class StepLog {
  private:
   void Read();
 
+  StepIn step_in_;
   std::vector<ServerLog> logs_;                              // By node.
   std::vector<std::pair<std::size_t, std::string>> recent_;  // Node and step, since Skip().
   std::map<std::size_t, std::string> current_;

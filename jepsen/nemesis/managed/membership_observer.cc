@@ -1,0 +1,182 @@
+#include "jepsen/nemesis/managed/membership_observer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "jepsen/nemesis/disaster/survivors.h"
+#include "raft/base/status.h"
+
+namespace cairn::jepsen {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+constexpr milliseconds kSampleInterval{25};
+constexpr milliseconds kStepSyncDelay{10};
+// An empty member listens for 3 s before it founds a cluster.
+constexpr milliseconds kUntilFounding{5000};
+// Short, since no step is noticed meanwhile.
+constexpr kv::client::CallOptions kSampleCall{
+    .timeout = milliseconds(300), .dial_timeout = milliseconds(100), .attempt_timeout = milliseconds(150)};
+// For a machine on which the short call has not succeeded for kUntilSlow.
+constexpr kv::client::CallOptions kSlowCall{.timeout = milliseconds(3000), .dial_timeout = milliseconds(500)};
+constexpr milliseconds kUntilSlow{5000};
+constexpr kv::client::CallOptions kIdCall{.timeout = milliseconds(20), .dial_timeout = milliseconds(5)};
+
+}  // namespace
+
+MembershipObserver::MembershipObserver(Cluster& cluster) : cluster_(cluster) {
+  for (std::size_t node = 0; node < cluster.size(); ++node) steps_.Follow(cluster.node(node).config().log);
+  steps_.Skip();
+}
+
+absl::Status MembershipObserver::Start() {
+  CAIRN_RETURN_IF_ERROR(AwaitConvergence());
+  rules_.emplace(last_);
+  for (const MembershipSample::Member& member : last_.members) first_ids_[member.node.value()] = member.id;
+  return absl::OkStatus();
+}
+
+void MembershipObserver::Release(std::size_t node) {
+  rules_.value().Release(node);
+  released_at_.try_emplace(node, steady_clock::now());
+}
+
+void MembershipObserver::Retire(std::size_t node) {
+  Release(node);
+  retired_.insert(node);
+}
+
+void MembershipObserver::KeepOnly(std::size_t survivor) {
+  last_.members = {{.id = first_ids_.at(survivor), .node = survivor}};
+  rules_.emplace(last_);
+}
+
+absl::Status MembershipObserver::Resize(std::size_t size) {
+  size_ = size;
+  absl::StatusOr<v1::ResizeResponse> response;
+  CAIRN_RETURN_IF_ERROR(cluster_.Retry([&] {
+    response = cluster_.client().cluster().Resize(static_cast<std::uint32_t>(size));
+    return Annotate(response.status(), fmt::format("cannot resize to {}", size));
+  }));
+  return AddSample(*response);
+}
+
+absl::Status MembershipObserver::AddSample(const v1::ResizeResponse& response) {
+  sampled_at_ = steady_clock::now();
+  last_ = {.size = response.size(), .members = {}};
+  for (const bool votes : {true, false}) {
+    for (const kv::client::pb::Member& member : votes ? response.voters() : response.joining()) {
+      last_.members.push_back({.id = member.id(), .node = {}, .votes = votes});
+      for (std::size_t node = 0; node < cluster_.size(); ++node) {
+        if (std::ranges::count(member.peerurls(), cluster_.node(node).config().peer_url()) > 0)
+          last_.members.back().node = node;
+      }
+    }
+  }
+  if (last_.size != size_)
+    return absl::InternalError(fmt::format("the declared size is {} instead of {}", last_.size, size_));
+  return rules_ ? rules_->Check(last_) : absl::OkStatus();
+}
+
+absl::Status MembershipObserver::CheckRetiredIds() {
+  for (const std::size_t node : retired_) {
+    const auto status = cluster_.client().maintenance().Status(node, kIdCall);
+    if (status.ok() && status->header().member_id() == first_ids_.at(node))
+      return absl::DataLossError(fmt::format("n{} lost its data, and runs under its old ID", node + 1));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MembershipObserver::Poll(StepCrashes* crashes) {
+  if (const std::optional<std::size_t> founder = steps_.Find("found"))
+    return absl::DataLossError(fmt::format("n{} founded a second cluster", *founder + 1));
+  has_new_sample_ = false;
+  if (steady_clock::now() >= next_sample_) {
+    CAIRN_RETURN_IF_ERROR(CheckRetiredIds());
+    const bool is_slow = steady_clock::now() - sampled_at_ > kUntilSlow;
+    const absl::StatusOr<v1::ResizeResponse> response =
+        cluster_.client().cluster().Resize(0, is_slow ? kSlowCall : kSampleCall);
+    next_sample_ = steady_clock::now() + kSampleInterval;
+    has_new_sample_ = response.ok();
+    if (response.ok()) CAIRN_RETURN_IF_ERROR(AddSample(*response));
+  }
+  if (crashes == nullptr) return absl::OkStatus();
+  const auto is_joint = [this](const auto& first) {
+    return KeepsId(first.first) && HasNewVoter(first.first);
+  };
+  return crashes->Poll(has_new_sample_ && std::ranges::any_of(first_ids_, is_joint));
+}
+
+absl::Status MembershipObserver::Await(const std::string& what, absl::FunctionRef<bool()> condition,
+                                       StepCrashes* crashes) {
+  if (crashes != nullptr) {
+    crashes->SkipSteps();
+    for (std::size_t node = 0; node < cluster_.size(); ++node)
+      cluster_.node(node).gate().Delay(kStepSyncDelay);
+  }
+  absl::Status status;
+  const absl::Status waited = cluster_.Await(what, kDisasterTimeout, [&] {
+    status = Poll(crashes);
+    return !status.ok() || condition();
+  });
+  for (std::size_t node = 0; crashes != nullptr && node < cluster_.size(); ++node)
+    cluster_.node(node).gate().Open();
+  // A member that joins again empties its store within the same process.
+  for (const auto& [node, since] : released_at_)
+    cluster_.node(node).rollback_log().LostData(since, steady_clock::now());
+  if (absl::IsDeadlineExceeded(waited)) return Annotate(waited, DescribeLastSample());
+  return waited.ok() ? status : waited;
+}
+
+absl::Status MembershipObserver::ObserveFor(milliseconds time, StepCrashes* crashes) {
+  const auto end = steady_clock::now() + time;
+  return Await("the end of the observation", [&] { return steady_clock::now() >= end; }, crashes);
+}
+
+absl::Status MembershipObserver::AwaitSample() {
+  return Await("a quorum", [this] { return has_new_sample_; });
+}
+
+absl::Status MembershipObserver::AwaitConvergence(StepCrashes* crashes) {
+  return Await(fmt::format("{} voters that serve", size_), [this] { return HasConverged(); }, crashes);
+}
+
+absl::Status MembershipObserver::StartWithoutQuorum(const std::vector<std::size_t>& nodes) {
+  for (const std::size_t node : nodes) CAIRN_RETURN_IF_ERROR(cluster_.Start(node));
+  const auto end = steady_clock::now() + kUntilFounding;
+  CAIRN_RETURN_IF_ERROR(
+      Await("the end of the observation", [&] { return has_new_sample_ || steady_clock::now() >= end; }));
+  return has_new_sample_ ? absl::DataLossError("a linearizable read succeeded without a quorum")
+                         : absl::OkStatus();
+}
+
+bool MembershipObserver::HasNewVoter(std::size_t node) const {
+  return std::ranges::any_of(last_.members, [&](const MembershipSample::Member& member) {
+    return member.node == node && member.votes && member.id != first_ids_.at(node);
+  });
+}
+
+bool MembershipObserver::HasConverged() {
+  if (!has_new_sample_ || last_.members.size() != size_ || last_.voting_nodes() != size_ ||
+      std::ranges::any_of(retired_, [this](std::size_t node) { return KeepsId(node); }))
+    return false;
+  return std::ranges::all_of(last_.members, [this](const MembershipSample::Member& member) {
+    if (!member.node || *member.node >= size_) return false;
+    const auto status = cluster_.StatusOf(*member.node);
+    return status.ok() && status->header().member_id() == member.id &&
+           cluster_.client().maintenance().Health(*member.node, kSlowCall).ok();
+  });
+}
+
+std::string MembershipObserver::DescribeLastSample() const {
+  std::string text = "last listed";
+  for (const MembershipSample::Member& member : last_.members)
+    text += fmt::format(" n{}={:x}{}", member.node ? *member.node + 1 : 0, member.id,
+                        member.votes ? "" : " (learner)");
+  return text;
+}
+
+}  // namespace cairn::jepsen

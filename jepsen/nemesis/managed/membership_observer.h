@@ -1,0 +1,67 @@
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "jepsen/nemesis/managed/membership_rules.h"
+#include "jepsen/nemesis/managed/step_crashes.h"
+
+namespace cairn::jepsen {
+
+// Waits on behalf of one fault, and meanwhile checks the MembershipRules, that nobody founds a cluster, and
+// that nobody uses the ID of a lost volume. Every wait fails at the first violation. Main thread only.
+class MembershipObserver {
+ public:
+  explicit MembershipObserver(Cluster& cluster);  // `cluster` must outlive it.
+
+  // Waits until every node is a voter. The rules apply from then on.
+  absl::Status Start();
+  // The member at `node` may leave, and return with a new ID and an empty store.
+  void Release(std::size_t node);
+  // It must do so, because its data is lost. REQUIRES: it is stopped.
+  void Retire(std::size_t node);
+  // After --force-new-cluster, which removes all other members at once.
+  void KeepOnly(std::size_t survivor);
+
+  absl::Status Resize(std::size_t size);
+
+  // With `crashes`, syncs are delayed to lengthen the steps.
+  absl::Status Await(const std::string& what, absl::FunctionRef<bool()> condition,
+                     StepCrashes* crashes = nullptr);
+  absl::Status ObserveFor(std::chrono::milliseconds time, StepCrashes* crashes = nullptr);
+  // Waits for a sample that begins after the call, which needs a quorum.
+  absl::Status AwaitSample();
+  // Waits until the first nodes, as many as declared, are the only members, and all vote and serve.
+  absl::Status AwaitConvergence(StepCrashes* crashes = nullptr);
+  // Starts `nodes`, which have no quorum, and checks that they do not serve.
+  absl::Status StartWithoutQuorum(const std::vector<std::size_t>& nodes);
+
+  // By the last sample: whether the member that `node` had at Start() still votes.
+  [[nodiscard]] bool KeepsId(std::size_t node) const { return last_.IsVoter(first_ids_.at(node)); }
+  [[nodiscard]] bool HasNewVoter(std::size_t node) const;
+
+ private:
+  absl::Status Poll(StepCrashes* crashes);
+  absl::Status AddSample(const v1::ResizeResponse& response);
+  absl::Status CheckRetiredIds();
+  [[nodiscard]] bool HasConverged();
+  [[nodiscard]] std::string DescribeLastSample() const;
+
+  Cluster& cluster_;
+  std::size_t size_ = cluster_.size();
+  StepLog steps_{MembershipStepIn};
+  std::optional<MembershipRules> rules_;  // Set by Start().
+  std::map<std::size_t, std::uint64_t> first_ids_;
+  std::map<std::size_t, RollbackLog::Time> released_at_;
+  std::set<std::size_t> retired_;
+  MembershipSample last_;
+  bool has_new_sample_ = false;  // Whether the last Poll() took one.
+  std::chrono::steady_clock::time_point sampled_at_;
+  std::chrono::steady_clock::time_point next_sample_;
+};
+
+}  // namespace cairn::jepsen
