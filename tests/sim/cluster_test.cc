@@ -447,7 +447,8 @@ TEST(Simulation, IsDeterministic) {
 }
 
 TEST(SimulatedAuth, MatchesTheModelUnderFaults) {
-  EXPECT_GT(RunScenario({.seed = 3, .duration = 180 * kSecond}).requests, 1000U);
+  for (const std::uint64_t seed : {3U, 6U, 9U, 12U, 15U})
+    EXPECT_GT(RunScenario({.seed = seed, .duration = 180 * kSecond}).requests, 1000U) << seed;
 }
 
 }  // namespace
