@@ -159,6 +159,7 @@ void MemberChanges::PromoteJoiningMembers() {
     if (!status.ok()) return EndChange();
     const std::shared_ptr<const Members> now = members_();
     const raft::GroupStatus raft = group_.status();
+    if (raft.config != now->config) return EndChange();
     raft::MembershipChange change = PlanAutoPromote({.members = *now, .raft = raft});
     if (change.steps.empty()) return EndChange();
     // Errors are ignored: the next call retries.
@@ -176,6 +177,7 @@ absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline
     const std::shared_ptr<const Members> members = members_();
     const raft::GroupStatus status = group_.status();
     if (!status.is_leader()) return errors::NotLeader();
+    if (status.config != members->config) continue;  // A change that timed out may still commit.
     const ClusterView view{.members = *members, .raft = status};
     CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, plan(view, id));
     if (planned.steps.empty()) return absl::OkStatus();
