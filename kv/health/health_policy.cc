@@ -62,7 +62,8 @@ void HealthPolicy::AddReport(const v1::HealthReport& report) {
   const raft::NodeId id{report.header().member_id()};
   peers_[id] = {.report = report, .time = now_};
   if (id == leader_) leader_is_preferred_ = report.priority() >= own_.priority();
-  if (report.starved_leader() && !symptom_) overloaded_until_ = now_ + kStarvationMovesWithin;
+  if (report.starved_leader() && !symptom_)
+    overloaded_until_ = std::max(overloaded_until_, now_ + kStarvationMovesWithin);
 }
 
 const v1::HealthReport* HealthPolicy::ReportOf(raft::NodeId peer) const {
@@ -82,23 +83,34 @@ bool HealthPolicy::wants_reports() const {
   return std::ranges::any_of(peers_, [&](const auto& peer) { return IsPreferred(peer.second.report); });
 }
 
+bool HealthPolicy::IsAlike(const v1::HealthReport& peer) const {
+  if (!has_symptom_) return false;
+  return symptom_->is_starvation()
+             ? peer.timer_delay_us() >= own_.timer_delay_us() / kMuchBetter
+             : std::cmp_greater_equal(peer.longest_stall_ms(), symptom_->stall.count() / kMuchBetter);
+}
+
 bool HealthPolicy::IsMuchBetter(const v1::HealthReport& peer) const {
   if (Sabotaged("degrade-without-comparing")) return true;
-  if (!peer.serves() || !peer.symptom().empty()) return false;
-  if (!has_symptom_) return true;
-  return symptom_->is_starvation()
-             ? peer.timer_delay_us() < own_.timer_delay_us() / kMuchBetter
-             : std::cmp_less(peer.longest_stall_ms(), symptom_->stall.count() / kMuchBetter);
+  return peer.serves() && peer.symptom().empty() && !IsAlike(peer);
 }
 
 bool HealthPolicy::IsOutlier(const raft::MemberConfig& config) const {
   if (is_leader_ && symptom_->is_starvation() && now_ < overloaded_until_) return false;
+  // Under equal CPU limits, starvation would move from follower to follower with the clients.
+  const bool recurs =
+      after_degradation_.delay > kPriorityDelay && now_ - after_degradation_.last < kMaxBackoff;
+  if (!is_leader_ && symptom_->is_starvation() && !own_.degraded() && recurs) return false;
   int better = 0;
   int alike = 0;
   for (const auto& [id, peer] : peers_) {
     const bool is_outdated = peer.time < symptom_since_ && !own_.degraded();
     if (!config.IsVoter(id) || peer.report.degraded() || is_outdated) continue;
-    ++(IsMuchBetter(peer.report) ? better : alike);
+    if (IsMuchBetter(peer.report)) {
+      ++better;
+    } else if (IsAlike(peer.report)) {
+      ++alike;
+    }
   }
   // At least one member always stays ready.
   return own_.degraded() ? better > 0 : better > alike;

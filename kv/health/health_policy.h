@@ -43,6 +43,7 @@ class HealthPolicy {
     Time time;
   };
 
+  [[nodiscard]] bool IsAlike(const v1::HealthReport& peer) const;
   [[nodiscard]] bool IsMuchBetter(const v1::HealthReport& peer) const;
   [[nodiscard]] bool IsOutlier(const raft::MemberConfig& config) const;
   [[nodiscard]] bool IsPreferred(const v1::HealthReport& peer) const;

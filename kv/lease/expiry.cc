@@ -82,9 +82,12 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     if (age < options_.election_timeout / 4) return false;
     // The interval doubles after an election, so that time also passes under short-lived leaders.
     if (!options_.has_idle_time() || age >= kMaxClockInterval || age >= *seen_at_ - elected_at_) return true;
-    const ClusterTime near{state.time.value() +
-                           static_cast<std::uint64_t>(age.count()) * kClockIntervalsUntilDeadline};
-    return !state.leases->DueBy(near, 1).empty() || !state.sessions->DueBy(near, 1).empty();
+    const auto after = [&](std::uint64_t ages) {
+      return ClusterTime{state.time.value() + ages * static_cast<std::uint64_t>(age.count())};
+    };
+    // No client waits for a session to end, so its deadline may be late.
+    return !state.leases->DueBy(after(kClockIntervalsUntilDeadline), 1).empty() ||
+           !state.sessions->DueBy(after(1), 1).empty();
   }
 
   // REQUIRES: the caller has set `in_flight_`.

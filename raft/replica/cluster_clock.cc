@@ -8,7 +8,8 @@
 namespace cairn::raft {
 
 void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
-  anchor_time_ = std::max(time, applied_);
+  anchor_time_ =
+      std::max({time, applied_, Sabotaged("keep-the-time-of-a-discarded-entry") ? anchor_time_ : time});
   anchor_now_ = now;
   idle_ = {};
   if (Sabotaged("extend-leases-at-a-change-of-leader")) anchor_now_ = MonotonicTime{now.value() + 60'000};

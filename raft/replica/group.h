@@ -85,7 +85,7 @@ struct GroupStatus {
   Term last_term = {};        // Of the entry at `last`.
   // The tick since which the log has completed none of its pending writes.
   std::optional<std::uint64_t> log_waits_since = {};
-  bool flush_overdue = false;  // A flush of the state blocks writes, or has run for a minute.
+  bool flush_overdue = false;  // A flush of the state lags so far that it blocks writes.
   [[nodiscard]] bool is_leader() const { return leader == self; }
 };
 

@@ -30,7 +30,6 @@ class LogRetention {
   [[nodiscard]] bool FlushLags() const {
     return flushing_ && applied_ > flushed_ && BytesBetween(flushed_, applied_) / 3 > options_.max_log_bytes;
   }
-  [[nodiscard]] bool flushing() const { return flushing_; }
   void FlushStarted() { flushing_ = true; }
   void Flushed(Index index, std::uint64_t tick);
 

@@ -21,7 +21,6 @@ constexpr std::uint64_t kHoldTimeouts = 2;
 // Leaving the idle state costs a wake-up, which a sequential client should not pay for each request.
 constexpr std::uint64_t kTicksUntilIdle = 3;
 constexpr int kMaxDeferredTicks = 15;
-constexpr std::chrono::minutes kFlushOverdue{1};
 
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
@@ -156,7 +155,6 @@ void Replica::SetThrottle() {
 void Replica::TickSnapshots() {
   if (retention_.ShouldFlush(tick_, ports_.machine.unflushed_bytes())) {
     retention_.FlushStarted();
-    flush_tick_ = tick_;
     metrics_.snapshot_points.fetch_add(1, std::memory_order_relaxed);
     ports_.apply.StartFlush();
   }
@@ -518,9 +516,7 @@ GroupStatus Replica::Describe() const {
           .disk_stalled = transfer_.disk_stalled(),
           .last_term = status.last.term,
           .log_waits_since = log_.waits_since(),
-          .flush_overdue =
-              retention_.FlushLags() ||
-              (retention_.flushing() && tick_ - flush_tick_ > TicksOf(kFlushOverdue, options_.tick))};
+          .flush_overdue = retention_.FlushLags()};
 }
 
 void Replica::UpdateMetrics() {

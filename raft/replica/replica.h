@@ -160,8 +160,7 @@ class Replica final : public ReplicaEvents {
   Index log_end_;  // The last entry that was given to the log.
 
   std::uint64_t tick_ = 0;
-  std::uint64_t busy_tick_ = 0;   // Of the last turn that had work.
-  std::uint64_t flush_tick_ = 0;  // When the last flush started.
+  std::uint64_t busy_tick_ = 0;  // Of the last turn that had work.
   bool allows_idle_time_ = false;
   std::optional<NodeId> leader_;        // As of the last turn.
   Term term_;                           // As of the last turn.

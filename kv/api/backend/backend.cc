@@ -31,10 +31,9 @@ bool Backend::IsUninitialized() const {
 absl::Status Backend::CheckServes(MethodIndex index) const {
   if (const MemberPhase now = phase(); HandlingOf(index, now) == Handling::kReject) return RejectionIn(now);
   const MethodInfo& method = Methods()[index];
-  if (deps.degradation->rejects_requests() && !method.allowed_in_quarantine) return errors::Stalled();
-  if (deps.corruption_state == nullptr || method.allowed_in_quarantine ||
-      !deps.corruption_state->is_corrupt())
-    return absl::OkStatus();
+  if (method.allowed_in_quarantine) return absl::OkStatus();
+  if (deps.corruption_state == nullptr || !deps.corruption_state->is_corrupt())
+    return deps.degradation->rejects_requests() ? errors::Stalled() : absl::OkStatus();
   if (Sabotaged("unfit-member-answers")) return absl::OkStatus();
   const bool others_have_it = !deps.members()->IsOnlyVoter(raft::NodeId{deps.identity.member_id});
   if (others_have_it || deps.corruption_state->kind() != CorruptionKind::kDamage)

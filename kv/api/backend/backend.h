@@ -9,6 +9,7 @@
 
 #include "kv/api/async/worker.h"
 #include "kv/api/backend/call_count.h"
+#include "kv/api/backend/clock_freshness.h"
 #include "kv/api/backend/dependencies.h"
 #include "kv/api/backend/leader_wait.h"
 #include "kv/api/backend/lease_renewals.h"
@@ -32,9 +33,7 @@ inline constexpr int kMaxBackups = 2;
 
 // What /health, /readyz and gRPC's health service report. Each selects the parts that etcd's would.
 struct MemberHealth {
-  [[nodiscard]] bool serving() const {
-    return corruption.empty() && degradation.empty() && running.ok() && keys.ok();
-  }
+  [[nodiscard]] bool serving() const { return corruption.empty() && running.ok() && keys.ok(); }
 
   std::string corruption;  // The finding, if this member's data is corrupt.
   std::string degradation;
@@ -83,6 +82,7 @@ struct Backend {
   usage::LoadMeter load;
   LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
+  ClockFreshness clock_freshness{options.election_timeout / 4};  // Half of --election-timeout.
   Worker history_worker{16};  // For calls that scan the whole history and may run for seconds.
   // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
@@ -116,8 +116,6 @@ struct Backend {
   CallCount pending_calls;             // Unary requests without a response yet.
   CallCount live_calls;                // Calls that have not ended, streams included.
   std::atomic<std::size_t> leases{0};  // Number of leases at the last tick.
-  // When this member proposed the last applied entry that only advanced cluster time.
-  std::atomic<std::chrono::steady_clock::time_point> lease_clock_advanced{};
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
   RequestQueue requests{options, pending_calls, request_bytes_in_flight, response_memory.files()};

@@ -211,7 +211,9 @@ void ServerCall::OnLeaderLost() {
 }
 
 void ServerCall::OnServiceLimited() {
-  if (const absl::Status serves = backend().CheckServes(method_); !serves.ok()) Abort(serves);
+  // Clients take Stalled() to mean that the call had no effect.
+  if (const absl::Status serves = backend().CheckServes(method_); !serves.ok())
+    Abort(serves == errors::Stalled() ? errors::Stopped() : serves);
 }
 
 void ServerCall::OnServerStopping() { Abort(errors::Stopped()); }

@@ -149,7 +149,8 @@ Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvRe
 absl::Status UnaryCall::Respond(Revision revision, const EncodedMessage& body) {
   // Corruption was found, or a load began, during the call. A write may have been applied elsewhere: its
   // outcome is unknown.
-  if (!backend().CheckServes(state_.method).ok()) return errors::Stopped();
+  const absl::Status serves = backend().CheckServes(state_.method);
+  if (!serves.ok() && serves != errors::Stalled()) return errors::Stopped();
   SetResponse(EncodeResponse(backend().Header(revision), body));
   return absl::OkStatus();
 }

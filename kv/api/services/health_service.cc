@@ -44,7 +44,9 @@ Task ServeHealthCheck(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<HealthCheckRequest>());
   if (!request->service().empty()) return absl::NotFoundError("unknown service");
   HealthCheckResponse response;
-  response.set_status(ServingStatusOf(call.backend()));
+  // Only here, since a watch would not report the recovery.
+  response.set_status(call.backend().deps.degradation->is_degraded() ? HealthCheckResponse::NOT_SERVING
+                                                                     : ServingStatusOf(call.backend()));
   return call.Respond(response);
 }
 

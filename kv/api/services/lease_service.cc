@@ -62,16 +62,10 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
   return ResultOf(response, revision);
 }
 
-// An idle leader records the time only every few seconds. One entry serves all calls for half a timeout.
-Task AdvanceLeaseClock(UnaryCall& call) {
-  Backend& backend = call.backend();
-  const auto now = std::chrono::steady_clock::now();
-  if (now - backend.lease_clock_advanced.load() < backend.options.election_timeout / 2)
-    co_return absl::OkStatus();
-  CAIRN_CO_RETURN_IF_ERROR(
-      co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
-  backend.lease_clock_advanced = now;
-  co_return absl::OkStatus();
+// An idle leader records the time only every few seconds.
+bool NeedsClockEntry(Backend& backend, LeaseId id, std::chrono::steady_clock::time_point began) {
+  const auto lease = backend.deps.reader.FindLease(id, Reader::LeaseKeys::kNone, {});
+  return lease.ok() && *lease && !backend.clock_freshness.IsFresh(began, backend.deps.group.status().applied);
 }
 
 }  // namespace
@@ -104,9 +98,13 @@ Task ServeLeaseRevoke(UnaryCall& call) {
 
 Task ServeLeaseTimeToLive(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseTimeToLiveRequest>());
+  const auto began = std::chrono::steady_clock::now();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   CAIRN_CO_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
-  CAIRN_CO_RETURN_IF_ERROR(co_await AdvanceLeaseClock(call));
+  if (NeedsClockEntry(call.backend(), LeaseId{request->id()}, began)) {
+    CAIRN_CO_RETURN_IF_ERROR(
+        co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
+  }
   if (!request->keys()) {
     CAIRN_CO_ASSIGN_OR_RETURN(const KvResult result,
                               ReadTimeToLive(call.backend(), call.caller(), *request, {}));

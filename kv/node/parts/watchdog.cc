@@ -34,6 +34,7 @@ constexpr char kCompareHealthPath[] = "/cairn.kv.v1.MemberHealth/Compare";
 constexpr std::chrono::milliseconds kExchangeTimeout{1500};
 constexpr std::chrono::seconds kExchangeInterval{1};
 constexpr std::chrono::seconds kReleaseCheckInterval{30};
+constexpr std::chrono::minutes kFlushTimeout{1};  // While it blocks no write.
 constexpr std::uint64_t kMaxUnappliedToServe = 20000;
 
 std::chrono::microseconds ProcessCpuTime() {
@@ -79,7 +80,7 @@ class Watchdog final : public Part {
 
  private:
   void Run(const std::stop_token& stop);
-  [[nodiscard]] health::Sample TakeProgress(const raft::GroupStatus& status) const;
+  [[nodiscard]] health::Sample TakeProgress(const raft::GroupStatus& status);
   void Check(const std::stop_token& stop);
   void ExchangeReports(const Members& members, const std::stop_token& stop);
   void Act(const health::HealthPolicy::Decision& decision);
@@ -95,13 +96,16 @@ class Watchdog final : public Part {
 
   mutable absl::Mutex mu_;
   health::HealthPolicy policy_ ABSL_GUARDED_BY(mu_){member_.settings.leader_priority};
-  std::set<raft::NodeId> upgraded_ ABSL_GUARDED_BY(mu_);  // The peers that last served the exchange.
+  std::set<raft::NodeId> upgraded_ ABSL_GUARDED_BY(mu_);  // The peers that have sent a report.
 
   // The thread's own. While `exchanging_` is set, `caller_` has the channels.
   std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;  // A starved member connects slowly.
   health::Time exchanged_at_;
   std::uint64_t streams_at_exchange_ = 0;
   bool round_is_new_ = false;
+  std::uint64_t flushes_ = 0;
+  raft::Index applied_;
+  raft::Index flush_target_;
 
   std::atomic<bool> exchanging_{false};
   api::Worker caller_{1};
@@ -117,8 +121,13 @@ void Watchdog::Run(const std::stop_token& stop) {
     Check(stop);
 }
 
-health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) const {
+health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {
   const raft::ReplicaMetrics& metrics = member_.replica.metrics();
+  // A flush covers at least what was applied at the sample before it.
+  if (const std::uint64_t flushes = metrics.snapshot_points; std::exchange(flushes_, flushes) != flushes)
+    flush_target_ = applied_;
+  applied_ = status.applied;
+  const raft::Index flushed = member_.database().state_machine().flushed().index;
   // Operators raise the election timeout for slow log disks.
   const auto log_timeout = std::max(health::kStallTimeout, 8 * member_.settings.election_timeout);
   return {
@@ -129,6 +138,10 @@ health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) const {
                  {.name = status.applied < status.commit ? "applying entries" : nullptr,
                   .progress = status.applied.value()},
                  {.name = status.flush_overdue ? "flushing the store" : nullptr},
+                 {.name = flushed < flush_target_ ? "flushing the store" : nullptr,
+                  .progress = flushed.value(),
+                  .blocks_requests = false,
+                  .timeout = kFlushTimeout},
                  {.name = member_.jobs.job(), .progress = member_.jobs.entries(), .blocks_requests = false}},
       .timer_wakeups = metrics.timer_wakeups,
       .timer_delay = std::chrono::microseconds(metrics.timer_delay_micros.load()),
@@ -159,7 +172,8 @@ void Watchdog::Check(const std::stop_token& stop) {
       now - exchanged_at_ < kExchangeInterval)
     return Act(policy_.Decide({.members = *members, .raft = status}));
   exchanged_at_ = now;
-  streams_at_exchange_ = streams_;
+  if (const std::uint64_t streams = streams_; std::exchange(streams_at_exchange_, streams) != streams)
+    upgraded_.clear();  // A peer may have been downgraded.
   exchanging_ = round_is_new_ = true;
   caller_.Run([this, members, stop] {
     ExchangeReports(*members, stop);
@@ -182,8 +196,6 @@ void Watchdog::ExchangeReports(const Members& members, const std::stop_token& st
     if (result.status.ok()) AddReport(result.response);
     // A new channel has no reconnect backoff.
     if (result.status.error_code() == grpc::StatusCode::UNAVAILABLE) channels_.erase(result.target.url);
-    const absl::MutexLock lock(&mu_);
-    if (result.unimplemented()) upgraded_.erase(raft::NodeId{result.target.member});
   }
 }
 

@@ -84,16 +84,44 @@ TEST(Core, ClusterTimeNeverFallsInTheLog) {
   EXPECT_EQ(AppendsTo(NodeId{2}, output).front()->time, ClusterTime{70});
 }
 
-TEST(Core, ANewLeaderContinuesFromTheTimeThatHeartbeatsCarried) {
+// Leases of term 2 count from 100, and a jump to 5000 would end them early.
+TEST(Core, ANewLeaderDoesNotKeepTheTimeOfADiscardedEntry) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
-  core.Step(NodeId{2},
-            {.term = Term{1}, .body = HeartbeatRequest{.commit = {}, .round = {}, .time = ClusterTime{900}}});
+  for (const auto& [term, time] :
+       {std::pair(Term{1}, ClusterTime{5000}), std::pair(Term{2}, ClusterTime{100})}) {
+    const Entry entry{.id = {.term = term, .index = Index{1}},
+                      .kind = EntryKind::kEmpty,
+                      .time = time,
+                      .proposal = {},
+                      .payload = {}};
+    core.Step(NodeId{2},
+              {.term = term,
+               .body = AppendRequest{.previous = {}, .entries = {entry}, .commit = {}, .time = time}});
+  }
   static_cast<void>(core.TakeOutput());
   for (int i = 0; i < 60; ++i) core.Tick();
   core.LogPersisted(*core.TakeOutput().write);
   core.Step(NodeId{3}, {.term = core.term(), .body = VoteReply{.granted = true}});
   ASSERT_TRUE(core.is_leader());
-  EXPECT_EQ(core.TakeOutput().entries.front().time, ClusterTime{900});
+  EXPECT_EQ(core.TakeOutput().entries.front().time, ClusterTime{100});
+}
+
+TEST(Core, DeferrableTicksSendNothing) {
+  Core leader = MakeCore(PlainOptions(), Voters({1, 2, 3}));
+  MakeLeader(leader);
+  Core follower = MakeCore(PlainOptions(), Voters({1, 2, 3}));
+  EXPECT_EQ(follower.deferrable_ticks(), 0);
+  follower.Step(NodeId{2}, {.term = Term{1}, .body = HeartbeatRequest{}});
+  for (Core* core : {&leader, &follower}) {
+    static_cast<void>(core->TakeOutput());
+    ASSERT_GT(core->deferrable_ticks(), 0);
+    for (int left = core->deferrable_ticks(); left > 0; --left) core->Tick();
+    EXPECT_FALSE(core->HasOutput());
+    EXPECT_EQ(core->deferrable_ticks(), 0);
+  }
+  follower.Step(NodeId{2}, {.term = Term{1}, .body = HeartbeatRequest{}});
+  follower.StreamBroken(NodeId{2});
+  EXPECT_EQ(follower.deferrable_ticks(), 0);
 }
 
 TEST(Core, AFollowerRejectsAnAppendInWhichTimeFalls) {

@@ -25,5 +25,20 @@ TEST(TickSchedule, AfterAStallOneTickStandsForAllThatWereMissed) {
   EXPECT_EQ(plan.next(), awake + milliseconds(10));
 }
 
+TEST(TickSchedule, OnlyDeferredTicksAreMadeUpAfterAStall) {
+  const TickSchedule::Time start;
+  TickSchedule plan(start, std::chrono::milliseconds(10));
+  plan.Defer(4);
+  EXPECT_EQ(plan.next(), start + std::chrono::milliseconds(50));
+  const auto ticks_at = [&](int milliseconds) {
+    const auto now = start + std::chrono::milliseconds(milliseconds);
+    int ticks = 0;
+    while (plan.TakeDeferred(now) || plan.TakeDue(now)) ++ticks;
+    return ticks;
+  };
+  EXPECT_EQ(ticks_at(25), 2);
+  EXPECT_EQ(ticks_at(5000), 3);
+}
+
 }  // namespace
 }  // namespace cairn::raft
