@@ -1,11 +1,12 @@
 #include "kv/datadir/former_member.h"
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 
 #include <filesystem>
 
 #include "kv/datadir/data_directory.h"
+#include "kv/datadir/member_folder.h"
+#include "kv/datadir/repair_files.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
@@ -43,7 +44,20 @@ absl::StatusOr<std::vector<std::string>> LogEntries(const std::string& directory
   return names;
 }
 
-absl::Status MoveAside(const std::string& directory, const std::vector<std::string>& names) {
+bool HasOnlyBegun(const std::string& directory) {
+  const auto owner = LockedDirectory::OwnerOf(directory);
+  return owner.ok() && *owner && !(*owner)->complete;
+}
+
+bool NeverVoted(const std::string& folder, const std::string& data) {
+  const auto owner = LockedDirectory::OwnerOf(folder);
+  const std::optional<Members> members = ReadRecordedMembers(data);
+  return HasOnlyBegun(data) ||
+         (owner.ok() && *owner && members && !members->config.IsVoter((*owner)->identity.member));
+}
+
+absl::Status MoveAside(const std::string& directory, const std::vector<std::string>& names,
+                       const std::string& data) {
   const std::string moving = directory + "/" + kMovingFolder;
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(moving));
   CAIRN_RETURN_IF_ERROR(files::Sync(directory));
@@ -55,13 +69,13 @@ absl::Status MoveAside(const std::string& directory, const std::vector<std::stri
     CAIRN_RETURN_IF_ERROR(files::Sync(moving));
     CAIRN_RETURN_IF_ERROR(files::Sync(directory));
   }
-  // An interrupted first start has no data, and must not displace the files of the member before it.
-  const auto owner = LockedDirectory::OwnerOf(moving);
-  if (!LockedDirectory::HasContent(moving) || (owner.ok() && *owner && !(*owner)->complete)) {
+  // An interrupted join must not displace the files of the member before it.
+  const std::string kept = directory + "/" + LockedDirectory::kFormerMember;
+  if (!LockedDirectory::HasContent(moving) || HasOnlyBegun(moving) ||
+      (IsPresent(kept) && NeverVoted(moving, data))) {
     for (const std::string& name : names) files::RemoveTree(fmt::format("{}/{}", moving, name));
     files::RemoveTree(moving);
   } else {
-    const std::string kept = directory + "/" + LockedDirectory::kFormerMember;
     files::RemoveTree(kept);
     CAIRN_RETURN_IF_ERROR(files::Rename(moving, kept));
   }
@@ -70,17 +84,15 @@ absl::Status MoveAside(const std::string& directory, const std::vector<std::stri
   return files::Sync(directory);
 }
 
-absl::Status MoveLogAside(const std::string& directory) {
+absl::Status MoveLogAside(const std::string& directory, const std::string& data) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> names, LogEntries(directory));
-  return MoveAside(directory, names);
+  return MoveAside(directory, names, data);
 }
 
 // A mount point or a link cannot be moved as a whole.
 bool MovesWithData(const std::string& data, const std::string& log) {
-  struct stat outer{};
-  struct stat inner{};
-  return log == data + "/log" && ::stat(data.c_str(), &outer) == 0 && ::lstat(log.c_str(), &inner) == 0 &&
-         S_ISDIR(inner.st_mode) && inner.st_dev == outer.st_dev;
+  std::error_code error;
+  return log == data + "/log" && !std::filesystem::is_symlink(log, error) && !IsMountPoint(log);
 }
 
 }  // namespace
@@ -88,7 +100,7 @@ bool MovesWithData(const std::string& data, const std::string& log) {
 absl::Status FormerMember::Resume(const std::string& directory) {
   if (!IsPresent(directory + "/" + kMovingFolder)) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const auto lock, LockedDirectory::Open(directory, "--data-dir"));
-  return MoveAside(directory, DataEntries());
+  return MoveAside(directory, DataEntries(), directory);
 }
 
 absl::StatusOr<FormerMember> FormerMember::Open(const std::string& data, const std::string& log) {
@@ -98,14 +110,14 @@ absl::StatusOr<FormerMember> FormerMember::Open(const std::string& data, const s
   const bool log_is_moving = IsPresent(log + "/" + kMovingFolder);
   if (log_is_moving || (IsPresent(log + "/identity") && !MovesWithData(data, log))) {
     CAIRN_ASSIGN_OR_RETURN(former.log_, LockedDirectory::Open(log, "--wal-dir"));
-    if (log_is_moving) CAIRN_RETURN_IF_ERROR(MoveLogAside(log));
+    if (log_is_moving) CAIRN_RETURN_IF_ERROR(MoveLogAside(log, data));
   }
   // A log's identity shows whose files these are, also if the data volume is lost.
   if (!IsPresent(log + "/identity") || IsPresent(data + "/" + LockedDirectory::kRestoring))
     CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(data, log, data));
 
   const auto owner = LockedDirectory::OwnerOf(data);
-  const bool has_begun = owner.ok() && *owner && !(*owner)->complete;
+  const bool has_begun = HasOnlyBegun(data);
   for (const std::string& directory : {data, log}) {
     const auto record = LockedDirectory::OwnerOf(directory);
     if (!record.ok() && !absl::IsDataLoss(record.status())) return record.status();
@@ -113,13 +125,19 @@ absl::StatusOr<FormerMember> FormerMember::Open(const std::string& data, const s
     former.has_past_ |= IsPresent(directory + "/" + LockedDirectory::kFormerMember) ||
                         (!has_begun && IsPresent(directory + "/identity"));
   }
-  former.can_start_ = owner.ok() && *owner && !has_begun && LockedDirectory::HasContent(log);
+  former.can_start_ = owner.ok() && *owner && !has_begun && LockedDirectory::HasContent(log) &&
+                      former.owners_.front().member == former.owners_.back().member;
   return former;
 }
 
 absl::Status FormerMember::SetAside() const {
-  if (log_ != nullptr) CAIRN_RETURN_IF_ERROR(MoveLogAside(log_->path()));
-  CAIRN_RETURN_IF_ERROR(MoveAside(data_->path(), DataEntries()));
+  for (const char* name : {"/store", "/member"}) {
+    if (IsMountPoint(data_->path() + name))
+      return absl::FailedPreconditionError(data_->path() + name +
+                                           " is a mount point; mount the whole data directory instead");
+  }
+  if (log_ != nullptr) CAIRN_RETURN_IF_ERROR(MoveLogAside(log_->path(), data_->path()));
+  CAIRN_RETURN_IF_ERROR(MoveAside(data_->path(), DataEntries(), data_->path()));
   CAIRN_ASSERT(!IsPresent(data_->path() + "/identity"), "{} keeps its identity", data_->path());
   return absl::OkStatus();
 }

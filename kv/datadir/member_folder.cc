@@ -37,6 +37,8 @@ std::optional<Placeholder> ReadPlaceholder(const std::string& directory, const c
   return std::nullopt;
 }
 
+}  // namespace
+
 bool IsMountPoint(const std::string& path) {
   struct statx own{};
   struct statx parent{};
@@ -47,8 +49,6 @@ bool IsMountPoint(const std::string& path) {
   return statx(AT_FDCWD, (path + "/..").c_str(), 0, 0, &parent) == 0 &&
          (own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor);
 }
-
-}  // namespace
 
 bool MemberFolder::Has(const char* name) const {
   std::error_code error;

@@ -44,4 +44,6 @@ class MemberFolder {
   const std::string data_;
 };
 
+bool IsMountPoint(const std::string& path);
+
 }  // namespace cairn::kv

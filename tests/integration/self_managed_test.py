@@ -126,11 +126,28 @@ class SelfManagedTest(unittest.TestCase):
             first.start()
             self.assert_returns(first, old)
 
+    def test_a_sole_founder_that_has_left_does_not_found_again(self):
+        with managed(1) as cluster:
+            (founder,) = fill(cluster)
+            other = cluster.new_node("n0")
+            other.start()
+            resize(founder, "2")
+            self.assertEqual(resize(other, "1"), ["n0"])
+            wipe(founder)
+            founder.start()
+            wait_for_reason(founder, "declared size of 1")
+            other.kill()
+            founder.kill()
+            founder.start()
+            wait_for_reason(founder, "may have the cluster's data")
+
     def test_no_member_leaves_while_one_that_stays_is_down(self):
-        with managed() as cluster:
+        with managed(extra=["--election-timeout=2000"]) as cluster:  # So n1 still counts as active at the resize.
             first, second, _ = fill(cluster)
+            run(cluster.leader(), "move-leader", "n2")
+            for _ in range(30):  # In a short log, one missing entry already counts as lag.
+                run(first, "put", "k", "v")
             first.kill()
-            wait_for(lambda: "member-unreachable" in findings(second), "doctor to miss n1")
             self.assertIn("is not reached", run(second, "cluster", "resize", "1", "--timeout=5s", code=1))
             wait_for(lambda: "n1, which stays" in findings(second).get("size-differs", {}).get("evidence", ""), "the cause")
             run(second, "put", "k", "w")

@@ -56,7 +56,7 @@ absl::Status JoinCredentials::CheckUsable(bool auth_enabled) const {
   return absl::FailedPreconditionError(
       "with authentication, --self-managed needs --join-secret-file, or --peer-trusted-ca-file and only "
       "https "
-      "peer URLs: otherwise anybody could join and read all keys");
+      "peer URLs: otherwise anybody could join");
 }
 
 absl::StatusOr<std::string> JoinCredentials::Prove(const v1::EnrollRequest& request,

@@ -34,6 +34,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
+#include "raft/transport/wire_convert.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -45,12 +46,17 @@ constexpr std::size_t kMaxContactBytes = 1024;
 constexpr std::chrono::seconds kUsualWait{5};  // Until then it retries often, and does not warn.
 constexpr std::chrono::seconds kWaitLogInterval{60};
 
+// A second founding has the same cluster ID as the first.
+bool AreOfTwoClusters(const v1::MemberProbe& a, const v1::MemberProbe& b) {
+  return a.cluster() != b.cluster() ||
+         raft::FindContradiction(raft::FromWire(a.lineage()), raft::FromWire(b.lineage()));
+}
+
 // A process that has no member yet. It serves probes on all its ports, and asks the others.
 class WaitingMember final : private v1::Enrollment::Service {
  public:
   WaitingMember(const Settings& settings, const FormerMember& former, bool was_removed);
 
-  [[nodiscard]] bool knows_peers() const { return !urls_.empty(); }
   absl::StatusOr<std::optional<Admission>> Run(const Resources& resources);
 
  private:
@@ -148,13 +154,13 @@ absl::StatusOr<std::optional<Admission>> WaitingMember::Attempt(std::chrono::mil
   const ProbeRound round = ProbeAll(urls_, own_, tls_.outbound());
   CAIRN_ASSIGN_OR_RETURN(const bool has_new_contacts, AdoptContacts());
   std::set<std::string> leaders;
-  std::set<std::uint64_t> clusters;
+  std::vector<v1::MemberProbe> led;
   for (const auto& [url, peer] : round) {
     if (!peer.ok() || peer->token() != own_.token() || peer->leader_urls().empty()) continue;
     leaders.insert(peer->leader_urls().begin(), peer->leader_urls().end());
-    clusters.insert(peer->cluster());
+    led.push_back(*peer);
   }
-  if (clusters.size() > 1)
+  if (std::ranges::adjacent_find(led, AreOfTwoClusters) != led.end())
     return absl::FailedPreconditionError(
         "the other members form two clusters; stop one: see \"Split history\" in the runbook");
   absl::StatusOr<std::optional<Admission>> admitted =
@@ -237,9 +243,6 @@ absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings
     const std::string why(IsRemovalError(cause) ? "it was removed"
                           : cause.ok()          ? "its identity or its log is missing or damaged"
                                                 : MessageOf(cause));
-    if (!waiting.knows_peers())
-      return absl::DataLossError(fmt::format("{}: {}; there is no other member to join, so restore a backup",
-                                             settings.data_directory, why));
     LogWarning("this member joins again under a new ID; its files stay until a leader admits it",
                {{"cause", why}});
   }

@@ -7,10 +7,12 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "kv/api/protocol/peer_messages.h"
+#include "kv/model/command.h"
 #include "kv/model/errors.h"
 #include "kv/node/managed/probe_calls.h"
 #include "kv/store/schema/schema.h"
@@ -22,6 +24,7 @@ namespace cairn::kv::node {
 namespace {
 
 constexpr absl::Duration kChangeTimeout = absl::Seconds(7);
+constexpr std::chrono::seconds kConfirmTimeout{3};
 constexpr int kMaxClaimedUrls = 16;
 
 void LogChange(const raft::MembershipChange& change) {
@@ -36,13 +39,15 @@ void LogChange(const raft::MembershipChange& change) {
 
 }  // namespace
 
-void LeaderDuties::Observe(const ClusterView& view) {
+void LeaderDuties::Observe(const ClusterView& view, raft::Index confirmed) {
   const std::shared_ptr<const Alarms> alarms = member_.database().alarms();
   std::vector<raft::NodeId> unfit = alarms->quarantined;
   for (const MemberInfo& each : view.members.members) {
-    // With this alarm it is unknown whose data is right.
-    if (member_.is_degraded(each.id) || (!each.enrolled && alarms->Has(AlarmType::kCorrupt)))
-      unfit.push_back(each.id);
+    // With this alarm it is unknown whose data is right, and a copy of the leader's must not decide that.
+    if (member_.is_degraded(each.id) || alarms->Has(AlarmType::kCorrupt)) unfit.push_back(each.id);
+  }
+  for (const raft::FollowerStatus& follower : view.raft.followers) {
+    if (follower.match < confirmed) unfit.push_back(follower.id);
   }
   controller_.Observe(view, std::move(unfit), std::chrono::steady_clock::now());
 }
@@ -62,26 +67,40 @@ std::string LeaderDuties::obstacle() const {
   return obstacle_;
 }
 
-MembershipController::Action LeaderDuties::PlanNext(const ClusterView& view) {
+MembershipController::Action LeaderDuties::PlanNext(const ClusterView& view, raft::Index confirmed) {
   if (stop_.stop_requested() || !member_.Runs(api::BackgroundJob::kSelfManagement)) return {};
   const absl::MutexLock lock(&mu_);
-  Observe(view);
+  Observe(view, confirmed);
   MembershipController::Action action = controller_.PlanNext(view);
-  obstacle_ = action.obstacle;
+  if (confirmed == raft::Index{}) obstacle_ = action.obstacle;
+  if (view.raft.is_leader() && member_.database().alarms()->Has(AlarmType::kCorrupt))
+    obstacle_ = "the voters do not change while the CORRUPT alarm is raised";
   return action;
 }
 
-void LeaderDuties::Step() {
+bool LeaderDuties::HasAction(raft::Index confirmed) {
   const MembershipController::Action action =
-      PlanNext({.members = *member_.database().members(), .raft = member_.replica.status()});
-  if (action.transfer_to || !action.change.steps.empty()) changer_.Run([this] { ExecuteNext(); });
+      PlanNext({.members = *member_.database().members(), .raft = member_.replica.status()}, confirmed);
+  return action.transfer_to || !action.change.steps.empty();
+}
+
+void LeaderDuties::Step() {
+  if (HasAction()) changer_.Run([this] { ExecuteNext(); });
 }
 
 // After an error, the next Step() plans again.
 void LeaderDuties::ExecuteNext() {
+  if (!HasAction()) return;
+  // A member counts as active for a while after it has died. A new entry shows who is still there.
+  const raft::Index confirmed = Next(member_.replica.status().last);
+  member_.replica.Propose(EncodeCommand(CommandKind::kLeaseExpire, ""), [](const auto& /*retried*/) {});
+  for (const auto deadline = std::chrono::steady_clock::now() + kConfirmTimeout; !HasAction(confirmed);) {
+    if (stop_.stop_requested() || std::chrono::steady_clock::now() > deadline) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
   MembershipController::Action action;
   const auto plan = [&](const ClusterView& view, raft::NodeId /*unused*/) {
-    action = PlanNext(view);
+    action = PlanNext(view, confirmed);
     return action.change;
   };
   if (!changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout).ok()) return;

@@ -33,8 +33,10 @@ class LeaderDuties {
   [[nodiscard]] std::string obstacle() const;
 
  private:
-  void Observe(const ClusterView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  MembershipController::Action PlanNext(const ClusterView& view);
+  // A follower that lacks the entry `confirmed` does not count as healthy.
+  void Observe(const ClusterView& view, raft::Index confirmed = {}) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  MembershipController::Action PlanNext(const ClusterView& view, raft::Index confirmed = {});
+  [[nodiscard]] bool HasAction(raft::Index confirmed = {});
   void ExecuteNext();
   [[nodiscard]] absl::Status CheckClaims(const v1::EnrollRequest& request) const;
   [[nodiscard]] absl::Status CheckAddresses(const v1::EnrollRequest& request) const;

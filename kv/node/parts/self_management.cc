@@ -32,6 +32,8 @@ namespace {
 
 // A waiting founder must be reached several times within kListenBeforeFounding.
 constexpr std::chrono::milliseconds kProbeInterval{500};
+// The leader's first report may be about the disk that this member had before its restart.
+constexpr int kLossReports = 3;
 
 // Probes the members that have no Raft stream, on the thread "cairn-members". So an empty one learns of the
 // cluster, and this one learns of its own removal, even if all that it knew have been replaced.
@@ -82,6 +84,7 @@ class SelfManagement final : public Part {
   std::set<raft::NodeId> connected_ ABSL_GUARDED_BY(mu_);
   std::set<std::string> waiting_urls_ ABSL_GUARDED_BY(mu_);
   std::string problem_ ABSL_GUARDED_BY(mu_);
+  int loss_reports_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Status status_ ABSL_GUARDED_BY(mu_);
   std::jthread thread_;
 };
@@ -147,7 +150,13 @@ bool SelfManagement::ServePeer(raft::UnaryRequest& request) {
 
 std::set<std::string> SelfManagement::ChooseUrls(const ClusterView& view, v1::MemberProbe& probe) {
   std::set<std::string> urls;
-  if (!view.raft.leader) urls = OtherFounderUrls(member_.settings);
+  // If no founder is a member any longer, only these probes keep them from founding again.
+  const auto is_member = [&](const std::string& url) { return view.members.HasPeerUrl(url, {}); };
+  const auto has_stayed = [&](const ClusterEntry& entry) {
+    return std::ranges::any_of(entry.urls, is_member);
+  };
+  if (!view.raft.leader || std::ranges::none_of(member_.settings.initial_cluster, has_stayed))
+    urls = OtherFounderUrls(member_.settings);
   const bool all =
       probe_leader_.exchange(false) || (view.raft.is_leader() && view.members.declared_size == 0);
   for (const MemberInfo& peer : view.members.members) {
@@ -172,7 +181,8 @@ void SelfManagement::OnRound(const ProbeRound& round) {
     if (peer->caller_removed())
       status_.Update(
           RemovalError(fmt::format("member {:x} was removed, as {} reports", member_.self(), url)));
-    if (peer->caller_lost_entries())
+    if (peer->caller_lost_entries() && connected_.contains(raft::NodeId{peer->member()}) &&
+        ++loss_reports_ >= kLossReports)
       status_.Update(MarkIdentityLost(absl::FailedPreconditionError(
           "its log lacks entries that it has acknowledged, as on an older copy of its disk")));
   }

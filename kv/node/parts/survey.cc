@@ -214,7 +214,7 @@ void SurveyPart::LogFindings() {
       findings.insert(fmt::format("member {:x} lost its data; 'cairnctl doctor' gives the next step", peer));
   }
   const raft::GroupStatus group = group_.status();
-  const bool lacks_entries = !group.leader && !survey_.waiting() &&
+  const bool lacks_entries = !group.leader && !survey_.waiting() && group.config.Contains(group.self) &&
                              !raft::AtLeastAsUpToDate({.term = group.last_term, .index = group.last},
                                                       storage_.lineage().known().committed);
   leaderless_rounds_ = lacks_entries ? leaderless_rounds_ + 1 : 0;

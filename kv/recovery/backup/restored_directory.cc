@@ -64,7 +64,8 @@ absl::StatusOr<std::unique_ptr<LockedDirectory>> BeginRestore(const std::string&
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
-    if (name != LockedDirectory::kRestoring && name != "LOCK" && name != "lost+found")
+    if (name != LockedDirectory::kRestoring && name != LockedDirectory::kFormerMember && name != "LOCK" &&
+        name != "lost+found")
       files::RemoveTree(entry.path());
   }
   return directory;

@@ -45,7 +45,7 @@ Commands::Commands(const Reports& all, ConnectionFlags flags)
   for (const MemberReport& member : all) {
     const auto& details = member.details();
     // Without the pod's name, as under kubeadm, the commands would be guesses.
-    if (local_ || !member.has_details() ||
+    if (local_ || details.platform() == cairn::v1::MemberDetails::HOST ||
         (details.platform() == cairn::v1::MemberDetails::KUBERNETES && details.pod().empty()))
       continue;
     platform_ = details.platform();
@@ -123,7 +123,7 @@ std::string Commands::RestartWithQuota(std::int64_t bytes) const {
 }
 
 std::string Commands::ReplaceStopped(const MemberReport& member) const {
-  if (self_managed()) return Empty(member);
+  if (self_managed()) return in_kubernetes() ? Empty(member) : "";
   const auto& urls = member.member().peerurls();
   // The launcher cannot start a member that joins, and a learner has no vote to hand over.
   if (local_ || !member.voter() || urls.empty())

@@ -44,7 +44,7 @@ class Commands {
   };
   // Replaces a running member whose data is unusable.
   [[nodiscard]] Remedy Replace(const MemberReport& member) const;
-  // Replaces a stopped member that has no data.
+  // Replaces a stopped member that has no data. Empty if starting it is enough.
   [[nodiscard]] std::string ReplaceStopped(const MemberReport& member) const;
 
  private:

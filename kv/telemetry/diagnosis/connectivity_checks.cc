@@ -70,8 +70,10 @@ void CheckReachable(const Reports& all, const MemberReport& member, const Comman
     finding.advice = stopped ? "Start the member. If it exits, its log says why."
                              : "Check the network and the process on its host. Restart a process that hangs.";
     if (started && HasQuorumWithout(all, member)) {
+      const std::string replace = commands.ReplaceStopped(member);
       finding.member_advice =
-          fmt::format("Only if the data of {} is lost, run `{}`.", name, commands.ReplaceStopped(member));
+          replace.empty() ? fmt::format("If the data of {} is lost, it replaces itself once it runs.", name)
+                          : fmt::format("Only if the data of {} is lost, run `{}`.", name, replace);
     }
     finding.command = stopped ? commands.Start(member) : commands.ServiceStatus(member);
   }

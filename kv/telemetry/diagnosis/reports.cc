@@ -64,7 +64,8 @@ bool IsRunning(const Reports& all, const MemberReport& member) {
 }
 
 bool IsListening(const Reports& all, const MemberReport& member) {
-  return member.has_presented_certificate() || IsRunning(all, member);
+  const bool waits = AnyLinkTo(all, member, [](const auto& link) { return link.waits_to_join(); });
+  return (member.has_presented_certificate() && !waits) || IsRunning(all, member);
 }
 
 bool HasExpiredCertificate(const MemberReport& member) {

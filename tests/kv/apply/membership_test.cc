@@ -109,5 +109,25 @@ TEST_F(MembershipApplied, PublishingDoesNotChangePeerUrls) {
   EXPECT_EQ(Info(1).peer_urls, std::vector<std::string>{"http://new:2380"});
 }
 
+TEST_F(MembershipApplied, TheDeclaredSizeIsKeptAndGrowsWithAManualAddition) {
+  const auto declare = [&](std::uint32_t size, bool initial) {
+    v1::DeclareSize request;
+    request.set_size(size);
+    request.set_initial(initial);
+    EXPECT_TRUE(
+        member_.Do<etcdserverpb::MemberUpdateResponse>(CommandKind::kDeclareSize, request).status.ok());
+    return member_.database().members()->declared_size;
+  };
+  EXPECT_EQ(declare(3, true), 3u);
+  EXPECT_EQ(declare(1, false), 1u);
+  EXPECT_EQ(declare(3, true), 1u);
+  AddJoining();
+  Change({.voters = {NodeId{1}, NodeId{2}}, .outgoing = {}, .learners = {}, .learners_next = {}});
+  ASSERT_TRUE(member_.database().Close().ok());
+  test::MemberUnderTest again(store_directory_);
+  EXPECT_EQ(again.database().members()->declared_size, 2u);
+  EXPECT_EQ(again.database().cluster_version(), kClusterVersionWithSize);
+}
+
 }  // namespace
 }  // namespace cairn::kv

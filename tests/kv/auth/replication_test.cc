@@ -54,8 +54,8 @@ TEST_F(AuthReplication, ACommandWithoutAUserIsRejectedInLogOrder) {
   Enable();
   using enum CommandKind;
   for (const CommandKind kind :
-       {kPut, kDeleteRange, kTxn, kCompact, kUpdateMember, kLeaseGrant, kLeaseRevoke, kAuthChange,
-        kSessionOpen, kSessionClose, kSessionRenew, kInSession, kAlarm}) {
+       {kPut, kDeleteRange, kTxn, kCompact, kUpdateMember, kDeclareSize, kLeaseGrant, kLeaseRevoke,
+        kAuthChange, kSessionOpen, kSessionClose, kSessionRenew, kInSession, kAlarm}) {
     EXPECT_EQ(member_->Apply(EncodeCommand(kind, ""))->status, UserEmpty()) << static_cast<int>(kind);
   }
 }

@@ -182,7 +182,8 @@ TEST(Command, HeadersAreThoseOfTheGoldenFile) {
   for (const auto& [name, kind] :
        {std::pair("put", CommandKind::kPut), std::pair("delete_range", CommandKind::kDeleteRange),
         std::pair("txn", CommandKind::kTxn), std::pair("compact", CommandKind::kCompact),
-        std::pair("publish_member", CommandKind::kPublishMember), std::pair("alarm", CommandKind::kAlarm),
+        std::pair("publish_member", CommandKind::kPublishMember),
+        std::pair("declare_size", CommandKind::kDeclareSize), std::pair("alarm", CommandKind::kAlarm),
         std::pair("report_disk", CommandKind::kReportDisk),
         std::pair("follow_state", CommandKind::kFollowState),
         std::pair("source_changes", CommandKind::kSourceChanges),

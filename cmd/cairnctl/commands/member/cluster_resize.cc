@@ -100,9 +100,12 @@ class ClusterResizeCommand final : public Command {
     const auto deadline = std::chrono::steady_clock::now() + timeout_;
     std::unique_ptr<kv::client::Client> voters;
     std::string shown;
+    // This loop retries, and has to get past an endpoint that has left.
+    kv::client::CallOptions options = context.call_options();
+    options.timeout = std::min(options.timeout, kv::client::CallOptions().timeout);
     for (std::uint32_t declare = size_;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-      auto state = context.client().cluster().Resize(declare, context.call_options());
-      if (!state.ok() && voters != nullptr) state = voters->cluster().Resize(0, context.call_options());
+      auto state = context.client().cluster().Resize(declare, options);
+      if (!state.ok() && voters != nullptr) state = voters->cluster().Resize(0, options);
       if (size_ == 0 && !wait_) return state;
       if (state.ok()) {
         if (size_ != 0 && state->size() != size_)

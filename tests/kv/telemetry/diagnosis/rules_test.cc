@@ -153,5 +153,24 @@ TEST(ReleaseOf, IsUnknownForEtcdAndWithoutAResponse) {
   EXPECT_EQ(ReleaseOf(MemberReport()), "unknown");
 }
 
+TEST(Rules, CommandsFitWhereTheMemberRuns) {
+  const auto command = [](const std::string& details) {
+    return Diagnosed({"member {name: 'n 1'} details {symptom: 'x' degraded: true " + details + "}", ""})
+        .findings(0)
+        .command();
+  };
+  EXPECT_EQ(command(""), "journalctl -u cairnd -n 50");
+  EXPECT_EQ(command("platform: KUBERNETES pod: 'db-0' pod_namespace: 'prod'"),
+            "kubectl -n prod logs --tail=50 pod/db-0");
+  EXPECT_EQ(command("platform: CONTAINER"), "docker compose logs --tail=50 -- 'n 1'");
+}
+
+TEST(Rules, SelfManagementIsComparedWithTheDeclaredSize) {
+  const std::string managed = "details {self_managed: true declared_size: 2} ";
+  EXPECT_EQ(FindingsWith(managed, managed), "");
+  EXPECT_EQ(FindingsWith(managed + "details {declared_size: 3}", managed), "warning size-differs;");
+  EXPECT_EQ(FindingsWith(managed), "warning self-management-off;");
+}
+
 }  // namespace
 }  // namespace cairn::kv::diagnosis
