@@ -26,6 +26,30 @@ groups:
           summary: "{{ $labels.instance }} has no Raft stream to member {{ $labels.Remote }}."
           description: Run cairnctl doctor.
 
+      - alert: CairnMemberDegraded
+        expr: cairn_member_degraded{job=~"cairn.*"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is stalled or starved of CPU, and the other members are not."
+          description: Check its volumes and its host. Run cairnctl doctor.
+
+      - alert: CairnMemberWaiting
+        expr: cairn_membership_waiting{job=~"cairn.*"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} waits to join the cluster."
+          description: Its log and /readyz give the reason.
+
+      - alert: CairnSizeDiffers
+        expr: (cairn_membership_declared_size{job=~"cairn.*"} > 0) != cairn_membership_voters{job=~"cairn.*"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} does not have its declared number of voters."
+          description: Run cairnctl doctor.
+
       - alert: CairnElectionChurn
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"cairn.*"}[10m])) >= 4
         labels: {severity: warning}
