@@ -6,8 +6,10 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -74,24 +76,31 @@ std::string SocketBetween(std::uint16_t port, std::uint16_t to_port) {
   return "";
 }
 
-bool Has(pid_t process, const std::string& socket) {
+std::set<std::string> OpenFilesOf(pid_t process) {
+  std::set<std::string> files;
   std::error_code error;
   for (std::filesystem::directory_iterator entry(fmt::format("/proc/{}/fd", process), error), end;
        !error && entry != end; entry.increment(error)) {
-    std::error_code gone;  // The descriptor may have been closed.
-    if (std::filesystem::read_symlink(entry->path(), gone) == socket) return true;
+    std::array<char, 32> target{};  // Enough for a socket.
+    if (readlink(entry->path().c_str(), target.data(), target.size() - 1) > 0) files.insert(target.data());
   }
-  return false;
+  return files;
 }
 
 }  // namespace
 
-std::optional<pid_t> FindDialer(std::uint16_t port, std::uint16_t to_port, const std::vector<pid_t>& among) {
+std::optional<pid_t> DialerSearch::Find(std::uint16_t port, std::uint16_t to_port,
+                                        const std::vector<pid_t>& among) {
   if (std::ranges::all_of(among, [](pid_t process) { return process == 0; })) return std::nullopt;
   const std::string socket = SocketBetween(port, to_port);
   if (socket.empty()) return std::nullopt;
+  std::erase_if(files_, [&](const auto& each) { return std::ranges::count(among, each.first) == 0; });
+  for (const auto& [process, files] : files_) {
+    if (files.contains(socket)) return process;
+  }
   for (const pid_t process : among) {
-    if (Has(process, socket)) return process;
+    files_[process] = OpenFilesOf(process);
+    if (files_[process].contains(socket)) return process;
   }
   return std::nullopt;
 }

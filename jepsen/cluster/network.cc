@@ -12,7 +12,6 @@
 #include <cerrno>
 #include <system_error>
 
-#include "jepsen/cluster/dialer_search.h"
 #include "raft/base/assert.h"
 
 namespace cairn::jepsen {
@@ -21,7 +20,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 // Finding a dialer takes time, and a burst of them must not stop the open connections.
-constexpr int kMaxAcceptsPerRound = 2;
+constexpr int kMaxAcceptsPerRound = 8;
 
 sockaddr_in Loopback(std::uint16_t port) {
   sockaddr_in address{};
@@ -161,7 +160,7 @@ void Network::Accept(std::size_t node, const Proxy& proxy) {
                                SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (dialer < 0) return;
     SetNoDelay(dialer);
-    const std::optional<pid_t> process = FindDialer(ntohs(address.sin_port), proxy.port, dialers_);
+    const std::optional<pid_t> process = search_.Find(ntohs(address.sin_port), proxy.port, dialers_);
     const auto from =
         static_cast<std::size_t>(process ? std::ranges::find(dialers_, *process) - dialers_.begin()
                                          : static_cast<std::ptrdiff_t>(nodes_));

@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "jepsen/cluster/dialer_search.h"
 #include "jepsen/cluster/link.h"
 #include "jepsen/cluster/links.h"
 #include "jepsen/cluster/pipe.h"
@@ -91,6 +92,7 @@ class Network final : public Links {
   Rng rng_;
   std::vector<Link> links_;  // A from-to matrix that includes unknown_dialer().
   std::vector<pid_t> dialers_;
+  DialerSearch search_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<pollfd> events_;
 
