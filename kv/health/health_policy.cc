@@ -53,7 +53,7 @@ void HealthPolicy::AddSample(Sample sample, const raft::GroupStatus& status, boo
   own_.set_serves(serves);
   own_.set_symptom(symptom_ ? symptom_->text : "");
   own_.set_longest_stall_ms(static_cast<std::uint64_t>(monitor_.longest_recent_stall().count()));
-  own_.set_timer_delay_us(static_cast<std::uint64_t>(monitor_.timer_delay().count()));
+  own_.set_cpu_delay_us(static_cast<std::uint64_t>(monitor_.cpu_delay().count()));
   own_.set_starved_leader(starved_leader);
   own_.set_stable(now_ >= stable_from_);
 }
@@ -86,7 +86,7 @@ bool HealthPolicy::wants_reports() const {
 bool HealthPolicy::IsAlike(const v1::HealthReport& peer) const {
   if (!has_symptom_) return false;
   return symptom_->is_starvation()
-             ? peer.timer_delay_us() >= own_.timer_delay_us() / kMuchBetter
+             ? peer.cpu_delay_us() >= own_.cpu_delay_us() / kMuchBetter
              : std::cmp_greater_equal(peer.longest_stall_ms(), symptom_->stall.count() / kMuchBetter);
 }
 

@@ -18,7 +18,7 @@ constexpr std::size_t kRecentSamples = std::chrono::seconds(10) / kSampleInterva
 constexpr std::chrono::seconds kCpuWindow{1};
 constexpr std::size_t kCpuWindows = 5;
 constexpr int kStarvedWindows = 4;  // A single pause is no starvation.
-constexpr milliseconds kStarvedDelay{10};
+constexpr milliseconds kStarvedDelay{5};
 // A process that gets this much is late because of its own load, which would move with the leadership.
 constexpr double kBusyCores = 0.4;
 
@@ -49,8 +49,11 @@ void ProgressMonitor::AddCpuWindow(const Sample& sample) {
   const std::chrono::duration<double> length = sample.time - window_start_.time;
   const auto wakeups = static_cast<std::int64_t>(sample.timer_wakeups - window_start_.timer_wakeups);
   if (length < kCpuWindow || wakeups == 0) return;
-  windows_.push_back({.mean_delay = (sample.timer_delay - window_start_.timer_delay) / wakeups,
-                      .cores = (sample.cpu_time - window_start_.cpu_time) / length});
+  // Timers show quotas and pauses. Beside busy processes, the scheduler favours a thread that mostly sleeps.
+  microseconds delay = (sample.timer_delay - window_start_.timer_delay) / wakeups;
+  if (const std::int64_t slices = sample.time_slices - window_start_.time_slices; slices > 0)
+    delay = std::max(delay, (sample.run_queue_wait - window_start_.run_queue_wait) / slices);
+  windows_.push_back({.mean_delay = delay, .cores = (sample.cpu_time - window_start_.cpu_time) / length});
   if (windows_.size() > kCpuWindows) windows_.pop_front();
   window_start_ = sample;
 }
@@ -68,15 +71,15 @@ std::optional<Symptom> ProgressMonitor::symptom() const {
     return window.mean_delay >= kStarvedDelay && window.cores < kBusyCores;
   });
   if (starved < kStarvedWindows) return std::nullopt;
-  return Symptom{.text = fmt::format("the process lacks CPU time, and its timers fire {} ms late",
-                                     timer_delay().count() / 1000)};
+  return Symptom{.text = fmt::format("the process lacks CPU time, and its threads run {} ms late",
+                                     cpu_delay().count() / 1000)};
 }
 
 milliseconds ProgressMonitor::longest_recent_stall() const {
   return recent_stalls_.empty() ? milliseconds(0) : std::ranges::max(recent_stalls_);
 }
 
-microseconds ProgressMonitor::timer_delay() const {
+microseconds ProgressMonitor::cpu_delay() const {
   if (windows_.empty()) return microseconds(0);
   std::vector<CpuWindow> sorted(windows_.begin(), windows_.end());
   std::ranges::sort(sorted, {}, &CpuWindow::mean_delay);

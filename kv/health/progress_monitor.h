@@ -28,6 +28,8 @@ struct Sample {
   std::uint64_t timer_wakeups = 0;  // This and the following are totals since the start.
   std::chrono::microseconds timer_delay = {};
   std::chrono::microseconds cpu_time = {};
+  std::int64_t time_slices = 0;  // Of the threads that serve requests, and how long those waited for them.
+  std::chrono::microseconds run_queue_wait = {};
 };
 
 struct Symptom {
@@ -46,7 +48,7 @@ class ProgressMonitor {
   [[nodiscard]] std::optional<Symptom> symptom() const;
   // These two are what other members compare their symptoms with.
   [[nodiscard]] std::chrono::milliseconds longest_recent_stall() const;
-  [[nodiscard]] std::chrono::microseconds timer_delay() const;
+  [[nodiscard]] std::chrono::microseconds cpu_delay() const;
 
   // A stall that only this member had is no measure for the others.
   void ForgetRecentStalls() { recent_stalls_.clear(); }

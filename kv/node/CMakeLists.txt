@@ -1,5 +1,5 @@
 # Separate, so that its test does not link the servers.
-cairn_library(cairn_resources SOURCES resources/cgroup.cc resources/resources.cc DEPS cairn_logging)
+cairn_library(cairn_resources SOURCES resources/cgroup.cc resources/resources.cc resources/run_queue.cc DEPS cairn_logging)
 cairn_library(cairn_node
   SOURCES etcd_log_lines.cc node.cc node_auth.cc node_conversion.cc node_options.cc node_storage.cc node_tls.cc
           parts/archive.cc parts/backups.cc parts/jobs.cc parts/part.cc parts/repair.cc parts/survey.cc parts/takeover.cc

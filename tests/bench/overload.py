@@ -133,6 +133,7 @@ def main():
             cluster.print_logs()
         failures = {
             "the leader was lost": elections > 0,
+            "a member was degraded": any("is degraded" in node.log_text() for node in cluster.nodes),
             "renewals failed": renewed["errors"] > 0,
             "probes of health failed": any(unhealthy),
             "memory grew": growth > MOST_GROWTH,

@@ -90,7 +90,7 @@ def starved(options):
         others = [each for each in cluster.nodes if each is not node]
         stack.enter_context(light_load(others[0]))
         core = min(os.sched_getaffinity(0))
-        for _ in range(4):
+        for _ in range(2):
             stack.enter_context(background("taskset", "-c", core, "sh", "-c", "while :; do :; done"))
         for thread in threads(node):
             os.sched_setaffinity(int(thread.name), {core})

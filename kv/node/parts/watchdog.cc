@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -25,6 +26,7 @@
 #include "kv/health/health_policy.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/node/parts/parts.h"
+#include "kv/node/resources/run_queue.h"
 #include "kv/telemetry/log/log.h"
 
 namespace cairn::kv::node {
@@ -53,6 +55,7 @@ class Watchdog final : public Part {
   void Extend(ApiDependencies& api) override { api.degradation = degradation_; }
 
   void Start() override {
+    run_queue_ = RunQueueMeter({"cairn-replica", "cairn-peers", "cairn-log", "cairn-apply"});
     thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
     pthread_setname_np(thread_.native_handle(), "cairn-watchdog");
   }
@@ -106,6 +109,7 @@ class Watchdog final : public Part {
   std::uint64_t flushes_ = 0;
   raft::Index applied_;
   raft::Index flush_target_;
+  std::optional<RunQueueMeter> run_queue_;
 
   std::atomic<bool> exchanging_{false};
   api::Worker caller_{1};
@@ -128,6 +132,7 @@ health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {
     flush_target_ = applied_;
   applied_ = status.applied;
   const raft::Index flushed = member_.database().state_machine().flushed().index;
+  const RunQueueMeter::Totals queue = run_queue_->Read();
   // Operators raise the election timeout for slow log disks.
   const auto log_timeout = std::max(health::kStallTimeout, 8 * member_.settings.election_timeout);
   return {
@@ -145,7 +150,9 @@ health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {
                  {.name = member_.jobs.job(), .progress = member_.jobs.entries(), .blocks_requests = false}},
       .timer_wakeups = metrics.timer_wakeups,
       .timer_delay = std::chrono::microseconds(metrics.timer_delay_micros.load()),
-      .cpu_time = ProcessCpuTime()};
+      .cpu_time = ProcessCpuTime(),
+      .time_slices = queue.time_slices,
+      .run_queue_wait = std::chrono::duration_cast<std::chrono::microseconds>(queue.wait)};
 }
 
 void Watchdog::Check(const std::stop_token& stop) {
@@ -153,9 +160,10 @@ void Watchdog::Check(const std::stop_token& stop) {
   const std::shared_ptr<const Members> members = member_.database().members();
   const bool serves = status.leader && !member_.storage.corruption_state().is_corrupt() &&
                       status.commit.value() - status.applied.value() <= kMaxUnappliedToServe;
-  const health::Time now = std::chrono::steady_clock::now();
+  health::Sample sample = TakeProgress(status);
+  const health::Time now = sample.time;
   const absl::MutexLock lock(&mu_);
-  policy_.AddSample(TakeProgress(status), status, serves);
+  policy_.AddSample(std::move(sample), status, serves);
 
   // An earlier release would keep the idle time of an entry that it discards (ADR 8).
   std::erase_if(upgraded_, [&](raft::NodeId id) { return !status.config.Contains(id); });

@@ -19,6 +19,7 @@ class Health : public testing::Test {
     bool stalled = false;
     int delay_ms = 0;
     int cpu_ms = 10;  // Per sample.
+    int run_queue_ms = 0;
   };
   struct Member {
     HealthPolicy policy{0};
@@ -40,6 +41,8 @@ class Health : public testing::Test {
     member.sample.time = now_;
     member.sample.duties[0].progress += trouble.stalled ? 0 : 1;
     ++member.sample.timer_wakeups;
+    ++member.sample.time_slices;
+    member.sample.run_queue_wait += milliseconds(trouble.run_queue_ms);
     member.sample.timer_delay += milliseconds(trouble.delay_ms);
     member.sample.cpu_time += milliseconds(trouble.cpu_ms);
     const raft::GroupStatus status = StatusOf(i);
@@ -122,6 +125,12 @@ TEST_F(Health, AStarvedLeaderHandsOverButABusyOneDoesNot) {
   Pass(6);
   EXPECT_EQ(transfers_, 1);
   EXPECT_EQ(members_[0].level, Degradation::Level::kSlow);
+}
+
+TEST_F(Health, WaitingInTheRunQueueIsStarvationAlsoWithPunctualTimers) {
+  members_[0].trouble.run_queue_ms = 14;
+  Pass(6);
+  EXPECT_EQ(transfers_, 1);
 }
 
 TEST_F(Health, NothingMovesWhenAllAreStarved) {
