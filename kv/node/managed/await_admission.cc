@@ -74,6 +74,7 @@ class WaitingMember final : private v1::Enrollment::Service {
   v1::MemberProbe own_ = ProbeOf(settings_);  // This and the next are constant while the ports are open.
   v1::EnrollRequest request_;
   std::set<std::string> urls_ = OtherFounderUrls(settings_);
+  ProbeChannels channels_;
   std::map<std::string, std::chrono::milliseconds> logged_;  // When each reason may be logged again.
 
   absl::Mutex mu_;
@@ -151,7 +152,7 @@ absl::StatusOr<bool> WaitingMember::AdoptContacts() {
 }
 
 absl::StatusOr<std::optional<Admission>> WaitingMember::Attempt(std::chrono::milliseconds listened) {
-  const ProbeRound round = ProbeAll(urls_, own_, tls_.outbound());
+  const ProbeRound round = ProbeAll(urls_, own_, tls_.outbound(), channels_);
   CAIRN_ASSIGN_OR_RETURN(const bool has_new_contacts, AdoptContacts());
   std::set<std::string> leaders;
   std::vector<v1::MemberProbe> led;

@@ -153,10 +153,11 @@ absl::Status LeaderDuties::CheckClaims(const v1::EnrollRequest& request) const {
 absl::Status LeaderDuties::CheckAddresses(const v1::EnrollRequest& request) const {
   std::array<unsigned char, 16> random{};
   if (RAND_bytes(random.data(), random.size()) != 1) return absl::InternalError("cannot make a challenge");
+  ProbeChannels new_channels;
   v1::MemberProbe probe;
   probe.set_challenge(random.data(), random.size());
-  for (const auto& [url, peer] :
-       ProbeAll({request.peer_urls().begin(), request.peer_urls().end()}, probe, tls_, stop_.get_token())) {
+  for (const auto& [url, peer] : ProbeAll({request.peer_urls().begin(), request.peer_urls().end()}, probe,
+                                          tls_, new_channels, stop_.get_token())) {
     if (!peer.ok()) {
       return absl::UnavailableError(
           fmt::format("it cannot be reached at {}{}: {}", url,

@@ -37,21 +37,25 @@ std::set<std::string> OtherFounderUrls(const Settings& settings) {
 }
 
 ProbeRound ProbeAll(const std::set<std::string>& urls, const v1::MemberProbe& own,
-                    const raft::TlsCredentialsFor& tls, const std::stop_token& stop) {
+                    const raft::TlsCredentialsFor& tls, ProbeChannels& channels,
+                    const std::stop_token& stop) {
   ProbeRound round;
   std::vector<api::PeerTarget> targets;
   for (const std::string& url : urls) {
-    const auto channel = DialMember(url, tls);
+    const auto channel = channels.contains(url) ? channels[url] : DialMember(url, tls);
     if (channel.ok()) {
       targets.push_back({.url = url, .channel = *channel});
     } else {
       round.emplace(url, channel.status());
     }
   }
+  channels.clear();
   if (targets.empty()) return round;
   for (const auto& result :
-       api::CallPeers<v1::MemberProbe>(targets, kProbePath, own, std::chrono::seconds(2), stop))
+       api::CallPeers<v1::MemberProbe>(targets, kProbePath, own, std::chrono::seconds(2), stop)) {
     round.emplace(result.target.url, ResponseOf(result));
+    if (result.status.ok() || result.unimplemented()) channels[result.target.url] = result.target.channel;
+  }
   return round;
 }
 

@@ -2,12 +2,15 @@
 
 #include <absl/status/statusor.h>
 
+#include <map>
+#include <memory>
 #include <set>
 #include <stop_token>
 #include <string>
 
 #include "kv/config/settings.h"
 #include "kv/membership/managed/founding.h"
+#include "kv/membership/peer_channel.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv::node {
@@ -21,9 +24,12 @@ inline constexpr char kWaitingMetricHelp[] =
 v1::MemberProbe ProbeOf(const Settings& settings);
 // The peer URLs in --initial-cluster, without this member's.
 std::set<std::string> OtherFounderUrls(const Settings& settings);
-// Probes all URLs at once, over new connections. Blocks for up to two seconds.
+// The connections that worked in the last round, by URL.
+using ProbeChannels = std::map<std::string, std::shared_ptr<grpc::Channel>>;
+// Probes all URLs at once. Blocks for up to two seconds.
 ProbeRound ProbeAll(const std::set<std::string>& urls, const v1::MemberProbe& own,
-                    const raft::TlsCredentialsFor& tls, const std::stop_token& stop = {});
+                    const raft::TlsCredentialsFor& tls, ProbeChannels& channels,
+                    const std::stop_token& stop = {});
 absl::StatusOr<v1::EnrollResponse> CallEnroll(const std::string& url, const v1::EnrollRequest& request,
                                               const raft::TlsCredentialsFor& tls);
 

@@ -212,6 +212,7 @@ absl::Status SelfManagement::DeclareFirstSize(const Members& members, const Prob
 
 void SelfManagement::Run(const std::stop_token& stop) {
   std::string logged;
+  ProbeChannels channels;
   std::mutex mutex;
   std::unique_lock timer_lock(mutex);
   for (std::condition_variable_any timer; !stop.stop_requested();
@@ -220,7 +221,7 @@ void SelfManagement::Run(const std::stop_token& stop) {
     const raft::GroupStatus status = member_.replica.status();
     v1::MemberProbe probe = OwnProbe();
     const std::set<std::string> urls = ChooseUrls({.members = *members, .raft = status}, probe);
-    const ProbeRound round = ProbeAll(urls, probe, tls_, stop);
+    const ProbeRound round = ProbeAll(urls, probe, tls_, channels, stop);
     if (stop.stop_requested()) return;
     OnRound(round);
     std::string problem = leader_.obstacle();
