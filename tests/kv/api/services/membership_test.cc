@@ -30,6 +30,7 @@ class Membership : public ApiTest {
     members.config.learners = {raft::NodeId{0xb2}};
     members_ = std::make_shared<const Members>(members);
     raft::GroupStatus status = group_.status();
+    status.config = members.config;
     status.followers = {{.id = raft::NodeId{0xb2}, .match = status.last, .active = true}};
     group_.SetStatus(status);
     group_.SetChange([this](const raft::MembershipChange& change) {
@@ -45,6 +46,7 @@ class Membership : public ApiTest {
     members.members.push_back({.id = raft::NodeId{0xc3}, .name = "three"});
     members_ = std::make_shared<const Members>(members);
     raft::GroupStatus status = group_.status();
+    status.config = members.config;
     status.followers.push_back({.id = raft::NodeId{0xc3}, .match = status.last, .active = true});
     group_.SetStatus(status);
   }
@@ -167,6 +169,9 @@ TEST_F(Joining, AMemberThatIsBeingRemovedGetsNoVote) {
   members.members.pop_back();
   members.removed = {raft::NodeId{0xb2}};
   members_ = std::make_shared<const Members>(members);
+  raft::GroupStatus status = group_.status();
+  status.config = members.config;
+  group_.SetStatus(status);
   group_.Release();
   MakeAnother();
   ASSERT_EQ(changes_.size(), 1U);
