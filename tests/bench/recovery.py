@@ -26,7 +26,8 @@ BIN = ROOT / "build" / "release" / "bin"
 
 
 def ctl(node, *arguments, stdin=b""):
-    return subprocess.check_output([BIN / "cairnctl", "--endpoints", node.client, "--command-timeout=60s", *arguments], input=stdin)
+    return subprocess.check_output([BIN / "cairnctl", "--endpoints", node.client, "--command-timeout=60s", *arguments],
+                                   input=stdin)
 
 
 @contextlib.contextmanager
@@ -81,7 +82,8 @@ def hung(options):
             bindfs.send_signal(signal.SIGSTOP)
             stack.callback(bindfs.send_signal, signal.SIGCONT)
             value = os.urandom(500_000).hex().encode()
-            return {"seconds of the slowest put": max(seconds_until(lambda: ctl(other, "put", "k", stdin=value)) for _ in range(100))}
+            slowest = max(seconds_until(lambda: ctl(other, "put", "k", stdin=value)) for _ in range(100))
+            return {"seconds of the slowest put": slowest}
 
 
 def starved(options):
@@ -95,12 +97,14 @@ def starved(options):
         for thread in threads(node):
             os.sched_setaffinity(int(thread.name), {core})
             os.setpriority(os.PRIO_PROCESS, int(thread.name), 19)
-        return {"seconds until another leads": seconds_until(lambda: any(each.metric("etcd_server_is_leader") for each in others))}
+        seconds = seconds_until(lambda: any(each.metric("etcd_server_is_leader") for each in others))
+        return {"seconds until another leads": seconds}
 
 
 def idle(options):
     def counters(node):
-        wakeups = sum(int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", (each / "status").read_text())[1]) for each in threads(node))
+        wakeups = sum(int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", (each / "status").read_text())[1])
+                      for each in threads(node))
         return wakeups, node.metric("etcd_disk_wal_fsync_duration_seconds_count")
 
     with Cluster(options.cairnd) as cluster:
@@ -109,7 +113,8 @@ def idle(options):
         time.sleep(15)
         before = counters(node)
         time.sleep(30)
-        return {name: round((now - then) / 30, 1) for name, now, then in zip(("wake-ups/s", "log writes/s"), counters(node), before)}
+        return {name: round((now - then) / 30, 1)
+                for name, now, then in zip(("wake-ups/s", "log writes/s"), counters(node), before)}
 
 
 if __name__ == "__main__":

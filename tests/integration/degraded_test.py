@@ -64,7 +64,7 @@ class DegradedTest(unittest.TestCase):
             self.assertIs(cluster.leader(), leader)
             self.assertNotIn("degraded", "".join(node.log_text() for node in cluster.nodes))
 
-    @unittest.skipUnless(shutil.which("bindfs") and os.geteuid() == 0 and os.path.exists("/dev/fuse"), "needs root, FUSE and bindfs")
+    @unittest.skipUnless(shutil.which("bindfs") and os.geteuid() == 0 and os.path.exists("/dev/fuse"), "needs root and bindfs")
     def test_the_others_serve_while_the_data_volume_of_the_leader_hangs(self):
         cluster = Cluster(cairnd_from_environment(), extra=["--memory-limit=256MiB"])
         node, other, _ = cluster.nodes
@@ -86,8 +86,8 @@ class DegradedTest(unittest.TestCase):
             self.assert_degraded(node, other, "has made no progress")
             self.assertIn(b"this member is stalled", ctl(node.client, "put", "k", "v", "--command-timeout=1s", code=1))
             for number in range(12):  # etcd's client picks any of the endpoints.
-                subprocess.run(["etcdctl", "--endpoints", cluster.endpoints, "put", "small", f"v{number}"], check=True, timeout=60,
-                               stdout=subprocess.DEVNULL)
+                subprocess.run(["etcdctl", "--endpoints", cluster.endpoints, "put", "small", f"v{number}"], check=True,
+                               timeout=60, stdout=subprocess.DEVNULL)
             watch.expect(b"v11")
             stack.close()
             wait_until_ready(node)

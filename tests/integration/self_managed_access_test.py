@@ -32,7 +32,8 @@ class AccessTest(unittest.TestCase):
             wait_until_ready(first)
             run(first, "auth", "enable")
             self.assertIn("permission denied", run(first, "cluster", "resize", "3", "--user=other:password", code=1))
-            for newcomer.extra, text in (([], "differs from the leader's"), (secret("wrong", "w" * 32), "differs from the leader's"),
+            for newcomer.extra, text in (([], "differs from the leader's"),
+                                         (secret("wrong", "w" * 32), "differs from the leader's"),
                                          (secret("short", "\n"), "16 to 4096 bytes")):
                 self.assert_refused(newcomer, text)
             self.assertEqual(len(run(first, "member", "list", ROOT).splitlines()), 1)

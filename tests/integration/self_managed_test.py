@@ -81,6 +81,31 @@ class SelfManagedTest(unittest.TestCase):
             other.start()
             wait_for_reason(other, "hold files of member")
 
+    def test_a_member_converted_from_etcd_does_not_return_to_its_old_files(self):
+        cluster = Cluster("etcd")
+        for node in cluster.nodes:
+            node.extra = [f"--wal-dir={node.data}.wal"]
+        with cluster:
+            run(cluster.nodes[0], "put", "k", "etcd")
+            for node in cluster.nodes:
+                node.signal(signal.SIGTERM)
+            cluster.binary, cluster.extra = cairnd_from_environment(), ["--self-managed"]
+            for node in cluster.nodes:
+                node.wait()
+            for node in cluster.nodes:
+                node.start()
+            first, _, node = fill(cluster)
+            wait_until_ready(node)
+            old = member_id(node)
+            run(first, "member", "remove", old)
+            self.assert_returns(node, old)
+            self.assertTrue((node.data / "former-member/member/snap/db").exists())
+            new = member_id(node)
+            node.kill()
+            node.start()
+            wait_until_ready(node)
+            self.assertEqual(member_id(node), new)
+
     def test_a_member_on_an_older_copy_joins_again(self):
         with managed(extra=["--election-timeout=2000"]) as cluster:
             fill(cluster)
