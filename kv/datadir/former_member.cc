@@ -70,12 +70,12 @@ absl::Status MoveAside(const std::string& directory, const std::vector<std::stri
     CAIRN_RETURN_IF_ERROR(files::Sync(directory));
   }
   // An interrupted join must not displace the files of the member before it.
-  const std::string kept = directory + "/" + LockedDirectory::kFormerMember;
-  if (!LockedDirectory::HasContent(moving) || HasOnlyBegun(moving) ||
-      (IsPresent(kept) && NeverVoted(moving, data))) {
+  std::string kept = directory + "/" + LockedDirectory::kFormerMember;
+  if (!LockedDirectory::HasContent(moving) || HasOnlyBegun(moving)) {
     for (const std::string& name : names) files::RemoveTree(fmt::format("{}/{}", moving, name));
     files::RemoveTree(moving);
   } else {
+    if (IsPresent(kept) && NeverVoted(moving, data)) kept += "/learner";
     files::RemoveTree(kept);
     CAIRN_RETURN_IF_ERROR(files::Rename(moving, kept));
   }

@@ -383,7 +383,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   const Part::Tick tick{.now = now, .ready = IsReady(), .transport = transport};
   for (const auto& part : parts_) {
     jobs_.Enter("a periodic job");
-    const absl::Status status = part->Step(tick);
+    absl::Status status = part->Step(tick);
     if (status.ok()) continue;
     CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());  // That may be the cause.
     return status;

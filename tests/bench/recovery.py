@@ -1,4 +1,4 @@
-"""How long three members take to replace a wiped one and to leave a sick leader, and what they cost when idle.
+"""How long three members take to replace a wiped one and to leave a degraded leader, and what they cost when idle.
 
 /usr/bin/python3 tests/bench/recovery.py [--cairnd PATH] [--megabytes 1000] wiped hung starved idle
 

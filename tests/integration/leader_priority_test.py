@@ -9,7 +9,7 @@ from self_managed import run
 
 class LeaderPriorityTest(unittest.TestCase):
     def test_leadership_returns_to_the_highest_priority(self):
-        cluster = Cluster(cairnd_from_environment())
+        cluster = Cluster(cairnd_from_environment(), extra=["--election-timeout=2000"])
         for priority, node in enumerate(cluster.nodes):
             node.extra = [f"--leader-priority={priority}"]
         with cluster:

@@ -26,7 +26,7 @@ class SelfManagedTest(unittest.TestCase):
         self.assertNotIn(old.lstrip("0"), run(node, "member", "list"))
         self.assertEqual(run(node, "get", "k", "--consistency=s"), "k\nv\n")
 
-    def test_each_member_replaces_itself_and_the_first_volume_comes_back_among_strangers(self):
+    def test_each_member_replaces_itself_and_the_first_volume_comes_back_among_unknown_members(self):
         with managed() as cluster:
             first = fill(cluster)[0]
             founder = member_id(first)
@@ -40,6 +40,7 @@ class SelfManagedTest(unittest.TestCase):
             shutil.move(f"{first.data}.old", first.data)
             first.start()
             self.assert_returns(first, founder)
+            self.assertIn(founder, (first.data / "former-member/identity").read_text())
             listed = subprocess.check_output(["etcdctl", "--endpoints", first.client, "member", "list"], text=True, timeout=60)
             self.assertEqual(listed.count(", started, "), 3)
 

@@ -17,6 +17,7 @@ from lost_majority_test import LostMajorityCase, start_listening, stop, wipe
 from migration import CAIRNCTL, ETCD, ctl
 from replace_etcd import FENCED, cut_over, follow_flags
 from rpc import Rpc, outcome
+from self_managed import run
 from snapshot_test import INSTALLED, MIB, MISSED
 from usage_test import UsageCase
 from users import NO_USER, enable, login
@@ -39,6 +40,18 @@ class UpgradeTest(unittest.TestCase):
         cluster.wait_ready(seconds=90)
         if needs_snapshot:
             wait_for(lambda: node.metric(INSTALLED), f"{node.name} to install a snapshot")
+
+    def test_beside_the_release_no_size_is_declared_and_the_lease_clock_stays_fast(self):
+        with Cluster(RELEASED) as cluster:
+            new = cluster.nodes[0]
+            new.extra = ["--self-managed"]
+            self.replace_binary(cluster, new, cairnd_from_environment(), needs_snapshot=False)
+            run(cluster.leader(), "move-leader", new.name)
+            Rpc(new.client).LeaseGrant(TTL=3600)
+            # The slow clock would take four minutes.
+            wait_for(lambda: new.metric("etcd_server_proposals_committed_total") > 110, "clock entries", 90)
+            self.assertIn("has not responded with --self-managed", new.log_text())
+            self.assertEqual(new.metric("cairn_cluster_version"), 1)
 
     def test_up_and_back(self):
         with Cluster(RELEASED, extra=["--snapshot-count=50", "--snapshot-catchup-entries=10"]) as cluster:

@@ -60,8 +60,8 @@ struct Predecessors {
 
 absl::StatusOr<Predecessors> FindPredecessors(const Members& members, const Applicant& applicant) {
   Predecessors found;
-  std::vector<raft::NodeId> strangers = applicant.former_members;
-  std::erase_if(strangers, [&](raft::NodeId id) { return members.WasRemoved(id); });
+  std::vector<raft::NodeId> unmatched = applicant.former_members;
+  std::erase_if(unmatched, [&](raft::NodeId id) { return members.WasRemoved(id); });
   for (const MemberInfo& member : members.members) {
     if (member.name != applicant.member.name && !SharePeerUrl(member, applicant.member)) continue;
     const MemberInfo*& place = members.config.IsVoter(member.id) ? found.voter : found.learner;
@@ -71,13 +71,13 @@ absl::StatusOr<Predecessors> FindPredecessors(const Members& members, const Appl
           place->id, member.id));
     }
     place = &member;
-    std::erase(strangers, member.id);
+    std::erase(unmatched, member.id);
   }
-  if (strangers.empty()) return found;
+  if (unmatched.empty()) return found;
   return absl::FailedPreconditionError(
       fmt::format("its directories hold files of member {:x}, whose name and peer URL it does not have; "
                   "check --data-dir and --wal-dir",
-                  strangers.front()));
+                  unmatched.front()));
 }
 
 }  // namespace

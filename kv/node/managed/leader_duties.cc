@@ -90,7 +90,7 @@ void LeaderDuties::Step() {
 
 // After an error, the next Step() plans again.
 void LeaderDuties::ExecuteNext() {
-  if (!HasAction()) return;
+  if (!HasAction() || std::chrono::steady_clock::now() < next_transfer_) return;
   // A member counts as active for a while after it has died. A new entry shows who is still there.
   const raft::Index confirmed = Next(member_.replica.status().last);
   member_.replica.Propose(EncodeCommand(CommandKind::kLeaseExpire, ""), [](const auto& /*retried*/) {});
@@ -105,10 +105,9 @@ void LeaderDuties::ExecuteNext() {
   };
   if (!changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout).ok()) return;
   LogChange(action.change);
-  const auto now = std::chrono::steady_clock::now();
-  if (!action.transfer_to || now < next_transfer_) return;
-  next_transfer_ =
-      now + 8 * member_.settings.election_timeout;  // A transfer that fails holds writes for one.
+  if (!action.transfer_to) return;
+  // A transfer that fails holds writes for an election timeout.
+  next_transfer_ = std::chrono::steady_clock::now() + 8 * member_.settings.election_timeout;
   LogInfo("transferring leadership, because this member is surplus");
   member_.replica.TransferLeadership(action.transfer_to, [](const absl::Status& /*retried*/) {});
 }

@@ -86,7 +86,7 @@ class Watchdog final : public Part {
   [[nodiscard]] health::Sample TakeProgress(const raft::GroupStatus& status);
   void Check(const std::stop_token& stop);
   void ExchangeReports(const Members& members, const std::stop_token& stop);
-  void Act(const health::HealthPolicy::Decision& decision);
+  void Act(health::HealthPolicy::Decision decision);
   void AddReport(const v1::HealthReport& report);
   [[nodiscard]] v1::HealthReport OwnReport() const;
   [[nodiscard]] std::string DegradationOf(raft::NodeId id) const;
@@ -104,6 +104,7 @@ class Watchdog final : public Part {
   // The thread's own. While `exchanging_` is set, `caller_` has the channels.
   std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;  // A starved member connects slowly.
   health::Time exchanged_at_;
+  health::Time next_transfer_;
   std::uint64_t streams_at_exchange_ = 0;
   bool round_is_new_ = false;
   std::uint64_t flushes_ = 0;
@@ -142,7 +143,7 @@ health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {
                   .timeout = log_timeout},
                  {.name = status.applied < status.commit ? "applying entries" : nullptr,
                   .progress = status.applied.value()},
-                 {.name = status.flush_overdue ? "flushing the store" : nullptr},
+                 {.name = status.flush_overdue ? "flushing the store" : nullptr, .progress = flushed.value()},
                  {.name = flushed < flush_target_ ? "flushing the store" : nullptr,
                   .progress = flushed.value(),
                   .blocks_requests = false,
@@ -207,7 +208,11 @@ void Watchdog::ExchangeReports(const Members& members, const std::stop_token& st
   }
 }
 
-void Watchdog::Act(const health::HealthPolicy::Decision& decision) {
+void Watchdog::Act(health::HealthPolicy::Decision decision) {
+  // A transfer that fails holds writes for an election timeout.
+  const health::Time now = std::chrono::steady_clock::now();
+  if (now < next_transfer_) decision.transfer_to.reset();
+  if (decision.transfer_to) next_transfer_ = now + 3 * member_.settings.election_timeout;
   const bool was_degraded = degradation_->is_degraded();
   degradation_->Set(decision.level, decision.cause);
   const bool degraded = degradation_->is_degraded();

@@ -85,7 +85,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   }
   void Deliver(event::PeersChanged& /*e*/) { replica->PeersChanged(); }
   void Deliver(event::ReadCommitted& e) { e.done(replica->core().CommittedEntries(e.from, e.max_bytes)); }
-  static void Deliver(event::WakeUp& /*e*/) {}
+  void Deliver(event::WakeUp& /*e*/) {}
   void Deliver(event::BeginStop& e);
   void Tick();
   void RunDeferredTicks();

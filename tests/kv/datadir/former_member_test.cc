@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "kv/datadir/data_directory.h"
+#include "kv/datadir/repair_files.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
 
@@ -92,6 +93,12 @@ TEST_F(FormerMemberTest, CrashesLoseNoFileAndLeaveNoPartialMember) {
     Start(2, /*completes=*/false);
     SetAsideWithCrashes(rng);
     Start(3, /*completes=*/true);
+    Members without_it;
+    without_it.config.voters = {raft::NodeId{1}};
+    ASSERT_TRUE(RecordMembers(data_, without_it).ok());
+    SetAsideWithCrashes(rng);
+    EXPECT_EQ(files::ReadAll(data_ + "/former-member/learner/store/table").value_or(""), "3");
+    Start(4, /*completes=*/true);
     EXPECT_TRUE(FormerMember::Open(data_, log_).value().can_start());
     EXPECT_EQ(files::ReadAll(data_ + "/former-member/store/table").value_or(""), "1");
     EXPECT_EQ(files::ReadAll(separate ? log_ + "/former-member/2.wal" : data_ + "/former-member/log/2.wal")
