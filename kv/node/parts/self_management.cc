@@ -7,10 +7,8 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -24,6 +22,7 @@
 #include "kv/node/managed/probe_calls.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/sleep.h"
 #include "raft/base/status.h"
 #include "raft/transport/wire_convert.h"
 
@@ -213,10 +212,7 @@ absl::Status SelfManagement::DeclareFirstSize(const Members& members, const Prob
 void SelfManagement::Run(const std::stop_token& stop) {
   std::string logged;
   ProbeChannels channels;
-  std::mutex mutex;
-  std::unique_lock timer_lock(mutex);
-  for (std::condition_variable_any timer; !stop.stop_requested();
-       timer.wait_for(timer_lock, stop, kProbeInterval, [] { return false; })) {
+  for (; !stop.stop_requested(); SleepUnlessStopped(stop, kProbeInterval)) {
     const std::shared_ptr<const Members> members = member_.database().members();
     const raft::GroupStatus status = member_.replica.status();
     v1::MemberProbe probe = OwnProbe();

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
@@ -20,6 +18,7 @@
 #include "kv/membership/peer_survey.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/sleep.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
@@ -155,10 +154,7 @@ void SurveyPart::Run(const std::stop_token& stop) {
   const auto began = std::chrono::steady_clock::now();
   absl::Status status;
   std::uint64_t steps = 0;
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  for (std::condition_variable_any timer; !stop.stop_requested();
-       timer.wait_for(lock, stop, survey_.pause(), [] { return false; })) {
+  for (; !stop.stop_requested(); SleepUnlessStopped(stop, survey_.pause())) {
     survey_.UpdateIncarnations();
     if (++steps % kStepsPerExpiry == 0)
       storage_.lineage().ExpireSplits(storage_.database().members()->config);

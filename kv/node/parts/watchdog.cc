@@ -6,12 +6,10 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <ctime>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -28,6 +26,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/node/resources/run_queue.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/sleep.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -119,11 +118,7 @@ class Watchdog final : public Part {
 };
 
 void Watchdog::Run(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  for (std::condition_variable_any timer; !stop.stop_requested();
-       timer.wait_for(lock, stop, health::kSampleInterval, [] { return false; }))
-    Check(stop);
+  for (; !stop.stop_requested(); SleepUnlessStopped(stop, health::kSampleInterval)) Check(stop);
 }
 
 health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {

@@ -2,12 +2,10 @@
 
 #include <absl/time/clock.h>
 
-#include <condition_variable>
-#include <mutex>
-
 #include "kv/integrity/repair/source_search.h"
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/recovery/repair/report.h"
+#include "raft/base/sleep.h"
 
 namespace cairn::kv::recovery {
 namespace {
@@ -17,10 +15,7 @@ bool WaitForMajority(const KvDatabase& database, const Identity& identity, const
                      const std::stop_token& stop) {
   const raft::NodeId self = identity.member;
   RepairWaitLog log;
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  for (std::condition_variable_any timer; !stop.stop_requested();
-       timer.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; })) {
+  for (; !stop.stop_requested(); SleepUnlessStopped(stop, std::chrono::seconds(1))) {
     const std::shared_ptr<const Members> members = database.members();
     if (!repair::HasQuorumWithout(members->config, self)) continue;
     repair::SourceSearch search(self, repair::PeerUrlsWithout(*members, self));
