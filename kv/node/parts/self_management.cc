@@ -16,13 +16,13 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
+#include "kv/api/async/sleep.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/managed/leader_duties.h"
 #include "kv/node/managed/probe_calls.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/sleep.h"
 #include "raft/base/status.h"
 #include "raft/transport/wire_convert.h"
 
@@ -212,7 +212,7 @@ absl::Status SelfManagement::DeclareFirstSize(const Members& members, const Prob
 void SelfManagement::Run(const std::stop_token& stop) {
   std::string logged;
   ProbeChannels channels;
-  for (; !stop.stop_requested(); SleepUnlessStopped(stop, kProbeInterval)) {
+  for (; !stop.stop_requested(); api::SleepUnlessStopped(stop, kProbeInterval)) {
     const std::shared_ptr<const Members> members = member_.database().members();
     const raft::GroupStatus status = member_.replica.status();
     v1::MemberProbe probe = OwnProbe();

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/async/sleep.h"
 #include "kv/api/protocol/peer_calls.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/membership/lineage_file.h"
@@ -18,7 +19,6 @@
 #include "kv/membership/peer_survey.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/sleep.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
@@ -154,7 +154,7 @@ void SurveyPart::Run(const std::stop_token& stop) {
   const auto began = std::chrono::steady_clock::now();
   absl::Status status;
   std::uint64_t steps = 0;
-  for (; !stop.stop_requested(); SleepUnlessStopped(stop, survey_.pause())) {
+  for (; !stop.stop_requested(); api::SleepUnlessStopped(stop, survey_.pause())) {
     survey_.UpdateIncarnations();
     if (++steps % kStepsPerExpiry == 0)
       storage_.lineage().ExpireSplits(storage_.database().members()->config);

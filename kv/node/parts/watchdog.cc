@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/async/sleep.h"
 #include "kv/api/async/worker.h"
 #include "kv/api/protocol/peer_calls.h"
 #include "kv/api/protocol/peer_messages.h"
@@ -26,7 +27,6 @@
 #include "kv/node/parts/parts.h"
 #include "kv/node/resources/run_queue.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/sleep.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -118,7 +118,7 @@ class Watchdog final : public Part {
 };
 
 void Watchdog::Run(const std::stop_token& stop) {
-  for (; !stop.stop_requested(); SleepUnlessStopped(stop, health::kSampleInterval)) Check(stop);
+  for (; !stop.stop_requested(); api::SleepUnlessStopped(stop, health::kSampleInterval)) Check(stop);
 }
 
 health::Sample Watchdog::TakeProgress(const raft::GroupStatus& status) {

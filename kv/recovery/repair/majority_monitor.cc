@@ -2,10 +2,10 @@
 
 #include <absl/time/clock.h>
 
+#include "kv/api/async/sleep.h"
 #include "kv/integrity/repair/source_search.h"
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/recovery/repair/report.h"
-#include "raft/base/sleep.h"
 
 namespace cairn::kv::recovery {
 namespace {
@@ -15,7 +15,7 @@ bool WaitForMajority(const KvDatabase& database, const Identity& identity, const
                      const std::stop_token& stop) {
   const raft::NodeId self = identity.member;
   RepairWaitLog log;
-  for (; !stop.stop_requested(); SleepUnlessStopped(stop, std::chrono::seconds(1))) {
+  for (; !stop.stop_requested(); api::SleepUnlessStopped(stop, std::chrono::seconds(1))) {
     const std::shared_ptr<const Members> members = database.members();
     if (!repair::HasQuorumWithout(members->config, self)) continue;
     repair::SourceSearch search(self, repair::PeerUrlsWithout(*members, self));

@@ -5,7 +5,7 @@
 #include <mutex>
 #include <stop_token>
 
-namespace cairn {
+namespace cairn::kv::api {
 
 // Sleeps by the steady clock, and returns early once a stop is requested.
 inline void SleepUnlessStopped(const std::stop_token& stop, std::chrono::milliseconds time) {
@@ -14,4 +14,4 @@ inline void SleepUnlessStopped(const std::stop_token& stop, std::chrono::millise
   std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
 }
 
-}  // namespace cairn
+}  // namespace cairn::kv::api
