@@ -24,11 +24,11 @@ std::int64_t FirstRevisionOf(const Watch& watch) {
   return watch.from > 0 ? watch.from : watch.call.revision + 1;
 }
 
-std::int64_t LastRevisionOf(const WatchHistory& history, const Watch& watch) {
+std::int64_t LastRevisionOf(const Watch& watch) {
   std::int64_t last = std::max(watch.required_revision, FirstRevisionOf(watch) - 1);
   for (const WatchResponse& response : watch.responses) {
     if (response.canceled) break;
-    if (response.events.empty() && !history.progress_ahead_of_events) {
+    if (response.events.empty() && !watch.tolerated.progress_ahead_of_events) {
       last = std::max(last, response.call.revision);
     }
     for (const WatchEvent& event : response.events) last = std::max(last, event.state.mod_revision);
@@ -37,7 +37,7 @@ std::int64_t LastRevisionOf(const WatchHistory& history, const Watch& watch) {
 }
 
 EventLog::EventLog(const WatchHistory& history, Analysis& analysis) : history_(history), analysis_(analysis) {
-  for (const Watch& watch : history.watches) last_revisions_.push_back(LastRevisionOf(history, watch));
+  for (const Watch& watch : history.watches) last_revisions_.push_back(LastRevisionOf(watch));
   NumberKeys();
   CollectAttempts();
   const std::vector<EventReport> reported = CollectReports();

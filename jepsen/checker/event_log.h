@@ -96,6 +96,6 @@ bool IsInRange(const Watch& watch, std::string_view key);
 std::int64_t FirstRevisionOf(const Watch& watch);
 // The revision up to which the watch must be complete: that of its last event or trusted progress
 // notification, and at least its required_revision.
-std::int64_t LastRevisionOf(const WatchHistory& history, const Watch& watch);
+std::int64_t LastRevisionOf(const Watch& watch);
 
 }  // namespace cairn::jepsen

@@ -328,9 +328,7 @@ SerializableHistory SerializableHistoryOf(const History& history) {
 
 WatchHistory WatchHistoryOf(const History& history) {
   WatchHistory result;
-  result.compaction_hides_deletions = IsKnown(kCompactionHidesDeletions, history.header);
-  result.progress_behind_events = IsKnown(kProgressBehindEvents, history.header);
-  result.progress_ahead_of_events = IsKnown(kProgressAheadOfEvents, history.header);
+  std::int64_t swapped = kNever;
   absl::flat_hash_map<std::int64_t, std::size_t> watches;  // Watch number to index.
   std::vector<std::pair<std::int64_t, WatchResponse>> responses;
   std::vector<std::pair<std::int64_t, std::int64_t>> waited;
@@ -341,6 +339,8 @@ WatchHistory WatchHistoryOf(const History& history) {
       result.writes.push_back(WriteOf(call, fields));
     } else if (f == "compact") {
       result.compactions.push_back({call, Integer(fields, "at")});
+    } else if (f == "swap") {
+      swapped = std::min(swapped, call.start);
     } else if (f == "watch" && call.ok()) {
       watches.emplace(Integer(fields, "watch"), result.watches.size());
       result.watches.push_back(WatchOf(call, fields));
@@ -355,6 +355,13 @@ WatchHistory WatchHistoryOf(const History& history) {
     result.watches.at(watches.at(watch)).responses.push_back(std::move(response));
   for (const auto& [watch, revision] : waited)
     result.watches.at(watches.at(watch)).required_revision = revision;
+  // A stream ends with its server, so only a watch that began before the swap was served by etcd.
+  const WatchBugs known{.compaction_hides_deletions = IsKnown(kCompactionHidesDeletions, history.header),
+                        .progress_ahead_of_events = IsKnown(kProgressAheadOfEvents, history.header),
+                        .progress_behind_events = IsKnown(kProgressBehindEvents, history.header)};
+  for (Watch& watch : result.watches) {
+    if (watch.call.start < swapped) watch.tolerated = known;
+  }
   return result;
 }
 

@@ -64,7 +64,7 @@ class WatchChecker {
     const std::int64_t event = delivered_.empty() ? 0 : delivered_.back().revision;
     const std::int64_t reached = std::max({event, bookmark_.revision, watch_.call.revision});
     if (call.revision >= reached) return;
-    if (history_.progress_behind_events && reached == event)
+    if (watch_.tolerated.progress_behind_events && reached == event)
       return analysis_.Tolerate(kProgressBehindEvents.description);
     Add("progress",
         fmt::format("progress to revision {} was reported after {} of revision {}", call.revision,
@@ -110,7 +110,7 @@ class WatchChecker {
       Add("atomic",
           fmt::format("{} came after the response with the other events of that revision", Name(event)),
           call);
-    } else if (now.revision <= bookmark_.revision && history_.progress_ahead_of_events) {
+    } else if (now.revision <= bookmark_.revision && watch_.tolerated.progress_ahead_of_events) {
       analysis_.Tolerate(kProgressAheadOfEvents.description);
     } else if (now.revision <= bookmark_.revision) {
       Add("bookmarks",
@@ -193,7 +193,7 @@ class WatchChecker {
     std::vector<Delivered> received = delivered_;
     std::sort(received.begin(), received.end());
     auto next = received.begin();
-    for (const LoggedEvent* event : log_.Expected(watch_, first_, LastRevisionOf(history_, watch_))) {
+    for (const LoggedEvent* event : log_.Expected(watch_, first_, LastRevisionOf(watch_))) {
       const Delivered wanted{event->revision, event->key};
       next = std::lower_bound(next, received.end(), wanted);
       if (next != received.end() && *next == wanted) continue;
@@ -206,7 +206,7 @@ class WatchChecker {
   }
 
   bool WasHidden(const LoggedEvent& event) const {
-    return history_.compaction_hides_deletions && event.deleted &&
+    return watch_.tolerated.compaction_hides_deletions && event.deleted &&
            std::ranges::any_of(history_.compactions, [&](const Compaction& compaction) {
              return compaction.call.outcome != Outcome::kFail && compaction.revision == event.revision;
            });

@@ -35,6 +35,13 @@ struct WatchResponse {
   std::int64_t compact_revision = 0;
 };
 
+// The known bugs (known_bugs.h) of the server that served a watch.
+struct WatchBugs {
+  bool compaction_hides_deletions = false;
+  bool progress_ahead_of_events = false;
+  bool progress_behind_events = false;
+};
+
 // One watch on one stream. Resuming on another stream creates a new Watch.
 struct Watch {
   Call call;  // The create request; `call.revision` is the store's revision at creation.
@@ -48,6 +55,7 @@ struct Watch {
   std::vector<WatchResponse> responses = {};
   // The watch must reach this revision, because the client waited long for it in a healthy cluster.
   std::int64_t required_revision = 0;
+  WatchBugs tolerated = {};
 };
 
 // Puts and deletes keys, all at one revision. No two puts of a key have the same value.
@@ -72,10 +80,6 @@ struct WatchHistory {
   std::vector<WatchedWrite> writes;
   std::vector<Watch> watches;
   std::vector<Compaction> compactions;
-  // Known bugs to tolerate (known_bugs.h).
-  bool compaction_hides_deletions = false;
-  bool progress_ahead_of_events = false;
-  bool progress_behind_events = false;
 };
 
 }  // namespace cairn::jepsen

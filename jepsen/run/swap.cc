@@ -116,6 +116,7 @@ absl::Status ProgramSwap::Run(const FaultSchedule::Parts& parts) {
   Pause(std::chrono::seconds(1));
   CAIRN_RETURN_IF_ERROR(WaitForLoad(parts));
   CAIRN_RETURN_IF_ERROR(KillEtcd(parts));
+  for (const auto& workload : parts.workloads) workload->OnSwap();
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     cluster_.node(node).program() = cairnd_;
     cluster_.node(node).gate().Delay(kStepDelay);

@@ -52,6 +52,13 @@ class WatchWorkload final : public Workload {
     compacted_ = std::max<std::int64_t>(compacted_, *recovery.compacted);
   }
 
+  void OnSwap() override {
+    Recorder& recorder = *context_.recorder;
+    const Nanoseconds now = recorder.Now();
+    recorder.Write(
+        {.process = recorder.NewProcess(), .f = "swap", .start = now, .end = now, .outcome = Outcome::kOk});
+  }
+
   void Stop() override {
     stop_.request_stop();
     writers_.Stop();

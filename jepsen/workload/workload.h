@@ -58,6 +58,8 @@ class Workload {
 
   // Records the documented effects of the recovery. Called while the clients run.
   virtual void OnNewCluster(const NewCluster& /*recovery*/) {}
+  // Called while no server runs, after etcd has ended and before cairn starts on its data.
+  virtual void OnSwap() {}
 
   // Stops the clients and waits for their operations in flight.
   virtual void Stop() = 0;

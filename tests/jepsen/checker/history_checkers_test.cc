@@ -154,6 +154,30 @@ TEST(HistoryCheckers, ReadWatches) {
   EXPECT_EQ(CheckWatchHistory(Lines({write, watch, waited})).reason, "complete");
 }
 
+TEST(HistoryCheckers, EtcdsWatchBugsAreNotToleratedAfterASwap) {
+  const std::string_view write =
+      R"({"process":1,"f":"write","start":0,"end":2,"outcome":"ok","revision":2,"changes":[["k","1"]]})";
+  const std::string_view watch =
+      R"({"process":2,"f":"watch","start":10,"end":11,"outcome":"ok","revision":1,"watch":1,"key":"k","range_end":"","from":1,"puts":true,"deletes":true,"prev_kv":true})";
+  const std::string_view event =
+      R"({"process":2,"f":"watched","start":11,"end":30,"outcome":"ok","revision":2,"watch":1,"events":[["k","1",2,2,1,null]]})";
+  const std::string_view early =
+      R"({"process":2,"f":"watched","start":11,"end":30,"outcome":"ok","revision":2,"watch":1,"events":[]})";
+  const std::string_view late =
+      R"({"process":2,"f":"watched","start":11,"end":30,"outcome":"ok","revision":1,"watch":1,"events":[]})";
+  const std::string_view swap_before = R"({"process":3,"f":"swap","start":5,"end":5,"outcome":"ok"})";
+  // The client can read etcd's last responses after the swap.
+  const std::string_view swap_after = R"({"process":3,"f":"swap","start":20,"end":20,"outcome":"ok"})";
+  const auto check = [](History history) {
+    history.header.known_bugs = KnownBugsOf("etcd");
+    return CheckWatchHistory(history);
+  };
+  EXPECT_EQ(check(Lines({write, watch, swap_after, event, late})).validity, Validity::kValid);
+  EXPECT_EQ(check(Lines({write, watch, swap_after, early, event})).validity, Validity::kValid);
+  EXPECT_EQ(check(Lines({write, swap_before, watch, event, late})).reason, "progress");
+  EXPECT_EQ(check(Lines({write, swap_before, watch, early, event})).reason, "bookmarks");
+}
+
 TEST(HistoryCheckers, ReadMembers) {
   const std::string_view add =
       R"({"process":1,"f":"add","start":0,"end":2,"outcome":"ok","member":1,"id":18446744073709551615})";

@@ -78,7 +78,7 @@ TEST_F(WatchTest, AKnownBugToleratesAMissedDeleteAtTheCompactRevision) {
   responses().erase(responses().begin() + 3);
   history_.compactions.push_back({.call = Ok(2, 51, 52, 7), .revision = 5});
   EXPECT_THAT(Check(), Breaks("complete", "the deletion of a at revision 5 did not come"));
-  history_.compaction_hides_deletions = true;
+  history_.watches.front().tolerated.compaction_hides_deletions = true;
   EXPECT_THAT(Check(), IsLegal());
   EXPECT_EQ(Check().tolerated().size(), 1U);
   history_.compactions.front().revision = 4;
@@ -89,7 +89,7 @@ TEST_F(WatchTest, AKnownBugToleratesAMissedDeleteAtTheCompactRevision) {
 TEST_F(WatchTest, AKnownBugToleratesEarlyProgress) {
   Progress(3, 6);
   EXPECT_THAT(Check(), Breaks("bookmarks", "after progress to revision 6 was reported"));
-  history_.progress_ahead_of_events = true;
+  history_.watches.front().tolerated.progress_ahead_of_events = true;
   EXPECT_THAT(Check(), IsLegal());
   EXPECT_EQ(Check().tolerated().size(), 1U);
   // What came before another event is still missed.
@@ -102,7 +102,7 @@ TEST_F(WatchTest, ProgressIsNotBelowADeliveredEvent) {
   EXPECT_THAT(Check(), IsLegal());
   Progress(3, 3);
   EXPECT_THAT(Check(), Breaks("progress", "revision 3 was reported after an event of revision 4"));
-  history_.progress_behind_events = true;
+  history_.watches.front().tolerated.progress_behind_events = true;
   EXPECT_THAT(Check(), IsLegal());
 }
 
