@@ -16,6 +16,11 @@ namespace {
 constexpr int kKeepaliveTimeMs = 2000;
 constexpr int kKeepaliveTimeoutMs = 3000;
 
+// A connection attempt with TLS outlasts the stream that began it: members that are short of CPU time would
+// spend all of it on handshakes that they abandon. If packets are lost, the kernel still ends the attempt
+// after the keepalive timeout, which gRPC sets as TCP_USER_TIMEOUT.
+constexpr int kTlsConnectTimeoutMs = 10'000;
+
 // Half-open connections to the peer port go away after this.
 constexpr int kHandshakeTimeoutMs = 5000;
 
@@ -65,7 +70,9 @@ std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const Transpo
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, static_cast<int>(options.reconnect_max.count()));
   arguments.SetCompressionAlgorithm(GRPC_COMPRESS_NONE);
   // How long one attempt to connect may take.
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(options.hello_timeout.count()));
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, IsTlsTarget(target)
+                                                          ? kTlsConnectTimeoutMs
+                                                          : static_cast<int>(options.hello_timeout.count()));
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookupIntervalMs);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // gRPC's retries would duplicate messages. Peer traffic never uses an HTTP proxy.

@@ -5,6 +5,7 @@ import select
 import socket
 import subprocess
 import threading
+import time
 
 from cluster import free_ports
 
@@ -16,6 +17,7 @@ class PeerProxies:
         self.nodes = cluster.nodes
         self.rejected = set()  # New connections are closed, as by a stateful firewall.
         self.dropped = set()  # No byte arrives, whichever side connected.
+        self.accept_delay = 0  # Seconds until a new connection is served, as by a member that is short of CPU time.
         self.listeners = []
         for node, port in zip(self.nodes, free_ports(len(self.nodes))):
             node.extra += [f"--listen-peer-urls={node.scheme}://127.0.0.1:{port}"]
@@ -38,6 +40,7 @@ class PeerProxies:
         return next((node for node in self.nodes if (process := node.process) and f"pid={process.pid}," in owner), None)
 
     def relay(self, inbound, target, port):
+        time.sleep(self.accept_delay)
         with contextlib.suppress(OSError), inbound, socket.create_connection(("127.0.0.1", port)) as outbound:
             dialer = self.dialer_of(inbound)
             if (dialer, target) in self.rejected:

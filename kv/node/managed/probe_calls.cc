@@ -8,6 +8,7 @@
 #include "kv/api/protocol/peer_calls.h"
 #include "kv/membership/peer_channel.h"
 #include "raft/base/status.h"
+#include "raft/transport/peer_url.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -54,7 +55,12 @@ ProbeRound ProbeAll(const std::set<std::string>& urls, const v1::MemberProbe& ow
   for (const auto& result :
        api::CallPeers<v1::MemberProbe>(targets, kProbePath, own, std::chrono::seconds(2), stop)) {
     round.emplace(result.target.url, ResponseOf(result));
-    if (result.status.ok() || result.unimplemented()) channels[result.target.url] = result.target.channel;
+    // A slow TLS handshake would never complete if each round began a new one.
+    const bool in_handshake =
+        raft::IsTlsTarget(result.target.url) &&
+        result.target.channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_CONNECTING;
+    if (result.status.ok() || result.unimplemented() || in_handshake)
+      channels[result.target.url] = result.target.channel;
   }
   return round;
 }

@@ -26,7 +26,7 @@ inline constexpr char kWaitingMetricHelp[] =
 v1::MemberProbe ProbeOf(const Settings& settings);
 // The peer URLs in --initial-cluster, without this member's.
 std::set<std::string> OtherFounderUrls(const Settings& settings);
-// The connections that worked in the last round, by URL.
+// The connections that worked in the last round or are in their TLS handshake, by URL.
 using ProbeChannels = std::map<std::string, std::shared_ptr<grpc::Channel>>;
 // Probes all URLs at once. Blocks for up to two seconds.
 ProbeRound ProbeAll(const std::set<std::string>& urls, const v1::MemberProbe& own,
