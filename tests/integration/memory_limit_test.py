@@ -62,7 +62,10 @@ class MemoryLimitTest(unittest.TestCase):
             rpc.RoleAdd(name="r")
             for number in range(31):
                 rpc.RoleGrantPermission(name="r", perm={"permType": "READWRITE", "key": b"%02d" % number + b"k" * MIB})
-            self.assertLess(peak_bytes(cluster.nodes[0]), 400 * MIB)  # RocksDB holds several versions of the role's row.
+            # The role is one row. It is in memory in the state, its encoding, the batch, two memtables and a flush, and a
+            # compaction that happens to run holds one version for each input file and one for its output.
+            copies = 6 + 8
+            self.assertLess(peak_bytes(cluster.nodes[0]), (64 + copies * 31) * MIB)
 
     def test_a_small_member_replicates_entries_larger_than_its_budgets(self):
         cluster = Cluster(CAIRND, extra=SLOW_ELECTIONS)
