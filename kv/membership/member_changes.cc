@@ -1,5 +1,6 @@
 #include "kv/membership/member_changes.h"
 
+#include <absl/time/clock.h>
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include "kv/membership/peer_channel.h"
 #include "kv/membership/plan.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "raft/base/status.h"
 #include "raft/replica/awaited_status.h"
 
@@ -22,7 +24,7 @@ namespace {
 constexpr std::chrono::milliseconds kLeaderConnectTimeout{500};
 
 absl::Status AwaitUntil(const raft::AwaitedStatus& result, absl::Time deadline) {
-  return result.WaitFor(absl::ToChronoNanoseconds(deadline - absl::Now())).value_or(errors::Timeout());
+  return result.WaitFor(absl::ToChronoNanoseconds(TimeUntil(deadline))).value_or(errors::Timeout());
 }
 
 raft::NodeId RandomId() {
@@ -76,7 +78,7 @@ bool MemberChanges::TransferLeadership(absl::Time deadline) {
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange& change,
                                                          absl::Time deadline) {
-  while (absl::Now() < deadline) {
+  while (MonotonicNow() < deadline) {
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     const raft::GroupStatus status = group_.status();
     if (!status.leader) continue;  // Lost since the barrier; the next barrier waits for a leader.
@@ -133,7 +135,7 @@ absl::Status MemberChanges::ExecutePlan(Planner plan, absl::Time deadline) {
   {
     const absl::MutexLock lock(&mu_);
     const auto free = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !change_in_flight_; };
-    if (!mu_.AwaitWithDeadline(absl::Condition(&free), deadline)) return errors::Timeout();
+    if (!mu_.AwaitWithTimeout(absl::Condition(&free), TimeUntil(deadline))) return errors::Timeout();
     change_in_flight_ = true;
   }
   absl::Status changed = ExecuteExclusively(plan, deadline);
@@ -168,7 +170,7 @@ void MemberChanges::PromoteJoiningMembers() {
 }
 
 absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline) {
-  while (absl::Now() < deadline) {
+  while (MonotonicNow() < deadline) {
     // After the barrier all earlier changes are applied, so no member is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     if (members_()->config.joint()) continue;  // The leader is about to leave the joint configuration.
@@ -209,7 +211,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::ForwardToLeader(raft::NodeId le
   if (channel == nullptr) return errors::NotLeader();  // Nothing was sent, so the caller retries.
   const auto stub = v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
-  context.set_deadline(absl::ToChronoTime(deadline));
+  context.set_deadline(absl::ToChronoTime(absl::Now() + TimeUntil(deadline)));
   {
     const absl::MutexLock lock(&mu_);
     if (stopped_) return errors::Stopped();

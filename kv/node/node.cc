@@ -28,6 +28,7 @@
 #include "kv/membership/version_check.h"
 #include "kv/model/corruption_state.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/node/etcd_log_lines.h"
 #include "kv/node/node_auth.h"
 #include "kv/node/node_options.h"
@@ -404,7 +405,8 @@ absl::Status Member::Step(steady_clock::time_point now) {
 void Member::TransferLeadership(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
-  if (member_changes_->TransferLeadership(absl::Now() + absl::FromChrono(deadline - steady_clock::now()))) {
+  if (member_changes_->TransferLeadership(MonotonicNow() +
+                                          absl::FromChrono(deadline - steady_clock::now()))) {
     LogInfo("transferred leadership");
   } else {
     LogWarning("could not transfer leadership; the others will elect a leader");

@@ -20,6 +20,7 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/telemetry/trace/peer_notifier.h"
 #include "kv/telemetry/trace/tracer.h"
 
@@ -85,9 +86,10 @@ class PeerServicesImpl final : public PeerServices {
       return;
     const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
     const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
-      const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_timeout);
+      const absl::Duration timeout = std::min(absl::FromChrono(call->deadline) - absl::Now(),
+                                              absl::FromChrono(backend_.options.membership_timeout));
       const absl::StatusOr<v1::MemberChanged> changed =
-          backend_.deps.cluster.changes->Execute(change, std::min(absl::FromChrono(call->deadline), latest));
+          backend_.deps.cluster.changes->Execute(change, MonotonicNow() + timeout);
       Respond(*call, changed.status(), changed.ok() ? *changed : v1::MemberChanged());
     });
     if (!accepted) call->respond(api::ToGrpcStatus(errors::TooManyRequests()), {});

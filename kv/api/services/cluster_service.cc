@@ -1,6 +1,5 @@
 #include "kv/api/services/cluster_service.h"
 
-#include <absl/time/clock.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -17,6 +16,7 @@
 #include "kv/api/services/results.h"
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"
 
@@ -71,7 +71,7 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
   change.set_user(call.caller().principal.user);
   change.set_login_revision(call.caller().principal.login_revision);
   auto job = [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
-    const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_timeout);
+    const absl::Time deadline = MonotonicNow() + absl::FromChrono(backend.options.membership_timeout);
     CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
                            backend.deps.cluster.changes->Request(change, deadline));
     const std::shared_ptr<const Members> members = backend.deps.members();

@@ -1,6 +1,5 @@
 #include "kv/etcd/swap/conversion.h"
 
-#include <absl/time/clock.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include "kv/etcd/swap/participant.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/stored_member.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/recovery/repair/offline_probes.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/files.h"
@@ -30,10 +30,10 @@ api::HttpResponse RespondWhileConverting(const api::HttpRequest& request) {
 
 Progress LoggedProgress() {
   constexpr absl::Duration kInterval = absl::Seconds(5);
-  return [kInterval, next = absl::Now() + kInterval](std::string_view task, std::uint64_t done,
-                                                     std::uint64_t total) mutable {
-    if (total == 0 || absl::Now() < next) return absl::OkStatus();
-    next = absl::Now() + kInterval;
+  return [kInterval, next = MonotonicNow() + kInterval](std::string_view task, std::uint64_t done,
+                                                        std::uint64_t total) mutable {
+    if (total == 0 || MonotonicNow() < next) return absl::OkStatus();
+    next = MonotonicNow() + kInterval;
     LogInfo("conversion in progress",
             {{"task", std::string(task)}, {"percent", fmt::to_string(std::min(done, total) * 100 / total)}});
     return absl::OkStatus();

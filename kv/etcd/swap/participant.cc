@@ -8,6 +8,7 @@
 
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/log_transfer.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
@@ -307,7 +308,7 @@ absl::Status Participant::OfferAcceptedStore() {
 absl::Status Participant::Commit() {
   CAIRN_ASSERT(BallotOf(state_.origin()) != Ballot(), "no store is accepted");
   const auto copies = [this](const State& peer) { return MayAccept(peer, state_.origin()); };
-  for (const absl::Time end = absl::Now() + absl::Seconds(3); absl::Now() < end;
+  for (const absl::Time end = MonotonicNow() + absl::Seconds(3); MonotonicNow() < end;
        absl::SleepFor(kPollInterval)) {
     CAIRN_ASSIGN_OR_RETURN(const Peers::Poll poll, Exchange());
     if (std::ranges::none_of(poll.converting, copies)) break;
@@ -321,9 +322,9 @@ void Participant::Wait(const Peers::Poll& poll) {
   for (const State& peer : poll.converting) {
     if (peer.member() == state_.promised().proposer()) problem = peer.problem();
   }
-  if (absl::Now() >= next_report_ || (!problem.empty() && problem != reported_problem_)) {
+  if (MonotonicNow() >= next_report_ || (!problem.empty() && problem != reported_problem_)) {
     reported_problem_ = problem;
-    next_report_ = absl::Now() + absl::Seconds(5);
+    next_report_ = MonotonicNow() + absl::Seconds(5);
     if (!problem.empty()) {
       LogError("the conversion cannot continue",
                {{"reason", problem}, {"missing", peers_.DescribeMissing()}});

@@ -8,6 +8,7 @@
 #include "kv/etcd/format/etcd_auth.h"
 #include "kv/etcd/takeover/source_auth.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 
@@ -124,10 +125,10 @@ absl::Status AuthMirror::SyncOnce() {
 absl::StatusOr<bool> AuthMirror::IsEnabledWithoutStatus(const auth::State& copy, const auth::State& listed) {
   if (listed.users.Find(auth::kRoot) == nullptr) return false;
   // Staying enabled for too long grants nothing, and keeps warnings out of etcd's log.
-  if (!probe_wanted_.exchange(false) && copy.enabled && absl::Now() < next_probe_) return true;
+  if (!probe_wanted_.exchange(false) && copy.enabled && MonotonicNow() < next_probe_) return true;
   next_probe_ = absl::InfinitePast();
   CAIRN_ASSIGN_OR_RETURN(const bool enabled, ProbeAuthEnabled(source_));
-  if (enabled) next_probe_ = absl::Now() + absl::Seconds(30);
+  if (enabled) next_probe_ = MonotonicNow() + absl::Seconds(30);
   return enabled;
 }
 

@@ -8,6 +8,7 @@
 #include "kv/etcd/takeover/snapshot_keys.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/log/entropy.h"
 
@@ -107,7 +108,7 @@ absl::StatusOr<FollowState> ChangeFeed::LoadOnce(Snapshot& snapshot, const Progr
 
 absl::Status ChangeFeed::Follow(SourceWatch& watch) {
   ChangeBatcher batcher(local_, /*load_version=*/0);
-  absl::Time checked = absl::Now();
+  absl::Time checked = MonotonicNow();
   bool behind = false;
   while (!HasTakenOver(local_.phase())) {
     CAIRN_RETURN_IF_ERROR(local_.CheckLeads());
@@ -116,23 +117,21 @@ absl::Status ChangeFeed::Follow(SourceWatch& watch) {
     if (!response.events().empty()) {
       CAIRN_RETURN_IF_ERROR(batcher.AddEvents(response));
       if (!batcher.awaits_fragment()) CAIRN_RETURN_IF_ERROR(batcher.Flush(batcher.complete()));
-      checked = absl::Now();
+      checked = MonotonicNow();
       behind = false;
       stalls_ = 0;
       continue;
     }
     CAIRN_RETURN_IF_ERROR(batcher.Drain());
     // The member may hang or be partitioned. Or it scans a long history, so the timeout grows.
-    if (absl::AbsDuration(absl::Now() - checked) <
-        absl::Milliseconds(behind ? 1000 << std::min(stalls_, 6) : 500))
-      continue;
+    if (MonotonicNow() - checked < absl::Milliseconds(behind ? 1000 << std::min(stalls_, 6) : 500)) continue;
     if (behind) {
       ++stalls_;
       return absl::UnavailableError("the watch on etcd does not deliver its changes");
     }
     CAIRN_ASSIGN_OR_RETURN(const Revision current, CheckedSourceRevision());
     behind = current > batcher.proposed();
-    checked = absl::Now();
+    checked = MonotonicNow();
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include "kv/etcd/takeover/source_auth.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 
@@ -89,11 +90,11 @@ absl::Status Cutover::Verify(FollowState state) {
   CAIRN_RETURN_IF_ERROR(CopyLeaseTimes(local_, source_, state.version));  // An ID may have been reused.
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
   for (int rehearsal = 0; rehearsal < kMaxRehearsals; ++rehearsal) {
-    const absl::Time began = absl::Now();
+    const absl::Time began = MonotonicNow();
     CAIRN_ASSIGN_OR_RETURN(const Revision current, source_.CurrentRevision());
     CAIRN_RETURN_IF_ERROR(CatchUp(current, state));
     CAIRN_RETURN_IF_ERROR(MirrorLeases(local_, source_, state.version));
-    if (absl::Now() - began < kShortRehearsal) break;
+    if (MonotonicNow() - began < kShortRehearsal) break;
   }
   CAIRN_RETURN_IF_ERROR(CheckNoOtherAlarm(source_, state));
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
@@ -111,7 +112,7 @@ absl::StatusOr<auth::State> Cutover::CompareWithSnapshot(const FollowState& stat
 }
 
 absl::Status Cutover::Fence(FollowState state) {
-  const absl::Time began = absl::Now();
+  const absl::Time began = MonotonicNow();
   LogStep("fencing etcd with a CORRUPT alarm", "fence", state);
   CAIRN_RETURN_IF_ERROR(RaiseFence(source_, state));
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
@@ -127,7 +128,7 @@ absl::Status Cutover::Fence(FollowState state) {
   LogInfo("taking over from etcd",
           {{"step", "serve"},
            {"revision", fmt::to_string(state.final_revision)},
-           {"held_ms", fmt::to_string(absl::ToInt64Milliseconds(absl::Now() - began))}});
+           {"held_ms", fmt::to_string(absl::ToInt64Milliseconds(MonotonicNow() - began))}});
   return local_.Enter(FollowPhase::kFinishing, state);
 }
 
@@ -166,7 +167,7 @@ absl::Status Cutover::Finish(FollowState state) {
 absl::Status Cutover::CatchUp(Revision revision, const FollowState& state) {
   Revision reached = local_.revision();
   auto progressed = std::chrono::steady_clock::now();
-  while (!local_.AwaitRevision(revision, absl::Now() + absl::Milliseconds(20)).ok()) {
+  while (!local_.AwaitRevision(revision, MonotonicNow() + absl::Milliseconds(20)).ok()) {
     CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));
     CAIRN_RETURN_IF_ERROR(local_.CheckWritable());
     const auto now = std::chrono::steady_clock::now();

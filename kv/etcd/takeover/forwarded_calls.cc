@@ -7,6 +7,7 @@
 #include "kv/auth/errors.h"
 #include "kv/etcd/takeover/migration_calls.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -179,10 +180,10 @@ void ForwardedCalls::Serve(const api::MethodInfo& method, const Principal& sende
   const Route* const route = RouteOf(method);
   auto job = [this, route, &method, &sender, request, done = std::move(done)](absl::Time deadline) mutable {
     LocalCluster& local = forwarder_.local;
-    while (!local.group().has_leader() && absl::Now() < deadline && local.Sleep(absl::Milliseconds(10))) {
+    while (!local.group().has_leader() && MonotonicNow() < deadline && local.Sleep(absl::Milliseconds(10))) {
     }
     if (local.stopped()) return done(errors::Stopped(), nullptr);
-    if (absl::Now() >= deadline) return done(errors::Timeout(), nullptr);
+    if (MonotonicNow() >= deadline) return done(errors::Timeout(), nullptr);
     Forwarded result =
         route != nullptr
             ? route->serve(

@@ -5,6 +5,7 @@
 #include "kv/auth/errors.h"
 #include "kv/client/failure.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -32,7 +33,7 @@ Forwarder::Forwarder(LocalCluster& the_local, Source& the_source, AuthMirror& th
     : local(the_local), source(the_source), users(the_users), pools_(MakePools()) {}
 
 void Forwarder::Run(Pool pool, Job job) {
-  const absl::Time deadline = absl::Now() + kForwardTimeout;
+  const absl::Time deadline = MonotonicNow() + kForwardTimeout;
   {
     const absl::ReaderMutexLock lock(&mu_);
     if (!pools_.empty()) {
@@ -62,7 +63,7 @@ Forwarded Forwarder::Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forw
     if (local.stopped()) return errors::Stopped();
     if (HasTakenOver(state.phase)) return nullptr;
     if (state.phase <= FollowPhase::kLoading) return errors::LoadingFromEtcd();
-    if (absl::Now() >= deadline) return errors::Timeout();
+    if (MonotonicNow() >= deadline) return errors::Timeout();
     if (hold == Hold::kWhileFenced && state.phase >= FollowPhase::kFencing) {
       absl::SleepFor(absl::Milliseconds(5));
       continue;

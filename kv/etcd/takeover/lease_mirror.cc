@@ -7,6 +7,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/etcd/takeover/source_leases.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/model/provisional_lease.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -56,7 +57,7 @@ absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t ver
   }
   if (!gone.empty() && local.phase() != FollowPhase::kLoading) {  // Their keys are deleted first.
     CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
-    CAIRN_RETURN_IF_ERROR(local.AwaitRevision(current, absl::Now() + absl::Seconds(5)));
+    CAIRN_RETURN_IF_ERROR(local.AwaitRevision(current, MonotonicNow() + absl::Seconds(5)));
   }
   changed.insert(changed.end(), gone.begin(), gone.end());
   CAIRN_RETURN_IF_ERROR(ProposeLeases(local, version, changed, [&](CopiedLease& lease) {

@@ -7,6 +7,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/apply/sender.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/store/schema/follow_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -64,7 +65,7 @@ absl::Status LocalCluster::Await(const raft::AwaitedStatus& result) {
 absl::Status LocalCluster::AwaitRevision(Revision revision, absl::Time deadline) {
   const absl::MutexLock lock(&mu_);
   const auto reached = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return stopped_ || revision_ >= revision; };
-  if (!mu_.AwaitWithDeadline(absl::Condition(&reached), deadline)) return errors::Timeout();
+  if (!mu_.AwaitWithTimeout(absl::Condition(&reached), TimeUntil(deadline))) return errors::Timeout();
   return revision_ >= revision ? absl::OkStatus() : errors::Stopped();
 }
 

@@ -32,7 +32,7 @@ class LocalCluster final : public RevisionFeed {
   absl::Status Enter(FollowPhase phase, FollowState state);
   absl::Status Compact(Revision revision);
   absl::Status Barrier();
-  absl::Status AwaitRevision(Revision revision, absl::Time deadline);
+  absl::Status AwaitRevision(Revision revision, absl::Time deadline);  // In MonotonicNow()'s time.
   absl::Status Await(const raft::AwaitedStatus& result);
 
   // Fails with errors::FollowConflict() unless this member leads, and the state has that version.

@@ -9,6 +9,7 @@
 #include "kv/etcd/takeover/cutover.h"
 #include "kv/etcd/takeover/fence.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -18,13 +19,13 @@ using cairn::v1::MigrationStatus;
 
 absl::Status InspectSource(Forwarder& forwarder, const FollowState& state, MigrationStatus& status) {
   CAIRN_ASSIGN_OR_RETURN(const Revision current, forwarder.source.CurrentRevision());
-  const absl::Time began = absl::Now();
+  const absl::Time began = MonotonicNow();
   status.set_source_revision(current.value());
   status.set_lag_revisions(std::max<std::int64_t>(0, current.value() - forwarder.local.revision().value()));
   if (state.phase == FollowPhase::kNone) CAIRN_RETURN_IF_ERROR(forwarder.source.CheckEndpoints().status());
   if (state.phase > FollowPhase::kLoading) {
     if (forwarder.local.AwaitRevision(current, began + absl::Seconds(1)).ok()) {
-      status.set_lag_ms(absl::ToInt64Milliseconds(absl::Now() - began));
+      status.set_lag_ms(absl::ToInt64Milliseconds(MonotonicNow() - began));
     } else {
       status.add_blockers(
           fmt::format("cairn is more than a second behind etcd, by {} revisions", status.lag_revisions()));

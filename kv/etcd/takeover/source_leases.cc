@@ -1,9 +1,9 @@
 #include "kv/etcd/takeover/source_leases.h"
 
 #include <absl/container/flat_hash_map.h>
-#include <absl/time/clock.h>
 
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -46,7 +46,7 @@ absl::StatusOr<std::vector<std::int64_t>> RenewAtSource(Source& source,
     return !pending.empty();
   };
   for (std::chrono::milliseconds timeout{200}; any_pending();) {
-    if (absl::Now() >= deadline) return errors::Timeout();
+    if (MonotonicNow() >= deadline) return errors::Timeout();
     CAIRN_ASSIGN_OR_RETURN(const TtlByLease renewed, source.Renew(pending, timeout));
     ttls.insert(renewed.begin(), renewed.end());
     if (!any_pending()) break;

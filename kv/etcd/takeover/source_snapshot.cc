@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "kv/model/monotonic_time.h"
 #include "kv/store/range/scratch_file.h"
 #include "kv/telemetry/log/log.h"
 
@@ -32,10 +33,10 @@ class DownloadedFile final : public recovery::BackupBytesInput {
 }  // namespace
 
 Progress LoggedProgress(std::function<absl::Status()> check) {
-  return [check = std::move(check), checked = absl::Now(), logged = absl::Now()](
+  return [check = std::move(check), checked = MonotonicNow(), logged = MonotonicNow()](
              std::string_view work, std::uint64_t done, std::uint64_t total) mutable {
-    const absl::Time now = absl::Now();
-    if (absl::AbsDuration(now - checked) < absl::Milliseconds(20)) return absl::OkStatus();
+    const absl::Time now = MonotonicNow();
+    if (now - checked < absl::Milliseconds(20)) return absl::OkStatus();
     checked = now;
     if (now - logged >= absl::Seconds(5)) {
       logged = now;

@@ -20,6 +20,7 @@
 #include "kv/etcd/takeover/lease_mirror.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
 
@@ -124,13 +125,13 @@ class EtcdTakeover final : public Takeover {
       while (local_.Sleep(pause)) {
         const FollowState state = local_.state();
         if (state.phase == FollowPhase::kComplete) break;
-        const absl::Time began = absl::Now();
+        const absl::Time began = MonotonicNow();
         const api::MemberPhase phase = api::MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
                                                           local_.database().auth()->revision);
         const absl::Status status = api::Runs(row, phase) ? job(state) : absl::OkStatus();
         const bool failed = !status.ok() && status != errors::FollowConflict() && !local_.stopped();
         if (failed) Report(status, phase);
-        pause = PauseAfter(pace, failed ? status : absl::OkStatus(), absl::Now() - began);
+        pause = PauseAfter(pace, failed ? status : absl::OkStatus(), MonotonicNow() - began);
       }
       if (--running_jobs_ > 0 || local_.stopped()) return;
       forwarder_.EndThreads();

@@ -11,6 +11,7 @@
 
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/model/errors.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/node/managed/probe_calls.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
@@ -105,7 +106,7 @@ absl::StatusOr<v1::EnrollResponse> EnrollmentService::Enroll(const v1::EnrollReq
     CAIRN_ASSIGN_OR_RETURN(enrollment, hooks_.plan(view, applicant));
     return enrollment.change;
   };
-  CAIRN_RETURN_IF_ERROR(changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout));
+  CAIRN_RETURN_IF_ERROR(changes_.ExecutePlan(plan, MonotonicNow() + kChangeTimeout));
   hooks_.on_made(enrollment);
   v1::EnrollResponse response;
   response.set_cluster(member_.storage.identity().cluster.value());

@@ -23,6 +23,7 @@
 #include "kv/datadir/member_folder.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/node/managed/enrollment_service.h"
 #include "kv/node/managed/probe_calls.h"
 #include "kv/node/parts/parts.h"
@@ -269,7 +270,7 @@ void Supervision::ChangeMembers() {
     action = supervisor_.PlanChange(FactsOf(view));
     return action.change;
   };
-  if (changes_.ExecutePlan(plan, absl::Now() + kChangeTimeout).ok())
+  if (changes_.ExecutePlan(plan, MonotonicNow() + kChangeTimeout).ok())
     Log(supervisor::EventsOf(action.change, action.evidence));
   const absl::MutexLock lock(&mu_);
   supervisor_.OnChangeEnded();

@@ -1,12 +1,13 @@
 #include "kv/recovery/objects/timed_calls.h"
 
 #include <absl/synchronization/mutex.h>
-#include <absl/time/clock.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <set>
 #include <thread>
+
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::recovery {
 
@@ -26,14 +27,14 @@ TimedCalls::TimedCalls(const std::string& path, absl::Duration timeout)
 
 void TimedCalls::Cancel() {
   const absl::MutexLock lock(&shared_->mu);
-  shared_->final_deadline = std::min(shared_->final_deadline, absl::Now() + absl::Seconds(1));
+  shared_->final_deadline = std::min(shared_->final_deadline, MonotonicNow() + absl::Seconds(1));
   shared_->changed.SignalAll();
 }
 
 absl::Status TimedCalls::Run(absl::AnyInvocable<void()> call) {
   const absl::MutexLock lock(&shared_->mu);
   if (!shared_->hung.empty()) return timed_out_;
-  if (absl::Now() >= shared_->final_deadline) return absl::CancelledError("cancelled");
+  if (MonotonicNow() >= shared_->final_deadline) return absl::CancelledError("cancelled");
   std::thread thread([shared = shared_, job = std::move(call)]() mutable {
     job();
     const absl::MutexLock returned(&shared->mu);
@@ -42,14 +43,15 @@ absl::Status TimedCalls::Run(absl::AnyInvocable<void()> call) {
     shared->changed.SignalAll();
   });
   shared_->running.insert(thread.get_id());
-  const absl::Time deadline = absl::Now() + timeout_;
+  const absl::Time deadline = MonotonicNow() + timeout_;
   for (bool late = false; shared_->running.contains(thread.get_id());) {
     if (late) {
       shared_->hung.insert(thread.get_id());
       thread.detach();
       return timed_out_;
     }
-    late = shared_->changed.WaitWithDeadline(&shared_->mu, std::min(deadline, shared_->final_deadline));
+    late = shared_->changed.WaitWithTimeout(&shared_->mu,
+                                            TimeUntil(std::min(deadline, shared_->final_deadline)));
   }
   thread.join();
   return absl::OkStatus();

@@ -7,6 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include "kv/model/monotonic_time.h"
+
 namespace cairn::kv {
 namespace {
 
@@ -50,7 +52,7 @@ TEST(MemberChanges, APlanSeesAnEarlierChangeThatTimedOut) {
     saw_learner.push_back(view.members.config.IsLearner(raft::NodeId{2}));
     return raft::MembershipChange();
   };
-  EXPECT_TRUE(changes.ExecutePlan(plan, absl::Now() + absl::Minutes(1)).ok());
+  EXPECT_TRUE(changes.ExecutePlan(plan, MonotonicNow() + absl::Minutes(1)).ok());
   EXPECT_EQ(saw_learner, std::vector<bool>{true});
 }
 

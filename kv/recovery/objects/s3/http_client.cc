@@ -1,7 +1,6 @@
 #include "kv/recovery/objects/s3/http_client.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/time/clock.h>
 #include <curl/curl.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "kv/config/settings_text.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::recovery::s3 {
 namespace {
@@ -190,13 +190,13 @@ absl::StatusOr<HttpResponse> HttpClient::Send(const HttpRequest& request) {
 void HttpClient::Cancel() {
   const absl::MutexLock lock(&mu_);
   if (cancelled_.HasBeenNotified()) return;
-  final_deadline_ = absl::Now() + absl::Seconds(1);
+  final_deadline_ = MonotonicNow() + absl::Seconds(1);
   cancelled_.Notify();
 }
 
 bool HttpClient::PastFinalDeadline() {
   const absl::MutexLock lock(&mu_);
-  return absl::Now() >= final_deadline_;
+  return MonotonicNow() >= final_deadline_;
 }
 
 }  // namespace cairn::kv::recovery::s3
