@@ -217,6 +217,7 @@ def enter_namespaces():
                'ip link set lo up; mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts;'
                'echo nameserver 127.0.0.1 > /run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf; exec "$@"', "sh"]
     if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+        print("skipped: needs namespaces")
         sys.exit(suite.SKIPPED)
     os.execvp("unshare", [*unshare, sys.executable, "-B", *sys.argv, current])
 

@@ -38,6 +38,8 @@ def print_logs(test):
 def exit_code(result):
     if not result.wasSuccessful():
         return 1
+    for reason in dict.fromkeys(reason for _, reason in result.skipped):
+        print(f"skipped: {reason}")
     return SKIPPED if result.skipped else 0
 
 

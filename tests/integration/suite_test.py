@@ -35,7 +35,8 @@ class SuiteTest(unittest.TestCase):
         self.assertEqual(run_tests("pass", "pass").returncode, 0)
 
     def test_one_that_is_skipped_ends_with_77(self):
-        self.assertEqual(run_tests("pass", "self.skipTest('why')").returncode, 77)
+        result = run_tests("pass", "self.skipTest('why')")
+        self.assertEqual((result.returncode, result.stdout), (77, "skipped: why\n"))
 
     def test_one_that_is_skipped_in_part_ends_with_77(self):
         self.assertEqual(run_tests("with self.subTest(): self.skipTest('why')").returncode, 77)

@@ -15,7 +15,7 @@ read -r -t 30 line <&3 || { echo "the server says nothing"; exit 1; }
 page=$("$browser" --headless $unsafe --disable-gpu --disable-background-networking --no-first-run --user-data-dir="$folder/browser" --virtual-time-budget=3000 --dump-dom \
   "file://$folder/page.html" 2>"$folder/stderr") || {
   cat "$folder/stderr"
-  grep -q 'No usable sandbox' "$folder/stderr" && exit 77  # A browser that cannot start here is as good as none.
+  grep -q 'No usable sandbox' "$folder/stderr" && { echo "skipped: chromium has no usable sandbox here"; exit 77; }
   exit 1
 }
 
