@@ -65,7 +65,7 @@ def run_in_time(chosen: list[Stage], elapsed: Callable[[], float], run: Callable
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--elapsed", type=int, required=True, help="seconds since the run began")
-    began = time.monotonic() - parser.parse_args().elapsed
+    began: float = time.monotonic() - parser.parse_args().elapsed
     commit = git("rev-parse", "HEAD")
     chosen = choose(stages.load(), changed_files(), commit)
     print("### this turn:", *(stage.name for stage in chosen))
