@@ -5,18 +5,21 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * 0'  # Every check, once a week.
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: debian:12
       # Tests wait for detached members to exit, so PID 1 must reap them. Without privileges, the tests that mount
@@ -25,21 +28,40 @@ jobs:
     env:
       LANG: C.UTF-8
       XDG_CACHE_HOME: /var/cache/ci
+      FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
       # Without git, the checkout is no repository. ./dev installs the rest.
       - name: Install git
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git zstd
+          apt-get install -y --no-install-recommends bzip2 ca-certificates git zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The lint compares with the last commit that passed it.
+          fetch-depth: 0  # The checks compare with the last commit that passed, and build the releases.
           persist-credentials: false
-      # That commit's hash, and ccache's objects.
+      # That commit's hash, the released programs, and ccache's objects.
       - uses: actions/cache@v4
         with:
           path: ${{ env.XDG_CACHE_HOME }}
           key: debian12-${{ github.sha }}
           restore-keys: debian12-
-      - run: .ci/run
+      # Without it, the stages that need kube-apiserver, helm or an S3 server are skipped.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: env.FULL != 'true'
+        run: .ci/run
+      - if: env.FULL == 'true'
+        run: ./dev test --full
+        timeout-minutes: 345
+      - if: env.FULL == 'true' && !cancelled()
+        run: ./dev test --full --list
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: stages
+          path: |
+            build/full
+            build/turn
+          if-no-files-found: ignore
