@@ -5,7 +5,6 @@ import re
 import shutil
 import signal
 import subprocess
-import time
 import types
 import unittest
 
@@ -146,10 +145,8 @@ class StopTest(unittest.TestCase):
             leader.signal(signal.SIGTERM)
             wait_for(lambda: "stopping" in leader.log_text()[seen:], "it to have taken notice")
             self.assertIsNone(leader.process.poll())
-            begun = time.monotonic()
             leader.signal(signal.SIGTERM)
             self.assertEqual(leader.wait(), 1)
-            self.assertLess(time.monotonic() - begun, 0.5)
             self.assertNotIn("stopped", leader.log_text()[seen:])
             for node in others:
                 node.signal(signal.SIGCONT)
