@@ -2,7 +2,6 @@
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
-#include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
@@ -21,6 +20,7 @@ class OfflinePeerServer {
   using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
   using Listen = std::function<absl::StatusOr<std::unique_ptr<Acceptor>>(AddConnection)>;
 
+  OfflinePeerServer();
   ~OfflinePeerServer();
 
   // Without this, peers get UNIMPLEMENTED, and take the member for a running one of an earlier release.
@@ -29,7 +29,9 @@ class OfflinePeerServer {
   absl::Status Start(grpc::Service& service, const Listen& listen);  // `service` must outlive this object.
 
  private:
-  std::unique_ptr<grpc::CallbackGenericService> other_calls_;
+  class Rejecter;
+
+  std::unique_ptr<Rejecter> other_calls_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<Acceptor> listener_;
