@@ -167,6 +167,18 @@ void FetchMissingReports(CommandContext& context, kv::diagnosis::Reports& report
   }
 }
 
+absl::Status DifferentClusters(kv::client::Client& client, const std::vector<ClusterView>& views) {
+  std::string lines;
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    if (!views[i].ok()) continue;
+    lines += fmt::format("\n  {}: cluster {:x}", client.endpoints().name(i), views[i]->header().cluster_id());
+  }
+  return absl::FailedPreconditionError(fmt::format(
+      "the endpoints belong to different clusters:{}\n  try: give the endpoints of one cluster. If only some "
+      "members were restored from a backup, restore the others too, or replace the restored ones",
+      lines));
+}
+
 }  // namespace
 
 absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
@@ -195,11 +207,7 @@ absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
   v1::DiagnoseResponse cluster = *newest;
   for (const ClusterView& view : views) {
     if (!view.ok()) continue;
-    if (view->header().cluster_id() != cluster.header().cluster_id()) {
-      return absl::FailedPreconditionError(
-          fmt::format("the endpoints belong to different clusters, {:x} and {:x}",
-                      cluster.header().cluster_id(), view->header().cluster_id()));
-    }
+    if (view->header().cluster_id() != cluster.header().cluster_id()) return DifferentClusters(client, views);
     kv::diagnosis::FillGaps(view->members(), *cluster.mutable_members());
   }
   FetchMissingReports(context, *cluster.mutable_members());
