@@ -34,4 +34,4 @@ cairn_library(cairnctl_parts
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_config cairn_proto_admin_stubs cairn_jepsen_process cairn_archive cairn_compare cairn_login
   PCH client)
-cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)
+cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts cairn_monotonic_waits PCH client)

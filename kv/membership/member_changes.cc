@@ -1,6 +1,5 @@
 #include "kv/membership/member_changes.h"
 
-#include <absl/time/clock.h>
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
@@ -211,7 +210,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::ForwardToLeader(raft::NodeId le
   if (channel == nullptr) return errors::NotLeader();  // Nothing was sent, so the caller retries.
   const auto stub = v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
-  context.set_deadline(absl::ToChronoTime(absl::Now() + TimeUntil(deadline)));
+  context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMicroseconds(TimeUntil(deadline)));
   {
     const absl::MutexLock lock(&mu_);
     if (stopped_) return errors::Stopped();

@@ -16,7 +16,7 @@ import suite
 from backup_test import ctl, restore_command
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
-from wrong_clock import start_with_offset
+from wrong_clock import shifted_clock
 
 
 def now():
@@ -139,7 +139,8 @@ class ArchiveTest(ArchiveCase):
         right, _, slow = cluster.nodes
         self.start(cluster, cluster.nodes[:2])
         slow.extra = ["--election-timeout=50000"]  # The archive has the leader's clock.
-        start_with_offset(slow, -3600)
+        with shifted_clock(cluster.directory, -3600):
+            slow.start()
         cluster.wait_ready()
         wait_for(lambda: self.at(slow, "put k good") and re.search(r"\d\d:\d\d:\d\d", self.at(slow, "history k")), "a stamp")
         good = read_all(right).header.revision

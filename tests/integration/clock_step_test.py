@@ -1,6 +1,6 @@
-"""Setting the wall clock back delays nothing that a member waits for.
+"""Setting the wall clock back delays nothing that a member or cairnctl waits for.
 
-No test may set the machine's clock. Instead the members read a time that is an hour ahead of the kernel's. For a wait with
+No test may set the machine's clock. Instead the processes read a time that is an hour ahead of the kernel's. For a wait with
 a wall-clock deadline, that is the same as a step back of an hour just after it began.
 """
 
@@ -10,30 +10,24 @@ import subprocess
 import unittest
 
 import suite
-from cluster import Cluster, cairnd_from_environment
-from wrong_clock import start_with_offset
+from cluster import Cluster, cairnd_from_environment, wait_for
+from wrong_clock import shifted_clock
+
+
+def ctl(*arguments):
+    return subprocess.run([os.environ["CAIRNCTL"], *arguments], stdout=subprocess.PIPE, text=True, timeout=60, check=False).stdout
 
 
 class ClockStepTest(unittest.TestCase):
-    def setUp(self):
-        self.cluster = Cluster(cairnd_from_environment(), nodes=3)
-        self.addCleanup(self.cluster.close)
-
-    def start(self, *nodes):
-        for node in nodes:
-            start_with_offset(node, 3600)
-
-    def ctl(self, node, *arguments):
-        command = [os.environ["CAIRNCTL"], "--endpoints", node.client, "--command-timeout=30s", *arguments]
-        return subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=90, check=False).stdout
-
-    def test_the_deadline_of_a_call_to_a_peer_expires(self):
-        self.start(*self.cluster.nodes)
-        self.cluster.wait_ready()
-        leader = self.cluster.leader()
-        paused = next(node for node in self.cluster.nodes if node is not leader)
-        paused.signal(signal.SIGSTOP)
-        self.assertIn("member-unreachable", self.ctl(leader, "doctor", "-w", "json"))
+    def test_the_deadlines_of_calls_to_a_paused_member_expire(self):
+        cluster = Cluster(cairnd_from_environment())
+        with shifted_clock(cluster.directory, 3600), cluster:
+            leader = cluster.leader()
+            paused = next(node for node in cluster.nodes if node is not leader)
+            paused.signal(signal.SIGSTOP)
+            wait_for(lambda: "member-unreachable" in ctl("--endpoints", leader.client, "doctor", "-w", "json"), "a finding")
+            endpoints = f"{paused.client},{leader.client}"
+            self.assertEqual(ctl("--endpoints", endpoints, "--command-timeout=30s", "put", "k", "v"), "OK\n")
 
 
 if __name__ == "__main__":

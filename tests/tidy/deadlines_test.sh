@@ -5,8 +5,8 @@ set -u
 cd "$1" || exit 1
 
 readonly DEADLINE='WithDeadline\(|absl::Now\(\) *[-+<>]|[-+<>=] *absl::Now\(\)'
-# These compare dates, or convert a deadline for gRPC or the kernel.
-readonly DATES='^(kv/node/(node_tls|parts/backups)|kv/recovery/(backup/backup_schedule|repair/report|objects/s3/aws_credentials)|cmd/cairnd/monotonic_waits)\.cc:|(To|From)Chrono(Time)?\(.*(TimeUntil|call->deadline)'
+# These compare dates.
+readonly DATES='^(kv/node/(node_tls|parts/backups)|kv/recovery/(backup/backup_schedule|repair/report|objects/s3/aws_credentials))\.cc:'
 
 grep -qE "$DEADLINE" <<<'deadline = absl::Now() + timeout;' || { echo "the pattern finds nothing"; exit 1; }
 if grep -rnE --include='*.cc' --include='*.h' "$DEADLINE" kv raft cmd/cairnd | grep -vE "$DATES"; then

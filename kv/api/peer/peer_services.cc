@@ -1,6 +1,5 @@
 #include "kv/api/peer/peer_services.h"
 
-#include <absl/time/clock.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -86,8 +85,9 @@ class PeerServicesImpl final : public PeerServices {
       return;
     const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
     const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
-      const absl::Duration timeout = std::min(absl::FromChrono(call->deadline) - absl::Now(),
-                                              absl::FromChrono(backend_.options.membership_timeout));
+      const absl::Duration timeout =
+          std::min(absl::FromChrono(call->deadline - std::chrono::system_clock::now()),
+                   absl::FromChrono(backend_.options.membership_timeout));
       const absl::StatusOr<v1::MemberChanged> changed =
           backend_.deps.cluster.changes->Execute(change, MonotonicNow() + timeout);
       Respond(*call, changed.status(), changed.ok() ? *changed : v1::MemberChanged());

@@ -6,7 +6,6 @@
 #include <absl/base/internal/thread_identity.h>
 #include <absl/synchronization/internal/per_thread_sem.h>
 #include <absl/synchronization/internal/waiter.h>
-#include <absl/time/clock.h>
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 
 #include "kv/model/monotonic_time.h"
@@ -35,7 +35,8 @@ timespec MonotonicDeadline(KernelTimeout timeout) {
   const absl::Time wall = absl::TimeFromTimespec(timeout.MakeAbsTimespec());
   if (wall != last_wall) {
     last_wall = wall;
-    const absl::Duration left = wall - absl::Now();
+    // absl::Now() extrapolates, and misses a step for up to two seconds.
+    const absl::Duration left = wall - absl::FromChrono(std::chrono::system_clock::now());
     last_monotonic = cairn::kv::MonotonicNow() + std::max(left, absl::ZeroDuration());
   }
   return absl::ToTimespec(last_monotonic);
