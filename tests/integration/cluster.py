@@ -5,6 +5,7 @@ fails (for clusters of a whole class by suite.py).
 """
 
 import ctypes
+import io
 import os
 import pathlib
 import shutil
@@ -237,7 +238,16 @@ def http_get(address, path, seconds=10, context=None):
     head, _, body = answer.partition(b"\r\n\r\n")
     if not head:  # As a node does that stops after it has accepted the connection.
         raise ConnectionResetError("the connection was closed without an answer")
+    if b"transfer-encoding: chunked" in head.lower():  # As etcd's metrics; a chunk can end in the middle of a line.
+        body = join_chunks(body)
     return int(head.split()[1]), body.decode(errors="replace")
+
+
+def join_chunks(body):
+    chunks, joined = io.BytesIO(body), b""
+    while size := int(chunks.readline().strip() or b"0", 16):
+        joined += chunks.read(size + 2)[:size]
+    return joined
 
 
 def cairnd_from_environment():

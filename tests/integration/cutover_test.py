@@ -7,7 +7,7 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from etcd_relay import EtcdRelay
-from migration import CAIRNCTL, ETCD, ctl, verify
+from migration import CAIRNCTL, ETCD, ctl, is_version, verify
 from replace_etcd import FENCED, cut_over, findings, status
 from rpc import Rpc, outcome
 
@@ -101,7 +101,8 @@ class Cutover(unittest.TestCase):
 
         relay.blocks = delay
         cut_over(self.cluster)
-        self.assertRegex(node.log_text(), r"held_ms=\d{5}")
+        if is_version(ETCD, "3.4"):  # Later versions have an auth revision, which saves reading the roles during the hold.
+            self.assertRegex(node.log_text(), r"held_ms=\d{5}")
 
     def test_reports_writes_to_an_etcd_that_was_disarmed_after_the_takeover(self):
         self.follow(1)

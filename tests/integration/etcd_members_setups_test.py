@@ -8,14 +8,10 @@ import suite
 from client import Writers
 from cluster import Cluster, free_ports, wait_for
 from etcd_members import check, follower, logged, lost_on, restart, start_cairn, url
-from migration import CAIRNCTL, ETCD, ctl, run, verify
+from migration import CAIRNCTL, ETCD, ctl, is_version, run, verify
 from pki import TlsCluster
 from replace_etcd import cut_over, follow_flags
 from rpc import Rpc, outcome
-
-
-def is_version(program, series):
-    return program and f"Version: {series}." in run(program, "--version").stdout
 
 
 @unittest.skipUnless(ETCD, "needs etcd")

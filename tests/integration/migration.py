@@ -64,3 +64,7 @@ def restore(source, cluster, *flags):
 def verify(source, destination, *flags, code=0):
     return ctl(source, "migrate", "verify", endpoint(destination), *tls_flags(destination, "--dest-"), *flags,
                program=CAIRNCTL, code=code).stdout
+
+
+def is_version(program, series):
+    return program and f"Version: {series}." in subprocess.check_output([program, "--version"], text=True, timeout=60)

@@ -7,7 +7,7 @@ import sys
 import unittest
 
 import suite
-from cluster import free_ports, wait_for
+from cluster import free_ports, join_chunks, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -61,6 +61,9 @@ class SuiteTest(unittest.TestCase):
                      "os.kill(os.getpid(), signal.SIGKILL)\n")
         child = int(result.stdout)
         wait_for(lambda: ended(child), f"process {child} to end with its parent", 10)
+
+    def test_a_line_may_span_the_chunks_of_a_response(self):
+        self.assertEqual(join_chunks(b"7\r\n# TYPE \r\nb\r\nname gauge\n\r\n0\r\n\r\n"), b"# TYPE name gauge\n")
 
     def test_a_port_is_held_for_the_server_that_asks_for_it(self):
         address = ("127.0.0.1", free_ports(1)[0])
