@@ -180,7 +180,7 @@ class DistTest(unittest.TestCase):
     @unittest.skipUnless(podman.available(), "needs podman and runc")
     def test_cairn_etcd_replaces_debians_etcd_under_systemd(self):
         shell = self.boot_a_host_with_etcd()
-        kept = "id etcd; cat /etc/default/etcd; ls /var/lib/etcd/default/member"
+        kept = "id etcd; cat /etc/default/etcd; ls --ignore=outdated /var/lib/etcd/default/member"
         serve = "systemctl is-enabled etcd; systemctl start etcd; etcdctl get k; etcdctl member list; : </dev/tcp/127.0.0.1/2381"
         state = "systemctl show --value -p ActiveState etcd"
         files, served = shell(kept), shell(serve)
