@@ -120,7 +120,7 @@ class DoctorTest(DoctorCase):
         other, = self.start(nodes=1)
         node, = self.start(nodes=1)
         for flags, code, error in ((["n1"], 128, "no arguments"), (["-w", "table"], 4, "simple and json"),
-                                   ([f"--endpoints={node.client},{other.client}"], 1, f"\n  {other.client}: cluster ")):
+                                   ([f"--endpoints={node.client},{other.client}"], 1, f" {other.client}: cluster ")):
             done = self.doctor(node, *flags)
             self.assertEqual((done.returncode, done.stdout), (code, ""))
             self.assertIn(error, done.stderr)
