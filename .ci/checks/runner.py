@@ -36,7 +36,7 @@ def read_report(path: pathlib.Path, result: Result) -> list[str]:
         # ctest also reports a test whose program is missing as skipped.
         elif skipped is not None and skipped.get("message", "").startswith("SKIP_"):
             result.skips[test.attrib["name"]] = skip_reason(test.findtext("system-out", ""))
-        else:
+        elif test.get("status") != "disabled":  # GoogleTest's DISABLED_ marks the child process of another test.
             failed.append(test.attrib["name"])
     result.failed = len(failed)
     return failed

@@ -88,7 +88,7 @@ class FullTest(StagesCase):
 class RunnerTest(StagesCase):
     def ctest(self, **commands):
         (self.directory / "CTestTestfile.cmake").write_text("".join(
-            f"add_test({name} {command})\nset_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77)\n"
+            f"add_test({name} {command})\nset_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 DISABLED {name == 'off'})\n"
             for name, command in commands.items()))
         return runner.run(self.stage("s", 'ctest --output-junit "$CAIRN_TEST_REPORT" --test-output-truncation head'),
                           self.directory)
@@ -102,7 +102,7 @@ class RunnerTest(StagesCase):
         self.assertEqual(self.ctest(model=skip).verdict, "skipped")
 
     def test_a_test_that_fails_or_is_missing_is_named(self):
-        result = self.ctest(good="true", bad="false", gone="/no/such/program")
+        result = self.ctest(good="true", off="false", bad="false", gone="/no/such/program")
         self.assertEqual((result.verdict, result.passed, result.failed, result.skips), ("failed", 1, 2, {}))
         self.assertIn("bad, gone", result.reason)
 
