@@ -356,12 +356,14 @@ WatchHistory WatchHistoryOf(const History& history) {
   for (const auto& [watch, revision] : waited)
     result.watches.at(watches.at(watch)).required_revision = revision;
   // A stream ends with its server, so only a watch that began before the swap was served by etcd.
-  const WatchBugs known{.compaction_hides_deletions = IsKnown(kCompactionHidesDeletions, history.header),
-                        .progress_ahead_of_events = IsKnown(kProgressAheadOfEvents, history.header),
+  const WatchBugs known{.progress_ahead_of_events = IsKnown(kProgressAheadOfEvents, history.header),
                         .progress_behind_events = IsKnown(kProgressBehindEvents, history.header)};
   for (Watch& watch : result.watches) {
     if (watch.call.start < swapped) watch.tolerated = known;
   }
+  for (Compaction& compaction : result.compactions)
+    compaction.hides_deletions =
+        compaction.call.start < swapped && IsKnown(kCompactionHidesDeletions, history.header);
   return result;
 }
 

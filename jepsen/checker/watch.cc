@@ -206,9 +206,9 @@ class WatchChecker {
   }
 
   bool WasHidden(const LoggedEvent& event) const {
-    return watch_.tolerated.compaction_hides_deletions && event.deleted &&
-           std::ranges::any_of(history_.compactions, [&](const Compaction& compaction) {
-             return compaction.call.outcome != Outcome::kFail && compaction.revision == event.revision;
+    return event.deleted && std::ranges::any_of(history_.compactions, [&](const Compaction& compaction) {
+             return compaction.hides_deletions && compaction.call.outcome != Outcome::kFail &&
+                    compaction.revision == event.revision;
            });
   }
 

@@ -37,7 +37,6 @@ struct WatchResponse {
 
 // The known bugs (known_bugs.h) of the server that served a watch.
 struct WatchBugs {
-  bool compaction_hides_deletions = false;
   bool progress_ahead_of_events = false;
   bool progress_behind_events = false;
 };
@@ -73,6 +72,8 @@ struct WatchedWrite {
 struct Compaction {
   Call call;
   std::int64_t revision = 0;
+  // A known bug of the server that compacted. A server that takes over its data lacks the deletions too.
+  bool hides_deletions = false;
 };
 
 // The history of the watch workload. Its keys do not exist initially.

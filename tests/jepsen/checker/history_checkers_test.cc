@@ -178,6 +178,25 @@ TEST(HistoryCheckers, EtcdsWatchBugsAreNotToleratedAfterASwap) {
   EXPECT_EQ(check(Lines({write, swap_before, watch, early, event})).reason, "bookmarks");
 }
 
+TEST(HistoryCheckers, ADeletionThatEtcdCompactedAwayStaysMissingAfterASwap) {
+  const std::string_view put =
+      R"({"process":1,"f":"write","start":0,"end":1,"outcome":"ok","revision":2,"changes":[["k","1"]]})";
+  const std::string_view remove =
+      R"({"process":1,"f":"write","start":2,"end":3,"outcome":"ok","revision":3,"changes":[["k",null,1]]})";
+  const std::string_view compact = R"({"process":1,"f":"compact","start":10,"end":11,"outcome":"ok","at":3})";
+  const std::string_view watch =
+      R"({"process":2,"f":"watch","start":30,"end":31,"outcome":"ok","revision":3,"watch":1,"key":"k","range_end":"","from":3,"puts":true,"deletes":true,"prev_kv":false})";
+  const std::string_view progress =
+      R"({"process":2,"f":"watched","start":31,"end":32,"outcome":"ok","revision":3,"watch":1,"events":[]})";
+  const auto check = [&](std::string_view swap) {
+    History history = Lines({put, remove, compact, swap, watch, progress});
+    history.header.known_bugs = KnownBugsOf("etcd");
+    return CheckWatchHistory(history).validity;
+  };
+  EXPECT_EQ(check(R"({"process":3,"f":"swap","start":20,"end":20,"outcome":"ok"})"), Validity::kValid);
+  EXPECT_EQ(check(R"({"process":3,"f":"swap","start":5,"end":5,"outcome":"ok"})"), Validity::kInvalid);
+}
+
 TEST(HistoryCheckers, ReadMembers) {
   const std::string_view add =
       R"({"process":1,"f":"add","start":0,"end":2,"outcome":"ok","member":1,"id":18446744073709551615})";

@@ -78,7 +78,7 @@ TEST_F(WatchTest, AKnownBugToleratesAMissedDeleteAtTheCompactRevision) {
   responses().erase(responses().begin() + 3);
   history_.compactions.push_back({.call = Ok(2, 51, 52, 7), .revision = 5});
   EXPECT_THAT(Check(), Breaks("complete", "the deletion of a at revision 5 did not come"));
-  history_.watches.front().tolerated.compaction_hides_deletions = true;
+  history_.compactions.front().hides_deletions = true;
   EXPECT_THAT(Check(), IsLegal());
   EXPECT_EQ(Check().tolerated().size(), 1U);
   history_.compactions.front().revision = 4;
