@@ -21,6 +21,7 @@ class DoctorSetupTest(DoctorCase):
         self.expect(second, ["incomplete", "member-unreachable"])
         self.cluster.binary = cairnd_from_environment()
         first.start()
+        self.cluster.wait_ready()  # Until it has applied its log, it knows the members only by ID.
         for node in (first, second):
             finding, _ = self.expect(node, ["mixed-versions", "incomplete"])
             self.assertRegex(finding["evidence"], "n[23], n[23]: ")
