@@ -24,7 +24,7 @@ class InstallFromCloneTest(package_test.PackageTest):
         shutil.rmtree(clone)
 
     def setUp(self):
-        self.app = self.work / "app"
+        self.app = self.work / self._testMethodName
 
     def test_the_programs_find_each_other(self):
         cluster = [self.prefix / "bin/cairnctl", "cluster"]
