@@ -126,7 +126,6 @@ bool Replica::LeaderlessForLong() const { return !leader_ && tick_ - leaderless_
 void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
-  if (std::exchange(flush_at_tick_, false)) sent_ = true;
   core_.Tick();
   transfer_.CheckDisk(log_.waits_since(), tick_);
   clients_.Tick(tick_, election_ticks_, leader_, metrics_);
@@ -227,6 +226,9 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
       metrics_.peer_messages_dropped.fetch_add(1, std::memory_order_relaxed);
       return;
     }
+    // The leader repeats entries only if it lacks their acknowledgement.
+    const auto* append = std::get_if<AppendRequest>(&raft_message->body);
+    if (append != nullptr && append->previous.index < acknowledged_.index) acknowledged_ = {};
     core_.Step(from, std::move(*raft_message));
   } else if (auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     admission_.Forwarded(from, std::move(*forwarded), tick_);
@@ -283,6 +285,7 @@ void Replica::OnPeerUnreachable(NodeId peer) {
   if (!failure_.ok()) return;
   if (core_.is_leader()) metrics_.heartbeat_send_failures.fetch_add(1, std::memory_order_relaxed);
   core_.PeerUnreachable(peer);
+  acknowledged_ = {};  // The leader will probe, and waits for the response.
   // Forwarded proposals may have been lost with the connection. Those that arrived will commit soon.
   clients_.proposals.ConnectionLost(peer, tick_ + 4 * election_ticks_);
 }
@@ -336,8 +339,7 @@ void Replica::Run(MonotonicTime now) {
 void Replica::NoteIdleness(MonotonicTime now) {
   const bool all_applied = backlog_.applied() == log_end_;
   if (allows_idle_time_ && leader_ == self_ && all_applied) clock_.Idle(now);
-  if (!all_applied || !clients_.empty() || log_.waits_since() || !snapshots_.idle() || flush_at_tick_)
-    busy_tick_ = tick_;
+  if (!all_applied || !clients_.empty() || log_.waits_since() || !snapshots_.idle()) busy_tick_ = tick_;
 }
 
 void Replica::UpdateLeader(MonotonicTime now) {
@@ -443,13 +445,13 @@ void Replica::Send(std::vector<Envelope> envelopes) {
     if (auto* append = std::get_if<AppendRequest>(&envelope.message.body);
         append != nullptr && options_.lineage != nullptr)
       append->previous_nonce = options_.lineage->NonceOf(append->previous.term);
-    (RepeatsAcknowledgement(envelope.message) ? flush_at_tick_ : sent_) = true;
+    sent_ |= !RepeatsAcknowledgement(envelope.message);
     ports_.peers.Send(envelope.to, std::move(envelope.message));
   }
 }
 
 // Detects the response to an append that only carried the commit index. It must be sent in case the previous
-// one was lost, but can wait for the next frame or tick.
+// one was lost, but can wait for the next frame, which at the latest is a heartbeat's response.
 bool Replica::RepeatsAcknowledgement(const Message& message) {
   const auto* reply = std::get_if<AppendReply>(&message.body);
   if (reply == nullptr || !reply->accepted) return false;

@@ -171,9 +171,8 @@ class Replica final : public ReplicaEvents {
 
   std::vector<Envelope> released_;  // Their writes are durable; sent by the next turn.
 
-  bool sent_ = false;           // This turn must end with PeerPort::Flush().
-  bool flush_at_tick_ = false;  // A message was sent whose flush can wait for the next tick.
-  EntryId acknowledged_;        // Term and match index of the last acknowledgement sent.
+  bool sent_ = false;     // This turn must end with PeerPort::Flush().
+  EntryId acknowledged_;  // Term and match index of the last acknowledgement sent.
   bool stopping_ = false;
   absl::Status failure_;
 };

@@ -30,7 +30,7 @@ void TickHearing(OneReplica& node, int count) {
 
 // ---- What waits for the disk is bounded ----
 
-TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextTick) {
+TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextFrame) {
   OneReplica node;
   node.Follow(Term{1});
   const auto append = [&](std::vector<Entry> entries, Index commit) {
@@ -49,7 +49,18 @@ TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextTick) {
   append({}, Index{1});
   EXPECT_EQ(node.peers.flushes, 0);
   node.Tick();
+  EXPECT_EQ(node.peers.flushes, 0);
+  node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});
+  node.Settle();
   EXPECT_EQ(node.peers.flushes, 1);
+  node.replica.OnPeerUnreachable(kPeer);
+  append({}, Index{1});  // A probe.
+  EXPECT_EQ(node.peers.flushes, 1);
+  node.DeliverInTerm(
+      kPeer, Term{1},
+      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}, .time = {}});
+  node.Settle();
+  EXPECT_EQ(node.peers.flushes, 2);
 }
 
 TEST(Replica, AFollowerWithALaggingDiskDropsEntriesButNotHeartbeats) {
