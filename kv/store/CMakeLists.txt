@@ -10,7 +10,7 @@ cairn_library(cairn_store
           digest.cc directory/disk_store_directory.cc
           schema/follow_rows.cc schema/format_upgrade.cc generation.cc history.cc index/index_writer.cc index/key_index.cc index/key_table.cc
           schema/lease_rows.cc schema/members_codec.cc range/range_response.cc range/range_cursor.cc range/range_iterator.cc
-          range/range_query.cc range/sorted_runs.cc record_cache.cc rocksdb/rocks_bulk_write.cc
+          range/range_query.cc range/sorted_runs.cc record_cache.cc record_readahead.cc rocksdb/rocks_bulk_write.cc
           rocksdb/compaction_backlog.cc rocksdb/rocks_deletions.cc rocksdb/rocks_kv.cc rocksdb/rocks_log.cc rocksdb/rocks_options.cc
           rocksdb/atomic_flush.cc rocksdb/background_errors.cc rocksdb/rocks_directory.cc rocksdb/rocks_purge.cc rocksdb/rocks_status.cc
           schema/schema.cc schema/session_rows.cc directory/incoming_files.cc directory/snapshot_transfer.cc store.cc directory/store_check.cc

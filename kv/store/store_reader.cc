@@ -104,13 +104,26 @@ absl::StatusOr<std::vector<StampRun>> StoreReader::ReadStamps(Revision first, Re
   return ReadStampsOf(view, first, last, max_runs);
 }
 
+std::shared_ptr<RecordReadahead> StoreReader::ReadaheadOf(const std::shared_ptr<Generation>& generation) {
+  const absl::MutexLock lock(&mu_);
+  if (readahead_generation_.lock() != generation) {
+    readahead_generation_ = generation;
+    readahead_ = std::make_shared<RecordReadahead>(generation->options().record_cache_bytes / 8);
+  }
+  return readahead_;
+}
+
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
   const std::shared_ptr<Generation> generation = generation_();
   // Records are immutable, so no view is needed.
   if (replaced.main < revision && revision > generation->compacted()) {  // The cache keeps compacted rows.
     const auto cache = generation->records().Pin();
-    if (const std::string_view row = cache->Find(replaced); !row.empty()) {
-      CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row));
+    RecordReadahead::Row row{.owner = nullptr, .bytes = cache->Find(replaced)};
+    // Below the compact revision a scan would mostly skip tombstones.
+    if (row.bytes.empty() && replaced.main > generation->compacted())
+      row = ReadaheadOf(generation)->Find(generation->kv(), replaced);
+    if (!row.bytes.empty()) {
+      CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row.bytes));
       return std::optional(Payload::FromString(std::string(change.record)));
     }
   }

@@ -7,6 +7,7 @@
 #include "kv/store/generation.h"
 #include "kv/store/range/range_cursor.h"
 #include "kv/store/reader.h"
+#include "kv/store/record_readahead.h"
 
 namespace cairn::kv {
 
@@ -36,8 +37,13 @@ class StoreReader final : public Reader {
   [[nodiscard]] Sizes sizes() const override;
 
  private:
+  std::shared_ptr<RecordReadahead> ReadaheadOf(const std::shared_ptr<Generation>& generation);
+
   std::function<std::shared_ptr<Generation>()> generation_;
   const std::shared_ptr<ByteBudget> sort_memory_;  // Shared with cursors.
+  absl::Mutex mu_;
+  std::weak_ptr<Generation> readahead_generation_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<RecordReadahead> readahead_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv

@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include "kv/store/background_priority.h"
+
 namespace cairn::kv {
 namespace {
 
@@ -73,6 +75,7 @@ class ThreadWorker final : public Worker {
   }
 
   void Run() {
+    UseBackgroundPriority();
     while (Task task = AwaitTask()) task();
   }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "kv/store/background_priority.h"
 #include "kv/store/rocksdb/announcing_file_system.h"
 #include "kv/store/rocksdb/background_errors.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
@@ -20,6 +21,14 @@ namespace cairn::kv {
 namespace {
 
 std::atomic<rocksdb::Env*> env_for_tests = nullptr;
+
+// RocksDB's own setting has only the lowest priority, at which other programs could starve a compaction.
+// Flushes keep their priority, since writes stop when the memtables are full.
+class BackgroundPriority final : public rocksdb::EventListener {
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
+    UseBackgroundPriority();
+  }
+};
 
 void ShrinkFamily(std::size_t table_bytes, rocksdb::ColumnFamilyOptions& family,
                   rocksdb::BlockBasedTableOptions& table) {
@@ -113,7 +122,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog};
+  result.listeners = {hooks.gate, hooks.backlog, std::make_shared<BackgroundPriority>()};
   if (!Sabotaged("leave-background-errors-to-rocksdb")) {
     result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
     result.max_bgerror_resume_count = 0;

@@ -2,7 +2,9 @@
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 
@@ -20,6 +22,18 @@ TEST(Worker, UrgentTasksGoBeforeIdleOnesAndStopDropsTheRest) {
   worker.Stop();
   worker.RunAll();
   EXPECT_EQ(order, "soon idle ");
+}
+
+TEST(Worker, OnlyItsOwnThreadGetsALowerPriority) {
+  const int own = ::getpriority(PRIO_PROCESS, 0);
+  absl::Notification ran;
+  const auto worker = MakeThreadWorker({});
+  worker->Post(Worker::Urgency::kSoon, [&] {
+    EXPECT_GT(::getpriority(PRIO_PROCESS, 0), std::min(own, 18));
+    ran.Notify();
+  });
+  ran.WaitForNotification();
+  EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), own);
 }
 
 TEST(Worker, AnInlineWorkerHasDoneEverythingWhenPostReturns) {

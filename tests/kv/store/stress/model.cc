@@ -138,6 +138,16 @@ absl::Status Model::CheckHistory(Reader& reader, Revision from, std::size_t revi
   CAIRN_ASSIGN_OR_RETURN(const HistoryChunk found, reader.ReadHistory({.main = from}, nullptr, limits));
   const HistoryChunk expected =
       uncompacted_.store->reader().ReadHistory({.main = from}, nullptr, limits).value();
+  for (const auto& revision : found.revisions) {
+    for (const Event& event : revision->events) {
+      if (!event.previous) continue;
+      CAIRN_ASSIGN_OR_RETURN(const auto before, reader.RecordBefore(event.id.main, *event.previous));
+      const auto right = uncompacted_.store->reader().RecordBefore(event.id.main, *event.previous).value();
+      if (event.id.main > reader.compacted_revision() &&
+          before.value_or(Payload()).bytes() != right.value_or(Payload()).bytes())
+        return absl::AbortedError(fmt::format("wrong previous value at revision {}", event.id.main));
+    }
+  }
   if (EventsBefore(found, found.next.main) == EventsBefore(expected, found.next.main))
     return absl::OkStatus();
   return absl::AbortedError(fmt::format("wrong history from revision {} to {}", from, found.next.main));
