@@ -9,6 +9,7 @@ cairn_library(cairn_bench_parts
           compare/load_driver.cc compare/trials/maintenance.cc compare/trials/failover.cc compare/trials/growth.cc compare/trials/restart.cc
           compare/trials/sessions.cc compare/load_user.cc compare/trials/kubernetes.cc
           compare/trials/neighbors.cc compare/trials/secure.cc compare/trials/lease_expiry.cc load/grant_leases.cc
+          compare/trials/go_client.cc compare/trials/over_tls.cc compare/trials/sustained.cc
           kubernetes/control_plane.cc kubernetes/object_table.cc
           echo/echo_server.cc echo/run_echo.cc
           load/watcher_group.cc load/thread_utilization.cc load/closed_loop.cc load/connections.cc load/key_chooser.cc load/listener_search.cc

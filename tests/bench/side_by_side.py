@@ -7,7 +7,6 @@ Ratios are medians over the rounds, to the first server. `switches` are the time
 A server whose name ends in +tls has mutual TLS on both ports; with +secure it also has authentication, and its loads
 run as a non-root user with a token.
 The load kubernetes wants --seconds 20: its leases last 10 s, and its CPU here includes one read of all objects at the start.
-The loads beside-small and beside-large give the latency of 50 puts a second beside a flood, and the rate and CPU of the flood.
 The load connections has one watch on each of --connections; run it alone, since peak memory counts from a member's start.
 Flags may follow a program: "large=cairnd --memory-limit 8GiB".
 With --together all servers have their loads at the same time: rates mean little then, but the CPU of a request compares more closely.
@@ -43,13 +42,9 @@ LOADS = {
     "kubernetes": ["kubernetes", "--compact-every", "{options.compact_every}"],
     "nodes": ["kubernetes", "--nodes", "130000", "--rate", "{options.paced_rate}", "--clients", "2048",
               "--compact-every", "{options.compact_every}"],
-    "beside-small": ["put", "--clients", "8000", "--channels", "2", "--timeout", "60"],
-    "beside-large": ["put", "--clients", "512", "--channels", "2", "--timeout", "60", "--value-size", "200000", "--key-space", "200"],
     "connections": ["put", "--rate", "2", "--watchers", "{options.connections}", "--channels", "{options.connections}",
                     "--clients", "{options.connections}"],
 }
-QUIET = ["put", "--rate", "50", "--channels", "3", "--timeout", "60"]
-FLOOD_HEAD_START = 2  # Seconds.
 FEWER_CLIENTS = {"range": 16, "pipeline": 8, "alone": 1}
 
 
@@ -108,13 +103,6 @@ def fill(cluster, options, order, puts):
         bench(cluster, options, 8, *LOADS["pipeline"], "--keys", order, "--total", str(puts // 100))
 
 
-def bench_beside(cluster, options, *flood):
-    """The results of the flood, and of a quiet client in another process."""
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        quiet = pool.submit(bench, cluster, options, 256, *QUIET, "--warm-up", str(FLOOD_HEAD_START), "--duration", str(options.seconds))
-        return bench(cluster, options, 256, *flood, "--duration", str(FLOOD_HEAD_START + options.seconds)), quiet.result()
-
-
 def measure(cluster, load, seed, options):
     """One short load: requests per second, and of each kind of thread its microseconds and switches for a request."""
     before = threads_of(cluster)
@@ -122,17 +110,14 @@ def measure(cluster, load, seed, options):
     arguments = [argument.format(options=options) for argument in LOADS[load]]
     if options.lean:
         arguments.append("--lean")
-    if load.startswith("beside-"):
-        result, timed = bench_beside(cluster, options, *arguments, "--seed", str(seed))
-    else:
-        result = timed = bench(cluster, options, clients, *arguments, "--duration", str(options.seconds), "--seed", str(seed))
+    result = bench(cluster, options, clients, *arguments, "--duration", str(options.seconds), "--seed", str(seed))
     costs = {}
     for task, (name, time, switches) in threads_of(cluster).items():
         _, time_before, switches_before = before.get(task, (name, 0, 0))
         cost = costs.setdefault(name, [0, 0])
         cost[0] += 1e4 * (time - time_before) / result["operations"]
         cost[1] += (switches - switches_before) / result["operations"]
-    return {"rate": result["per_second"], "p50": timed["p50_us"], "p99": timed["p99_us"], "threads": costs,
+    return {"rate": result["per_second"], "p50": result["p50_us"], "p99": result["p99_us"], "threads": costs,
             "client": result["client_cpu_us_per_op"], "memory": max(map(peak_mebibytes, cluster.nodes)),
             "cpu": sum(cost[0] for cost in costs.values()), "switches": sum(cost[1] for cost in costs.values())}
 
@@ -195,7 +180,7 @@ def main():
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(clusters) if options.together else 1))
         for load in options.loads.split(","):
             results = {name: [] for name in clusters}
-            needs_warm_up = options.seconds < 60 and not load.startswith(("beside-", "connections"))
+            needs_warm_up = options.seconds < 60 and load != "connections"
             for number in range(0 if needs_warm_up else 1, options.rounds + 1):
                 names = list(clusters)[::1 if number % 2 else -1]
                 seed = random.randrange(1 << 32)  # With the same one a round would find its keys in memory.

@@ -159,10 +159,14 @@ absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const 
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string& server, std::size_t nodes,
                                                               const CompareOptions& options,
                                                               const std::string& directory) {
+  std::vector<std::string> environment = {
+      fmt::format("ETCD_QUOTA_BACKEND_BYTES={}", std::int64_t{256} << 30)};
+  if (options.tuned) environment.emplace_back("GOGC=400");
   const jepsen::ClusterOptions wanted{.server = server,
                                       .nodes = nodes,
                                       .directory = directory,
                                       .logs = directory,
+                                      .environment = environment,
                                       .bare = true,
                                       .sync_delay = options.sync_delay,
                                       .secure = options.secure || options.tls};

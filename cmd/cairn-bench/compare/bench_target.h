@@ -40,7 +40,7 @@ class Servers {
 absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const CompareOptions& options,
                                                       const std::string& directory);
 
-// Like StartServers(), but exposes the cluster. Only names, addresses and data paths differ from defaults.
+// Like StartServers(), but exposes the cluster. Its quota does not limit any load.
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string& server, std::size_t nodes,
                                                               const CompareOptions& options,
                                                               const std::string& directory);

@@ -22,10 +22,16 @@ struct CompareOptions {
   std::chrono::milliseconds sync_delay{0};  // Added to every sync of every server: a slow disk.
   bool secure = false;                      // cairn and etcd use mutual TLS and authentication.
   bool tls = false;                         // Mutual TLS even without `secure`.
+  bool tuned = true;                        // etcd may use more memory for speed.
+  std::string etcdctl = {};                 // For the trial with the Go client; empty skips it.
 
   // Trial sizes; 0 skips the trial.
   int kubernetes_rounds = 3;
   int node_lease_seconds = 60;
+  int low_rate_rounds = 5;
+  int sustained_lease_seconds = 0;
+  int sustained_put_seconds = 0;
+  std::int64_t large_store_mb = 0;
   int secure_rounds = 5;
   int neighbor_rounds = 1;
   int expiring_leases = 100'000;

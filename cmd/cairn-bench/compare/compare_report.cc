@@ -39,7 +39,14 @@ constexpr std::array kLoads = {Load::kPut,
                                Load::kPutPlain,
                                Load::kQuietBesideLargePuts,
                                Load::kQuietBesideSmallPuts,
-                               Load::kQuietBesideRanges};
+                               Load::kQuietBesideRanges,
+                               Load::kPutPeak,
+                               Load::kGetPeak,
+                               Load::kPutLowRate,
+                               Load::kNodeLeasesSustained,
+                               Load::kPutFirstPart,
+                               Load::kPutLastPart,
+                               Load::kPutLargeStore};
 
 std::string FormatMetric(double value, Metric metric) {
   switch (metric) {
@@ -51,6 +58,11 @@ std::string FormatMetric(double value, Metric metric) {
       return fmt::format("{:.2f} ms", value);
     case Metric::kServerCpu:
       return fmt::format("{:.1f} µs", value);
+    case Metric::kPeakMemory:
+      return fmt::format("{:.0f} MiB", value);
+    case Metric::kDiskRatio:
+    case Metric::kClientShare:
+      return fmt::format("{:.2f}", value);
     case Metric::kMemory:
       break;
   }

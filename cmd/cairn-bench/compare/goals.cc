@@ -35,8 +35,8 @@ constexpr std::array kGoals = {
          .metric = Metric::kP99,
          .ours = {kCairn, kPutPaced},
          .theirs = std::nullopt,
-         .threshold = 10,
-         .aim = 5},
+         .threshold = 15,
+         .aim = 10},
     Goal{.name = "put p99 at that rate ÷ etcd",
          .metric = Metric::kP99,
          .ours = {kCairn, kPutPaced},
@@ -196,7 +196,7 @@ constexpr std::array kGoals = {
          .metric = Metric::kP99,
          .ours = {kCairn, kQuietBesideLargePuts},
          .theirs = std::nullopt,
-         .threshold = 100,
+         .threshold = 60,
          .aim = 30},
     Goal{.name = "quiet put p99 beside small puts, ms",
          .metric = Metric::kP99,
@@ -210,6 +210,56 @@ constexpr std::array kGoals = {
          .theirs = std::nullopt,
          .threshold = 40,
          .aim = 15},
+    Goal{.name = "puts, 1,024 in flight ÷ etcd",
+         .ours = {kCairn, kPutPeak},
+         .theirs = {{kEtcd, kPutPeak}},
+         .threshold = 2,
+         .aim = 4},
+    Goal{.name = "gets, 1,024 in flight ÷ etcd",
+         .ours = {kCairn, kGetPeak},
+         .theirs = {{kEtcd, kGetPeak}},
+         .threshold = 2.5,
+         .aim = 5},
+    Goal{.name = "client CPU ÷ servers’, those puts",
+         .metric = Metric::kClientShare,
+         .ours = {kCairn, kPutPeak},
+         .theirs = std::nullopt,
+         .threshold = 0.1,
+         .aim = 0.05},
+    Goal{.name = "200 puts/s, TLS, server CPU ÷ etcd",
+         .metric = Metric::kServerCpu,
+         .ours = {kCairn, kPutLowRate},
+         .theirs = {{kEtcd, kPutLowRate}},
+         .threshold = 0.65,
+         .aim = 0.4},
+    Goal{.name = "puts by the Go client ÷ etcd",
+         .ours = {kCairn, kGoClient},
+         .theirs = {{kEtcd, kGoClient}},
+         .threshold = 1,
+         .aim = 2},
+    Goal{.name = "sustained node Leases, p99 ms",
+         .metric = Metric::kP99,
+         .ours = {kCairn, kNodeLeasesSustained},
+         .theirs = std::nullopt,
+         .threshold = 150,
+         .aim = 50},
+    Goal{.name = "sustained puts, last tenth ÷ first",
+         .ours = {kCairn, kPutLastPart},
+         .theirs = {{kCairn, kPutFirstPart}},
+         .threshold = 0.85,
+         .aim = 0.95},
+    Goal{.name = "large store, peak memory, MiB",
+         .metric = Metric::kPeakMemory,
+         .ours = {kCairnSingle, kPutLargeStore},
+         .theirs = std::nullopt,
+         .threshold = 512,
+         .aim = 300},
+    Goal{.name = "large store, disk ÷ live data",
+         .metric = Metric::kDiskRatio,
+         .ours = {kCairnSingle, kPutLargeStore},
+         .theirs = std::nullopt,
+         .threshold = 2,
+         .aim = 1.5},
 };
 
 std::vector<double> Values(const Comparison& comparison, const Comparison::Key& key, Metric metric) {
@@ -244,6 +294,16 @@ double ValueOf(const Measurement& measurement, Metric metric) {
       return millis(0.999);
     case Metric::kServerCpu:
       return measurement.CpuPerOperation(measurement.ServerCpuSeconds());
+    case Metric::kPeakMemory:
+      if (measurement.servers.empty()) return 0;
+      return static_cast<double>(
+                 std::ranges::max(measurement.servers, {}, &ServerUsage::peak_bytes).peak_bytes) /
+             (1 << 20);
+    case Metric::kDiskRatio:
+      return measurement.disk_per_live_byte;
+    case Metric::kClientShare:
+      return measurement.ServerCpuSeconds() > 0 ? measurement.cpu_seconds / measurement.ServerCpuSeconds()
+                                                : 0;
     case Metric::kMemory:
       break;
   }

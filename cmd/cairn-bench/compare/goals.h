@@ -10,7 +10,7 @@
 
 namespace cairn::bench {
 
-enum class Metric { kRate, kP50, kP99, kP999, kServerCpu, kMemory };
+enum class Metric { kRate, kP50, kP99, kP999, kServerCpu, kMemory, kPeakMemory, kDiskRatio, kClientShare };
 
 // A performance goal for cairn, usually relative to a baseline.
 struct Goal {

@@ -12,9 +12,9 @@ namespace {
 constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It needs no prefill.
 constexpr std::array kEmptyStoreLoads = {Load::kTxn, Load::kPutTxnBaseline};
 constexpr std::array kSingleMemberLoads = {Load::kPut};
-constexpr std::array kClusterLoads = {Load::kPut,       Load::kPutOneClient, Load::kPutPaced,
-                                      Load::kGet,       Load::kRange,        Load::kGetSerializable,
-                                      Load::kWatchMany, Load::kWatchOften};
+constexpr std::array kClusterLoads = {
+    Load::kPut, Load::kPutPeak, Load::kPutOneClient,    Load::kPutPaced,  Load::kGetPeak,
+    Load::kGet, Load::kRange,   Load::kGetSerializable, Load::kWatchMany, Load::kWatchOften};
 
 // How a load differs from puts of 256 clients.
 struct LoadSpec {
@@ -42,7 +42,23 @@ constexpr std::array kLoadSpecs = {
     // Sent to the leader, so that the result does not depend on the election's outcome.
     LoadSpec{
         .load = kPutOneClient, .name = "Puts, one client", .clients = 1, .target = EndpointFilter::kLeader},
-    LoadSpec{.load = kPutPaced, .name = "Puts at half of cairn’s highest rate"},
+    LoadSpec{
+        .load = kPutPaced, .name = "Puts at half of cairn’s highest rate", .clients = 1024, .channels = 3},
+    LoadSpec{.load = kPutPeak, .name = "Puts, 1,024 in flight", .clients = 1024, .channels = 3},
+    LoadSpec{.load = kGetPeak,
+             .name = "Linearizable gets, 1,024 in flight",
+             .operation = "get",
+             .clients = 1024,
+             .channels = 3},
+    LoadSpec{.load = kPutLowRate, .name = "200 puts a second over TLS", .channels = 3, .rate = 200},
+    LoadSpec{.load = kNodeLeasesSustained, .name = "Node Leases over TLS, through two compactions"},
+    LoadSpec{.load = kPutFirstPart, .name = "Sustained puts with compaction, first tenth"},
+    LoadSpec{.load = kPutLastPart, .name = "Sustained puts with compaction, last tenth"},
+    LoadSpec{.load = kPutLargeStore,
+             .name = "Updates of 4 KB in a large store",
+             .channels = 1,
+             .value_size = 4000},
+    LoadSpec{.load = kGoClient, .name = "etcdctl check perf"},
     LoadSpec{.load = kGet, .name = "Linearizable gets, 256 clients", .operation = "get"},
     LoadSpec{.load = kGetSerializable, .name = "Serializable gets, 256 clients", .operation = "get"},
     LoadSpec{.load = kRange, .name = "Ranges of 1,000 keys, 16 clients", .operation = "range", .clients = 16},
@@ -57,7 +73,8 @@ constexpr std::array kLoadSpecs = {
     LoadSpec{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
     LoadSpec{.load = kNodeLeases,
              .name = "Node Leases over TLS, highest rate with p99 under 100 ms",
-             .operation = "kubernetes"},
+             .operation = "kubernetes",
+             .channels = 3},
     LoadSpec{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
     LoadSpec{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
     LoadSpec{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
@@ -95,6 +112,10 @@ constexpr std::array kLoadSpecs = {
     LoadSpec{
         .load = kQuietBesideRanges, .name = "50 puts a second beside 256 ranges of 10,000 keys", .rate = 50},
 };
+
+// The others need the gRPC library, or are compared with a load that does.
+constexpr std::array kLeanLoads = {kPutPeak,    kGetPeak,       kPutPaced, kPutLowRate,
+                                   kNodeLeases, kPutLargeStore, kFillMany};
 
 const LoadSpec& LoadSpecOf(Load load) {
   const auto* const spec = std::ranges::find(kLoadSpecs, load, &LoadSpec::load);
@@ -137,6 +158,7 @@ std::span<const Load> LoadsOf(BenchTarget target) {
 LoadOptions Pipelined(LoadOptions puts) {
   puts.pipeline = 100;
   puts.clients = 8;
+  puts.lean = false;
   return puts;
 }
 
@@ -156,7 +178,8 @@ LoadOptions OptionsOf(Load load, const CompareOptions& options) {
                      .serializable = load == kGetSerializable,
                      .range_size = spec.range_size,
                      .session = load == kPutInSession,
-                     .watchers = spec.watchers};
+                     .watchers = spec.watchers,
+                     .lean = !options.secure && std::ranges::count(kLeanLoads, load) > 0};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);
   if (load == kNodeLeases) return WithNodeLeases(wanted, options.kubernetes_nodes);
   if (load == kFloodOfLargePuts) wanted.key_space = 200;

@@ -15,13 +15,15 @@ enum class Load {
   kPutTxnBaseline,  // With as many clients as kTxn.
   kPut,
   kPutOneClient,
-  kPutPaced,  // At half of the rate that cairn reached with kPut.
+  kPutPaced,  // At half of the rate that cairn reached with kPutPeak.
   kGet,
   kGetSerializable,
   kRange,
   kWatchMany,
   kWatchOften,
   kPipeline,  // cairn only.
+  kPutPeak,
+  kGetPeak,
 
   // Loads of the trials.
   kKubernetes,
@@ -48,6 +50,12 @@ enum class Load {
   kQuietBesideLargePuts,
   kQuietBesideSmallPuts,
   kQuietBesideRanges,
+  kPutLowRate,
+  kNodeLeasesSustained,
+  kPutFirstPart,
+  kPutLastPart,
+  kPutLargeStore,
+  kGoClient,
 };
 
 std::string_view NameOf(Load load);

@@ -53,6 +53,7 @@ void MakeQuick(CompareOptions& options) {
   options.pipeline_duration_factor = 1;
   options.kubernetes_rounds = 0;
   options.node_lease_seconds = 0;
+  options.low_rate_rounds = 0;
   options.secure_rounds = 0;
   options.neighbor_rounds = 0;
   options.expiring_leases = 0;
@@ -102,6 +103,9 @@ void AddTrialFlags(CLI::App& app, CompareOptions& options) {
   app.add_option("--secure-rounds", options.secure_rounds,
                  "how often puts with TLS and auth and puts without take turns (default: 5, quick: 0)")
       ->check(CLI::Range(0, 100));
+  app.add_option("--low-rate-rounds", options.low_rate_rounds,
+                 "how often 200 puts a second over TLS are measured (default: 5, quick: 0)")
+      ->check(CLI::Range(0, 100));
   app.add_option("--neighbor-rounds", options.neighbor_rounds,
                  "how often a quiet client is measured beside each flood (default: 1, quick: 0)")
       ->check(CLI::Range(0, 100));
@@ -114,6 +118,20 @@ void AddTrialFlags(CLI::App& app, CompareOptions& options) {
   app.add_option("--failovers", options.failovers,
                  "how often the leader is killed, and frozen (default: 100, quick: 0)")
       ->check(CLI::Range(0, 10'000));
+}
+
+void AddLongTrialFlags(CLI::App& app, CompareOptions& options) {
+  app.add_option("--sustained-lease-seconds", options.sustained_lease_seconds,
+                 "how long every node renews its Lease, with two compactions (default: 0, left out)")
+      ->check(CLI::Range(0, 86'400));
+  app.add_option("--sustained-put-seconds", options.sustained_put_seconds,
+                 "how long puts run at their highest rate, with compactions (default: 0, left out)")
+      ->check(CLI::Range(0, 86'400));
+  app.add_option("--large-store-mb", options.large_store_mb,
+                 "live data of one member whose memory and disk are measured (default: 0, left out)")
+      ->check(CLI::Range(0, 100'000));
+  app.add_option("--etcdctl", options.etcdctl, "the path of etcdctl, to measure with etcd's Go client, too")
+      ->check(CLI::ExistingFile);
 }
 
 absl::Status CheckPrograms(const CompareOptions& options) {
@@ -151,6 +169,7 @@ int RunCompare(int argc, char** argv) {
       "cairn-bench compare");
   AddSizeFlags(app, options);
   AddTrialFlags(app, options);
+  AddLongTrialFlags(app, options);
   app.add_option_function<int>(
          "--sync-delay", [&options](int millis) { options.sync_delay = std::chrono::milliseconds(millis); },
          "milliseconds that every sync of every server takes longer: a slow disk")

@@ -72,10 +72,11 @@ class Round {
   absl::Status MeasureLoads(std::span<const Load> loads, LoadDriver& driver) {
     for (const Load load : OrderForRound(loads, number_)) {
       LoadOptions wanted = OptionsOf(load, options_);
-      if (load == Load::kPut) wanted.duration *= options_.put_duration_factor;
+      if (load == Load::kPut || load == Load::kPutPeak) wanted.duration *= options_.put_duration_factor;
       if (load == Load::kPutPaced) {
         // All targets use cairn's rate: from this round, or in reversed order from the previous one.
-        wanted.rate = ShareOfRate(comparison_.measurements.at({BenchTarget::kCairn, Load::kPut}).back(), 0.5);
+        wanted.rate =
+            ShareOfRate(comparison_.measurements.at({BenchTarget::kCairn, Load::kPutPeak}).back(), 0.5);
       }
       CAIRN_RETURN_IF_ERROR(driver.Measure(load, std::move(wanted)));
     }
@@ -102,7 +103,12 @@ constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", RunKub
                                 Trial{"memory and a restart", RunRestartTrial},
                                 Trial{"failovers", RunFailoverTrial},
                                 Trial{"puts during maintenance", RunMaintenanceTrial},
-                                Trial{"puts into a grown store", RunGrowthTrial}};
+                                Trial{"puts into a grown store", RunGrowthTrial},
+                                Trial{"puts at a low rate", RunLowRateTrial},
+                                Trial{"puts by the Go client", RunGoClientTrial},
+                                Trial{"sustained node Leases", RunSustainedLeaseTrial},
+                                Trial{"sustained puts", RunSustainedPutTrial},
+                                Trial{"updates of a large store", RunLargeStoreTrial}};
 
 // A failed trial does not stop the others.
 void RunTrials(const TrialContext& context) {

@@ -33,7 +33,8 @@ struct Measurement {
   double busiest_thread = 0;  // Highest utilization of a load thread, from 0 to 1.
   std::int64_t peak_bytes = 0;
   std::vector<ServerUsage> servers;  // Only processes that could be inspected.
-  double watch_lag_seconds = 0;  // kubernetes: from the last response to the last event; part of `seconds`.
+  double watch_lag_seconds = 0;   // kubernetes: from the last response to the last event; part of `seconds`.
+  double disk_per_live_byte = 0;  // Set by the trial of a large store.
 
   // Throughput. Excludes requests that were still in flight when the duration ended.
   double PerSecond() const;

@@ -31,8 +31,9 @@ absl::StatusOr<Clock::duration> TimeFirstPage(const Servers& servers, const Load
 
 absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/node"));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                         StartServers(target, context.options, data.path()));
+  CompareOptions defaults = context.options;
+  defaults.tuned = false;  // Memory is measured.
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, defaults, data.path()));
   LoadDriver driver("restart", target, servers->endpoints(), context.comparison);
   CAIRN_ASSIGN_OR_RETURN(Measurement filled, driver.Fill(OptionsOf(Load::kFillMany, context.options)));
   driver.Record(Load::kFillMany, std::move(filled));

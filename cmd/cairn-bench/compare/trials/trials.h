@@ -16,6 +16,22 @@ struct TrialContext {
   Comparison& comparison;
 };
 
+// Runs a load on three new members with mutual TLS.
+absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, Load kind, LoadOptions load,
+                                           const TrialContext& context);
+// Records that for cairn and etcd, in turns.
+absl::Status CompareOverTls(Load kind, const LoadOptions& load, int rounds, const TrialContext& context);
+
+// Measures the CPU of 200 puts a second on such clusters.
+absl::Status RunLowRateTrial(const TrialContext& context);
+// Renews node Leases at their real rate through two compactions.
+absl::Status RunSustainedLeaseTrial(const TrialContext& context);
+// Compares the start and the end of a long run of puts with compactions.
+absl::Status RunSustainedPutTrial(const TrialContext& context);
+// Measures the memory and disk of one large member under updates and compactions.
+absl::Status RunLargeStoreTrial(const TrialContext& context);
+// Runs `etcdctl check perf` against cairn and etcd.
+absl::Status RunGoClientTrial(const TrialContext& context);
 // Alternates puts with and without sessions.
 absl::Status RunSessionTrial(const TrialContext& context);
 // Runs the Kubernetes mix on three members of cairn and of etcd, with mutual TLS.
