@@ -19,8 +19,7 @@ cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS 
 cairn_proto_library(cairn_proto_archive MESSAGES cairn/archive.proto)
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
 cairn_proto_library(cairn_proto_etcd_wal MESSAGES cairn/etcd_wal.proto)
-cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
-  STUBS cairn/raft_wire.proto cairn/snapshot.proto)
+cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto)
 cairn_proto_library(cairn_proto_repair MESSAGES cairn/conversion.proto cairn/repair.proto DEPS cairn_proto_raft)
 cairn_proto_library(cairn_proto_survey MESSAGES cairn/enrollment.proto cairn/member_health.proto cairn/peer_report.proto cairn/survey.proto
   DEPS cairn_proto_raft)

@@ -123,7 +123,7 @@ class OnePortServer final : public ApiServer {
   void StartPollers() {
     const ApiOptions& options = backend_.options;
     port_.reset(
-        new api::Http2Port{.http = *http_,
+        new api::Http2Port{.http = &*http_,
                            .files = backend_.response_memory.files(),
                            .rejections = backend_.limits.http2_bytes,
                            .loops = options.pollers,

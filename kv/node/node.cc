@@ -12,6 +12,7 @@
 
 #include "kv/api/peer/peer_services.h"
 #include "kv/api/port/net/batch_scheduling.h"
+#include "kv/api/port/peer/peer_port_server.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/api/server.h"
 #include "kv/api/services/diagnostics.h"
@@ -143,7 +144,7 @@ class Member final : public Node {
   std::unique_ptr<PeerServices> peer_services_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<ApiServer> api_;
-  std::unique_ptr<api::Acceptor> peer_listener_;
+  std::unique_ptr<api::PeerPortServer> peer_server_;
   std::optional<recovery::MajorityMonitor> majority_monitor_;
   std::optional<EventLogger> event_logger_;
   bool stopped_ = false;
@@ -357,11 +358,13 @@ absl::Status Member::StartServers() {
                             : "listen-client-urls or --listen-metrics-urls");
   }
   api_ = *std::move(api);
-  CAIRN_RETURN_IF_ERROR(
-      CannotListen(transport_->Start(*replica_, api::BatchScheduling()), "peer port", "listen-peer-urls"));
-  auto peer_listener = ListenForPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
-  if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
-  peer_listener_ = *std::move(peer_listener);
+  transport_->Start(*replica_, api::BatchScheduling());
+  auto peer_server =
+      api::PeerPortServer::Start({.acceptor = PeerListenerOf(settings_.listen_peer_urls, tls_.peer()),
+                                  .max_message_bytes = transport_->max_receive_bytes(),
+                                  .accept = std::bind_front(&raft::Transport::Accept, transport_.get())});
+  if (!peer_server.ok()) return CannotListen(peer_server.status(), "peer port", "listen-peer-urls");
+  peer_server_ = *std::move(peer_server);
   replica_->Start(*transport_);
   for (const auto& part : parts_) part->Start();
   storage_.StartScrub();
@@ -438,8 +441,10 @@ absl::Status Member::Stop(milliseconds timeout) {
   // Sends the responses that the replica completed while stopping, then closes the connections.
   if (api_ != nullptr) api_->Shutdown();
   stop_parts(Part::Stage::kReplicaStopped);
-  peer_listener_.reset();
+  if (transport_ != nullptr) transport_->BeginStop();
+  if (peer_server_ != nullptr) peer_server_->Close();
   if (transport_ != nullptr) transport_->Stop();
+  peer_server_.reset();
   api_.reset();
   transport_.reset();
   peer_services_.reset();

@@ -11,9 +11,6 @@ namespace cairn::kv::node {
 absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
                                   const std::function<void()>& on_conversion) {
   NodeTls tls;
-  const auto listen = [&](etcd::swap::Environment::AddConnection add) {
-    return ListenForPeers(settings.listen_peer_urls, tls.peer(), std::move(add));
-  };
   const auto open_environment = [&]() -> absl::StatusOr<etcd::swap::Environment> {
     on_conversion();
     CAIRN_RETURN_IF_ERROR(CheckBeforeSwap(settings, Ports::kFree));
@@ -24,7 +21,7 @@ absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources
         .peer_tls = tls.peer(),
         .peer_credentials = tls.outbound(),
         .reload_tls = [&tls] { static_cast<void>(tls.Step(std::chrono::steady_clock::now())); },
-        .listen_for_peers = listen};
+        .peer_listener = PeerListenerOf(settings.listen_peer_urls, tls.peer())};
   };
   CAIRN_ASSIGN_OR_RETURN(settings.log_directory, etcd::swap::PrepareDirectory(settings, open_environment));
   return absl::OkStatus();

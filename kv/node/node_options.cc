@@ -50,7 +50,6 @@ raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resour
   options.self = identity.member;
   options.cluster = identity.cluster;
   options.incarnation = identity.incarnation;
-  options.external_listeners = true;
   // Independent of this member's request limit: it must replicate whatever another member has accepted.
   options.max_message_bytes = kLargestRequestBytes + kCommandOverhead + 2 * options.max_frame_bytes;
   return options;

@@ -7,21 +7,10 @@
 
 #include "kv/node/node_options.h"
 #include "kv/telemetry/log/limited_warning.h"
-#include "raft/base/status.h"
 
 namespace cairn::kv::node {
 
-absl::StatusOr<std::unique_ptr<api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
-                                                              const std::shared_ptr<tls::Source>& tls,
-                                                              raft::Transport& transport) {
-  return ListenForPeers(urls, tls, [&transport](UniqueFd socket, const std::string& first_bytes) {
-    transport.AddConnection(socket.release(), first_bytes);
-  });
-}
-
-absl::StatusOr<std::unique_ptr<api::Acceptor>> ListenForPeers(
-    const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls,
-    std::function<void(UniqueFd socket, const std::string& first_bytes)> add_connection) {
+api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls) {
   api::Acceptor::Options options;
   options.max_half_open = 64;  // These use descriptors that are set aside for the log and the store.
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
@@ -33,9 +22,7 @@ absl::StatusOr<std::unique_ptr<api::Acceptor>> ListenForPeers(
                               std::make_shared<LimitedWarning>("the peer port cannot accept connections")](
                              const std::string& cause) { warning->Log(cause); };
   for (const Url& url : urls) options.listen.emplace_back(ListenAddressOf(url, tls)).serves_http = false;
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<api::Acceptor> acceptor, api::Acceptor::Bind(std::move(options)));
-  acceptor->StartRelayed(std::move(add_connection));
-  return acceptor;
+  return options;
 }
 
 }  // namespace cairn::kv::node

@@ -21,9 +21,6 @@ constexpr int kKeepaliveTimeoutMs = 3000;
 // after the keepalive timeout, which gRPC sets as TCP_USER_TIMEOUT.
 constexpr int kTlsConnectTimeoutMs = 10'000;
 
-// Half-open connections to the peer port go away after this.
-constexpr int kHandshakeTimeoutMs = 5000;
-
 // Flow-control window per stream. With gRPC's 64 KiB, larger frames would wait for window updates.
 constexpr int kWindowBytes = 4 << 20;
 constexpr int kHttp2FrameBytes = 1 << 20;
@@ -31,41 +28,30 @@ constexpr int kHttp2FrameBytes = 1 << 20;
 // Minimum interval between DNS lookups. gRPC's 30 s would prolong an outage.
 constexpr int kLookupIntervalMs = 500;
 
-// A member needs one peer stream and a few unary calls.
-constexpr int kMaxStreamsPerConnection = 64;
-
 constexpr std::size_t kHeaderSlackBytes = 64 << 10;
 
-int MaxReceiveBytes(const TransportOptions& options) {
-  const std::size_t bytes = options.max_frame_bytes + options.max_message_bytes + kHeaderSlackBytes;
-  CAIRN_ASSERT(bytes < std::size_t{std::numeric_limits<int>::max()}, "bytes={}", bytes);
-  return static_cast<int>(bytes);
-}
-
-// `set(name, value)` for each argument that both ends take.
-template <typename Set>
-void SetCommon(const TransportOptions& options, const Set& set) {
-  set(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, MaxReceiveBytes(options));
-  set(GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, -1);
-  set(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-  set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+void SetHttp2Arguments(const TransportOptions& options, grpc::ChannelArguments& arguments) {
+  arguments.SetInt(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, static_cast<int>(MaxReceiveBytes(options)));
+  arguments.SetInt(GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, -1);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   // Some later versions of gRPC ignore that timeout and apply this one, a minute by default.
-  set("grpc.http2.ping_timeout_ms", kKeepaliveTimeoutMs);
-  set(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // Any number.
-  set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
-  set(GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes);
+  arguments.SetInt("grpc.http2.ping_timeout_ms", kKeepaliveTimeoutMs);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // Any number.
+  arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes);
   // Members never compress. gRPC checks the size limit before decompression, so a small message could expand
   // to any size.
-  set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   // Without it the connection's window stays at 64 KiB, whatever the stream's is.
-  set(GRPC_ARG_HTTP2_BDP_PROBE, 1);
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 1);
 }
 
 }  // namespace
 
 std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const TransportOptions& options) {
   grpc::ChannelArguments arguments;
-  SetCommon(options, [&](const char* name, int value) { arguments.SetInt(name, value); });
+  SetHttp2Arguments(options, arguments);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, static_cast<int>(options.reconnect_min.count()));
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, static_cast<int>(options.reconnect_max.count()));
   arguments.SetCompressionAlgorithm(GRPC_COMPRESS_NONE);
@@ -93,18 +79,10 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, cons
   return tls ? tls(url) : grpc::SslCredentials({});
 }
 
-void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& builder) {
-  SetCommon(options, [&](const char* name, int value) { builder.AddChannelArgument(name, value); });
-  for (const auto algorithm : {GRPC_COMPRESS_GZIP, GRPC_COMPRESS_DEFLATE}) {
-    builder.SetCompressionAlgorithmSupportStatus(algorithm, false);  // Rejected at the call's headers.
-  }
-  builder.SetDefaultCompressionAlgorithm(GRPC_COMPRESS_NONE);
-  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsPerConnection);
-  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kKeepaliveTimeMs / 2);
-  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);  // Never disconnect for keepalives.
-  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
-  // A port in use is an error, not a port shared with another process.
-  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+std::size_t MaxReceiveBytes(const TransportOptions& options) {
+  const std::size_t bytes = options.max_frame_bytes + options.max_message_bytes + kHeaderSlackBytes;
+  CAIRN_ASSERT(bytes < std::size_t{std::numeric_limits<int>::max()}, "bytes={}", bytes);
+  return bytes;
 }
 
 }  // namespace cairn::raft

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <grpcpp/channel.h>
-#include <grpcpp/server_builder.h>
+#include <grpcpp/security/credentials.h>
 
 #include <memory>
 #include <string>
@@ -17,7 +17,7 @@ std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const Transpo
 // Plaintext for http://. For https:// those of `tls`, or, if that is empty, the system's CAs.
 std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, const TlsCredentialsFor& tls);
 
-// Applies the limits and timeouts of DialPeer() to the server.
-void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& builder);
+// The size of the largest gRPC message that a member sends.
+std::size_t MaxReceiveBytes(const TransportOptions& options);
 
 }  // namespace cairn::raft

@@ -10,8 +10,6 @@
 namespace cairn::raft {
 namespace {
 
-constexpr char kExchangeMethod[] = "/cairn.raft.wire.Peer/Exchange";
-
 // Limits the first message, so that an unidentified caller cannot make the decoder allocate much.
 constexpr std::size_t kMaxHelloBytes = 4096;
 
@@ -27,11 +25,12 @@ std::shared_ptr<Exchange> Exchange::Dial(const Environment& environment, Complet
   return exchange;
 }
 
-std::shared_ptr<Exchange> Exchange::Accept(const Environment& environment, CompletionLoop& loop,
-                                           ExchangeHost& host, const AcceptedStream::Request& request) {
-  std::shared_ptr<Exchange> exchange(new Exchange(environment, loop, host, std::nullopt));
-  exchange->stream_ = AcceptedStream::Wait(loop, exchange, request);
-  return exchange;
+void Exchange::Accept(const Environment& environment, CompletionLoop& loop, ExchangeHost& host,
+                      std::shared_ptr<IncomingCall> call) {
+  const std::shared_ptr<Exchange> exchange(new Exchange(environment, loop, host, std::nullopt));
+  const auto stream = std::make_shared<AcceptedStream>(loop, exchange, std::move(call));
+  exchange->stream_ = stream;
+  stream->Open();
 }
 
 void Exchange::StartTimer() {
@@ -90,7 +89,10 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     if (established() && (!frame->messages.empty() || frame->ping || frame->pong))
       link_->Receive(*std::move(frame), message.Length());
   }
-  if (state_ != State::kRejected) stream_->Read();
+  if (state_ == State::kRejected) return;
+  if (!dialled()) return stream_->Read();
+  // When a read starts, gRPC sends a window update in a packet of its own, unless a write has carried it.
+  loop_.AfterReplicaTurn([stream = stream_] { stream->Read(); });
 }
 
 void Exchange::HandleHello(const Frame& frame) {

@@ -14,6 +14,8 @@
 
 namespace cairn::raft {
 
+inline constexpr char kExchangeMethod[] = "/cairn.raft.wire.Peer/Exchange";
+
 // Suffix of the error for a duplicate stream, which is normal when two members dial each other at once.
 inline constexpr std::string_view kAlreadyConnected =
     "there is a stream between them, and the lower id dials";
@@ -25,7 +27,7 @@ class ExchangeHost {
  public:
   virtual ~ExchangeHost() = default;
 
-  // An incoming call has arrived, so the host can accept the next.
+  // An incoming call has arrived.
   virtual void OnAccepted(const std::shared_ptr<Exchange>& exchange) = 0;
 
   // Returns the link for the sender of `hello`, or the reason to reject it. May be called repeatedly, since
@@ -64,11 +66,10 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
                                         ExchangeHost& host, const std::shared_ptr<grpc::Channel>& channel,
                                         NodeId peer);
 
-  // Waits for a call.
-  static std::shared_ptr<Exchange> Accept(const Environment& environment, CompletionLoop& loop,
-                                          ExchangeHost& host, const AcceptedStream::Request& request);
+  static void Accept(const Environment& environment, CompletionLoop& loop, ExchangeHost& host,
+                     std::shared_ptr<IncomingCall> call);
 
-  // Any thread. REQUIRES on the accepting side: OnAccepted() was called.
+  // Any thread.
   void Cancel() { stream_->Cancel(); }
 
   // Frees the link at once, and cancels. gRPC ends a call with a blocked write only when its socket fails.

@@ -22,7 +22,7 @@ namespace cairn::raft {
 
 class LineageTracker;
 
-// The identity, listeners, limits and timeouts of a Transport.
+// The identity, limits and timeouts of a Transport.
 struct TransportOptions {
   NodeId self;
   ClusterId cluster;
@@ -31,13 +31,9 @@ struct TransportOptions {
   RunId run = {};
   bool dials_at_start = true;  // Otherwise it only accepts streams until Transport::StartDialing().
 
-  // Where to listen: http://host:port. Port 0 takes a free one; see Transport::listen_urls().
-  std::vector<std::string> listen_urls;
-  // The owner has listeners of its own, and calls AddConnection(). listen_urls may then be empty.
-  bool external_listeners = false;
   TlsCredentialsFor tls_credentials;
 
-  // Handles unary calls on the peer port; if empty, they fail as unimplemented. Runs on the peer streams'
+  // Handles unary calls on the peer port; if empty, they fail as unimplemented. Runs on a peer stream's
   // thread and must not block. Its captures must outlive the transport.
   std::function<void(UnaryRequest request)> handle_unary;
 
@@ -77,18 +73,18 @@ struct TransportHooks {
   // Durably records a member's incarnation at its first valid hello in this process. The owner passes it to
   // SetPeers() after a restart, which may lose unflushed membership state. On an error the member is rejected
   // with that message and may retry. Either way the incarnation is binding until SetPeers() names another.
-  // May be empty. Runs on a transport thread or that of Start()'s queue; may block to write a small file.
+  // May be empty. Runs on a transport thread or the server's; may block to write a small file.
   std::function<absl::Status(NodeId member, Incarnation incarnation, IncarnationFrom from)>
       record_incarnation;
 
   // Whether a process of this cluster that has dialled may go on with its handshake. If not, it is told to
-  // try again. May be empty. Runs on the peer streams' thread; must not block.
+  // try again. May be empty. Runs on a peer stream's thread; must not block.
   std::function<bool(NodeId member, Incarnation incarnation, RunId run)> admits_run = nullptr;
 
   // Whether a member is known to have been removed. May be empty. Any thread; must not block.
   std::function<bool(NodeId member)> was_removed = nullptr;
 
-  // Called each time a peer rejects this member as removed. May be empty. Runs on the peer streams' thread;
+  // Called each time a peer rejects this member as removed. May be empty. Runs on a peer stream's thread;
   // must not block.
   std::function<void(std::string_view reason)> on_removed = nullptr;
 

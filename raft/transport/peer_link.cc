@@ -76,12 +76,19 @@ void PeerLink::Report(Lost lost) const {
 }
 
 void PeerLink::Flush() {
+  while (WriteFrame()) {
+    absl::MutexLock lock(&mu_);
+    in_flight_ = false;
+  }
+}
+
+bool PeerLink::WriteFrame() {
   Frame frame;
   std::shared_ptr<ByteStream> stream;
   {
     absl::MutexLock lock(&mu_);
     if (stream_ == nullptr || (queue_.empty() && !owes_ping_ && !owes_pong_) || !stream_->ClaimWrite())
-      return;
+      return false;
     stream = stream_;
     // These travel alone, so that they are not taken for those of the RoundTripMeter.
     if (std::exchange(owes_ping_, false)) frame.ping = 1;
@@ -95,7 +102,7 @@ void PeerLink::Flush() {
   Add(frames_sent_);
   Add(messages_sent_, frame.messages.size());
   Add(bytes_sent_, buffer.Length());
-  stream->Write(buffer);
+  return stream->WriteInline(buffer);
 }
 
 void PeerLink::Written() {

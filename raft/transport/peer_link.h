@@ -63,6 +63,7 @@ class PeerLink {
     bool unreachable = false;
     std::vector<PeerMessage> rejections;  // Delivered as if the peer had sent them.
   };
+  bool WriteFrame() ABSL_LOCKS_EXCLUDED(mu_);  // True if a write has completed at once.
   void Drop(PeerMessage message, Lost& lost) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Owe(bool PeerLink::* what) ABSL_LOCKS_EXCLUDED(mu_);
   void Report(Lost lost) const;

@@ -15,8 +15,8 @@ namespace {
 // Limits open incoming calls, established or not.
 constexpr std::size_t kMaxAccepted = 256;
 
-// Limits incoming calls that await a hello. gRPC buffers a whole message before exposing its length, so each
-// can hold a maximum-size message. A new call evicts the oldest. A real member sends its hello at once, so
+// Limits incoming calls that await a hello. The server delivers only whole messages, so each
+// can hold megabytes. A new call evicts the oldest. A real member sends its hello at once, so
 // idle callers cannot lock it out.
 constexpr std::size_t kMaxUnidentified = 16;
 
@@ -198,15 +198,6 @@ void Peers::LogOnce(NodeId id, Environment::Severity severity, const std::string
   environment_.Log(severity, text);
 }
 
-void Peers::Listen(AcceptedStream::Request request) {
-  request_ = std::move(request);
-  AcceptNext();
-}
-
-void Peers::AcceptNext() {
-  if (!closed_) Exchange::Accept(environment_, loop_, *this, request_);
-}
-
 void Peers::OnAccepted(const std::shared_ptr<Exchange>& exchange) {
   accepted_.insert(exchange);
   unidentified_.push_back(exchange);
@@ -216,7 +207,6 @@ void Peers::OnAccepted(const std::shared_ptr<Exchange>& exchange) {
     unidentified_.front()->Cancel();
     unidentified_.pop_front();
   }
-  AcceptNext();
 }
 
 void Peers::OnIdentified(const std::shared_ptr<Exchange>& exchange) { std::erase(unidentified_, exchange); }

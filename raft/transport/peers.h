@@ -48,11 +48,9 @@ class Peers final : public ExchangeHost {
   // Counts and logs a rejected incoming stream, suppressing repeated reasons. Any thread.
   void ReportRejectedStream(const std::string& reason) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Loop turn only. Accepts Exchange calls, using `request` for each.
-  void Listen(AcceptedStream::Request request);
-
   // Loop turn only. Cancels all streams and stops accepting and dialling.
   void Close();
+  void BeginClose() { closed_ = true; }  // Only stops logging and probing.
   void RedialTls();
   void StartDialing();
   void Disconnect(NodeId id);
@@ -80,7 +78,6 @@ class Peers final : public ExchangeHost {
   void OnRejected(const std::string& reason) override { ReportRejectedStream(reason); }
   void OnClosed(const std::shared_ptr<Exchange>& exchange, bool broken) override;
 
-  void AcceptNext();
   // Returns the sender of `hello`, or the reason to reject it. `removed` is the result of WasRemoved().
   absl::StatusOr<Member*> Identify(const Hello& hello, bool removed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Null if there are too many guests.
@@ -109,7 +106,6 @@ class Peers final : public ExchangeHost {
   std::set<std::string> logged_rejections_ ABSL_GUARDED_BY(mu_);
 
   // In the loop's turn only.
-  AcceptedStream::Request request_;
   bool closed_ = false;
   bool dialing_started_ = false;
   std::map<NodeId, std::unique_ptr<Dialer>> dialers_;

@@ -54,8 +54,9 @@ ReachabilityProbe::~ReachabilityProbe() {
 }
 
 void ReachabilityProbe::Complete(bool /*ok*/) {
-  const std::shared_ptr<ReachabilityProbe> alive = std::exchange(keep_, nullptr);
+  std::shared_ptr<ReachabilityProbe> alive;  // Releases the loop only after the turn.
   const auto turn = loop_.TakeTurn();
+  alive.swap(keep_);
   std::exchange(done_, nullptr)(ClassifyProbe(status_));
 }
 

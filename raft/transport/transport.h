@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "raft/replica/ports.h"
+#include "raft/transport/grpc/incoming_call.h"
 #include "raft/transport/options.h"
 #include "raft/transport/stats.h"
 
@@ -23,11 +24,10 @@ namespace cairn::raft {
 // - ForwardedProposals that were certainly not sent return as that peer's ForwardRejected, with `overloaded`;
 // - OnStreamBroken() is called if a stream broke and an immediate new connection was refused or reset.
 //
-// The thread "cairn-peers" handles connections and streams.
-// "cairn-snapshot" handles snapshots and their blocking I/O. Stop() joins both. The PeerPort methods and
-// stats() are thread-safe; order is guaranteed only per calling thread. ReplicaEvents is called from both
-// threads, and from within Send() or Flush() for immediate rejections. It
-// must not wait for another event.
+// The thread "cairn-peers" handles timers and dialled streams, and the thread of the owner's server the
+// accepted ones. "cairn-snapshot" handles snapshots and their blocking I/O. The PeerPort methods and stats()
+// are thread-safe; order is guaranteed only per calling thread. ReplicaEvents is called from all three
+// threads, and from within Send() or Flush() for immediate rejections. It must not wait for another event.
 class Transport final : public PeerPort {
  public:
   Transport(TransportOptions options, TransportHooks hooks);
@@ -35,19 +35,21 @@ class Transport final : public PeerPort {
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;
 
-  // Starts listening and dialling. `events` must outlive Stop(). InvalidArgument: a bad URL. Unavailable: the
-  // address is in use or not local. After an error nothing runs. REQUIRES: called once.
+  // Starts dialling. `events` must outlive Stop(). REQUIRES: called once.
   //
   // `after_poll` lets the owner adjust the scheduling of "cairn-peers", on which it runs.
-  absl::Status Start(ReplicaEvents& events, absl::AnyInvocable<void()> after_poll = nullptr);
+  void Start(ReplicaEvents& events, absl::AnyInvocable<void()> after_poll = nullptr);
 
-  // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.
-  // Idempotent.
+  // Call before closing the server, so that the end of its streams is not taken for a peer's failure.
+  void BeginStop();
+  // Breaks all streams and joins the threads; no event comes afterwards. Drains nothing.
+  // Idempotent. REQUIRES: the server still completes the operations of its calls.
   void Stop();
 
-  // Takes over a non-blocking socket from which `first_bytes` were read. Any thread.
-  // REQUIRES: external_listeners; after Start() and before Stop().
-  void AddConnection(int socket, const std::string& first_bytes);
+  // Takes a call to the peer port, or returns its status. REQUIRES: after Start() and before Stop().
+  absl::Status Accept(std::shared_ptr<IncomingCall> call);
+  [[nodiscard]] std::size_t max_receive_bytes() const;  // For the server's limit on messages.
+
   // Breaks the streams that this member dialled with TLS, so that they are verified anew. Any thread.
   void RedialTls();
   // For a transport without `dials_at_start`. Any thread. REQUIRES: after Start().
@@ -66,9 +68,6 @@ class Transport final : public PeerPort {
 
   // May be called before Start(). Skips this member itself; logs and skips invalid URLs.
   void SetPeers(std::vector<Peer> peers) override;
-
-  // The bound URLs, with actual ports. REQUIRES: Start() returned OK.
-  [[nodiscard]] std::vector<std::string> listen_urls() const;
 
   [[nodiscard]] TransportStats stats() const;
 

@@ -5,31 +5,21 @@
 #include <utility>
 
 namespace cairn::raft {
-namespace {
-
-// Limits concurrent calls.
-constexpr std::size_t kMaxCalls = 64;
-
-}  // namespace
 
 class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_from_this<Call> {
  public:
-  static void Accept(UnaryCalls& calls) {
-    std::shared_ptr<Call> call(new Call(calls));
-    call->stream_ = AcceptedStream::Wait(calls.loop_, call, calls.request_);
+  static void Accept(UnaryCalls& calls, std::shared_ptr<IncomingCall> incoming) {
+    const std::shared_ptr<Call> call(new Call(calls));
+    call->stream_ = std::make_shared<AcceptedStream>(calls.loop_, call, std::move(incoming));
+    call->stream_->Open();
   }
 
  private:
   explicit Call(UnaryCalls& calls) : calls_(calls) {}
 
   void OnOpened() override {
-    opened_ = true;
     ++calls_.calls_;
-    calls_.AcceptNext();
-    if (calls_.calls_ > kMaxCalls) {
-      return stream_->Finish({grpc::StatusCode::RESOURCE_EXHAUSTED, "too many calls at a time"});
-    }
-    timer_ = calls_.loop_.After(calls_.environment_.options.hello_timeout, [self = weak_from_this()] {
+    timer_ = calls_.loop_.After(calls_.request_timeout_, [self = weak_from_this()] {
       if (const auto call = self.lock()) {
         call->timer_.reset();
         call->stream_->Cancel();
@@ -39,15 +29,15 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
   }
 
   void OnRead(const grpc::ByteBuffer& message) override {
+    if (!timer_) return;  // It has timed out, and is about to end.
     CancelTimer();
-    calls_.environment_.options.handle_unary(
-        {.method = stream_->method(),
-         .message = message,
-         .deadline = stream_->deadline(),
-         .respond = [self = shared_from_this()](const grpc::Status& status,
-                                                const grpc::ByteBuffer& response) {
-           self->calls_.loop_.Post([self, status, response] { self->Respond(status, response); });
-         }});
+    calls_.handle_({.method = stream_->call().method(),
+                    .message = message,
+                    .deadline = stream_->call().deadline(),
+                    .respond = [self = shared_from_this()](const grpc::Status& status,
+                                                           const grpc::ByteBuffer& response) {
+                      self->calls_.loop_.Post([self, status, response] { self->Respond(status, response); });
+                    }});
   }
 
   void Respond(const grpc::Status& status, const grpc::ByteBuffer& response) {
@@ -59,7 +49,7 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
 
   void OnEnded(const grpc::Status& /*status*/) override {
     CancelTimer();
-    if (opened_) --calls_.calls_;
+    --calls_.calls_;
   }
 
   void CancelTimer() {
@@ -69,16 +59,13 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
   UnaryCalls& calls_;
   std::shared_ptr<AcceptedStream> stream_;
   std::optional<CompletionLoop::Timer> timer_;  // Timeout for the request message.
-  bool opened_ = false;
 };
 
-void UnaryCalls::Listen(AcceptedStream::Request request) {
-  request_ = std::move(request);
-  AcceptNext();
-}
-
-void UnaryCalls::AcceptNext() {
-  if (!closed_) Call::Accept(*this);
+absl::Status UnaryCalls::Accept(std::shared_ptr<IncomingCall> call) {
+  if (!handle_) return absl::UnimplementedError("");
+  if (calls_ >= kMaxCalls) return absl::ResourceExhaustedError("too many calls at a time");
+  Call::Accept(*this, std::move(call));
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::raft

@@ -1,33 +1,35 @@
 #pragma once
 
-#include <cstddef>
+#include <absl/status/status.h>
 
-#include "raft/transport/environment.h"
+#include <chrono>
+#include <cstddef>
+#include <functional>
+
 #include "raft/transport/grpc/byte_stream.h"
+#include "raft/transport/unary_request.h"
 
 namespace cairn::raft {
 
-// Accepts unary calls for TransportOptions::handle_unary. Loop turn only, but any thread may respond.
+// Reads the request of each unary call and passes it to `handle`. Loop turn only, but any thread may respond.
 class UnaryCalls {
  public:
-  UnaryCalls(const Environment& environment, CompletionLoop& loop) : environment_(environment), loop_(loop) {}
+  static constexpr std::size_t kMaxCalls = 64;
 
-  // Accepts calls, using `request` for each.
-  void Listen(AcceptedStream::Request request);
+  UnaryCalls(CompletionLoop& loop, std::chrono::milliseconds request_timeout,
+             std::function<void(UnaryRequest)> handle)
+      : loop_(loop), request_timeout_(request_timeout), handle_(std::move(handle)) {}
 
-  // Stops accepting. Calls in flight still get their responses.
-  void Close() { closed_ = true; }
+  // Takes the call, or returns its status.
+  absl::Status Accept(std::shared_ptr<IncomingCall> call);
 
  private:
   class Call;
 
-  void AcceptNext();
-
-  const Environment& environment_;
   CompletionLoop& loop_;
-  AcceptedStream::Request request_;
-  std::size_t calls_ = 0;  // Calls in flight.
-  bool closed_ = false;
+  const std::chrono::milliseconds request_timeout_;
+  const std::function<void(UnaryRequest)> handle_;  // May be empty.
+  std::size_t calls_ = 0;                           // Calls in flight.
 };
 
 }  // namespace cairn::raft

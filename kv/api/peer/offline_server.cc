@@ -1,110 +1,41 @@
 #include "kv/api/peer/offline_server.h"
 
-#include <grpcpp/generic/async_generic_service.h>
-#include <grpcpp/resource_quota.h>
-#include <grpcpp/security/server_credentials.h>
-
 #include <chrono>
-#include <thread>
 #include <utility>
 
-#include "raft/base/status.h"
+#include "raft/base/assert.h"
 
 namespace cairn::kv::api {
 
-// One thread creates and frees every call. gRPC's callback API would pass them between threads of its own,
-// ordered by reference counts that the thread sanitizer cannot see.
-class OfflinePeerServer::Rejecter {
- public:
-  explicit Rejecter(grpc::Status status) : status_(std::move(status)) {}
-  ~Rejecter() {
-    if (queue_ == nullptr) return;
-    queue_->Shutdown();
-    void* tag = nullptr;
-    bool ok = false;
-    while (queue_->Next(&tag, &ok)) {
-    }
-  }
-
-  void Register(grpc::ServerBuilder& builder) {
-    builder.RegisterAsyncGenericService(&service_);
-    queue_ = builder.AddCompletionQueue();
-  }
-  void Start() {
-    thread_ = std::thread([this] { Run(); });
-  }
-  void Join() { thread_.join(); }  // REQUIRES: the server has been shut down.
-
- private:
-  struct Call {
-    grpc::GenericServerContext context;
-    grpc::GenericServerAsyncReaderWriter stream{&context};
-    bool finishing = false;
-  };
-
-  void AwaitCall() {
-    auto* const call = new Call;
-    ++calls_;
-    service_.RequestCall(&call->context, &call->stream, queue_.get(), queue_.get(), call);
-  }
-
-  void Run() {
-    AwaitCall();
-    void* tag = nullptr;
-    bool ok = false;
-    while (calls_ > 0 && queue_->Next(&tag, &ok)) {
-      auto* const call = static_cast<Call*>(tag);
-      if (ok && !std::exchange(call->finishing, true)) {
-        call->stream.Finish(status_, call);
-        AwaitCall();
-      } else {
-        delete call;
-        --calls_;
-      }
-    }
-  }
-
-  const grpc::Status status_;
-  grpc::AsyncGenericService service_;
-  std::unique_ptr<grpc::ServerCompletionQueue> queue_;
-  int calls_ = 0;
-  std::thread thread_;
-};
-
-OfflinePeerServer::OfflinePeerServer() = default;
-
-void OfflinePeerServer::RejectOtherCallsWith(const grpc::Status& status) {
-  other_calls_ = std::make_unique<Rejecter>(status);
-}
+OfflinePeerServer::OfflinePeerServer()
+    : calls_(loop_, std::chrono::seconds(30), std::bind_front(&OfflinePeerServer::Handle, this)) {}
 
 OfflinePeerServer::~OfflinePeerServer() {
-  listener_.reset();
-  if (server_ == nullptr) return;
-  server_->Shutdown(std::chrono::system_clock::now());
-  if (other_calls_ != nullptr) other_calls_->Join();
+  if (server_ != nullptr) server_->Close();
+  loop_.Stop();
 }
 
-absl::Status OfflinePeerServer::Start(grpc::Service& service, const Listen& listen) {
-  grpc::ServerBuilder builder;
-  connections_ = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-      grpc::InsecureServerCredentials());
-  builder.SetResourceQuota(grpc::ResourceQuota().SetMaxThreads(64));
-  builder.SetMaxReceiveMessageSize(64 << 10);
-  builder.RegisterService(&service);
-  if (other_calls_ != nullptr) other_calls_->Register(builder);
-  server_ = builder.BuildAndStart();
-  if (server_ == nullptr) return absl::InternalError("cannot start the gRPC server");
-  if (other_calls_ != nullptr) other_calls_->Start();
-  const auto add_connection = [this](UniqueFd socket, const std::string& first_bytes) {
-    const grpc::Slice slice(first_bytes);
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.listener_fd = connection.fd = socket.release();
-    connection.read_buffer = grpc::ByteBuffer(&slice, 1);
-    connections_->HandleNewConnection(&connection);
+absl::Status OfflinePeerServer::Listen(Acceptor::Options acceptor) {
+  loop_.Start(raft::CompletionLoop::Kind::kBackground);
+  const auto accept = [this](std::shared_ptr<raft::IncomingCall> call) {
+    if (call->method() != method_) return other_calls_;
+    const auto turn = loop_.TakeTurn();
+    return calls_.Accept(std::move(call));
   };
-  CAIRN_ASSIGN_OR_RETURN(listener_, listen(add_connection));
+  // The deadlines of the calls take the place of keepalives.
+  CAIRN_ASSIGN_OR_RETURN(server_, PeerPortServer::Start({.acceptor = std::move(acceptor),
+                                                         .max_message_bytes = 64 << 10,
+                                                         .keepalive_interval = std::chrono::hours(2),
+                                                         .accept = accept}));
   return absl::OkStatus();
+}
+
+void OfflinePeerServer::Handle(raft::UnaryRequest request) {
+  const bool queued = worker_.Run([this, request = std::move(request)]() mutable {
+    const absl::StatusOr<grpc::ByteBuffer> response = serve_(ContentOf(request.message));
+    request.respond(ToGrpcStatus(response.status()), response.value_or(grpc::ByteBuffer()));
+  });
+  CAIRN_ASSERT(queued, "the queue has a place for every open call");
 }
 
 }  // namespace cairn::kv::api

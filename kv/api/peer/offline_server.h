@@ -2,39 +2,55 @@
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
-#include <grpcpp/server.h>
-#include <grpcpp/server_builder.h>
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
-#include "kv/api/port/net/acceptor.h"
-#include "raft/base/unique_fd.h"
+#include "kv/api/async/worker.h"
+#include "kv/api/port/peer/peer_port_server.h"
+#include "kv/api/protocol/peer_messages.h"
+#include "raft/base/status.h"
+#include "raft/transport/unary_calls.h"
 
 namespace cairn::kv::api {
 
-// Serves one gRPC service on the peer port of a member that is not running yet, until it is destroyed.
+// Serves one unary method on the peer port of a member that is not running yet, until it is destroyed.
 class OfflinePeerServer {
  public:
-  using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
-  using Listen = std::function<absl::StatusOr<std::unique_ptr<Acceptor>>(AddConnection)>;
-
   OfflinePeerServer();
   ~OfflinePeerServer();
 
   // Without this, peers get UNIMPLEMENTED, and take the member for a running one of an earlier release.
-  void RejectOtherCallsWith(const grpc::Status& status);  // Before Start().
+  void RejectOtherCallsWith(absl::Status status) { other_calls_ = std::move(status); }  // Before Start().
 
-  absl::Status Start(grpc::Service& service, const Listen& listen);  // `service` must outlive this object.
+  // `serve` takes a Request and returns a StatusOr of the response. It runs on many threads, and may block.
+  template <class Request, class Serve>
+  absl::Status Start(Acceptor::Options acceptor, std::string method, Serve serve) {
+    method_ = std::move(method);
+    serve_ = [serve](const std::string& bytes) -> absl::StatusOr<grpc::ByteBuffer> {
+      Request request;
+      if (!request.ParseFromString(bytes)) return absl::InternalError("the request cannot be parsed");
+      CAIRN_ASSIGN_OR_RETURN(const auto response, serve(request));
+      return ToByteBuffer(response);
+    };
+    return Listen(std::move(acceptor));
+  }
+
+  [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return server_->ports(); }
 
  private:
-  class Rejecter;
+  absl::Status Listen(Acceptor::Options acceptor);
+  void Handle(raft::UnaryRequest request);
 
-  std::unique_ptr<Rejecter> other_calls_;
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
-  std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<Acceptor> listener_;
+  std::string method_;
+  std::function<absl::StatusOr<grpc::ByteBuffer>(const std::string&)> serve_;
+  absl::Status other_calls_ = absl::UnimplementedError("");
+  raft::CompletionLoop loop_{"cairn-peers"};
+  raft::UnaryCalls calls_;
+  std::unique_ptr<PeerPortServer> server_;
+  Worker worker_{raft::UnaryCalls::kMaxCalls, raft::UnaryCalls::kMaxCalls};
 };
 
 }  // namespace cairn::kv::api

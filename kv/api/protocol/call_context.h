@@ -34,6 +34,7 @@ struct CallContext {
   std::shared_ptr<ClientConnection> connection = nullptr;
   ClientMetadata metadata = {};
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
+  std::string path = {};  // On the peer port, in place of `method`.
 };
 
 }  // namespace cairn::kv::api

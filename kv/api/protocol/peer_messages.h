@@ -9,7 +9,7 @@
 
 namespace cairn::kv::api {
 
-// Conversions for the peer port, which the gRPC library serves.
+// Conversions for the peer port, whose transport has the gRPC library's types.
 
 grpc::Status ToGrpcStatus(const absl::Status& status);
 grpc::ByteBuffer ToByteBuffer(const google::protobuf::MessageLite& message);

@@ -15,16 +15,14 @@
 
 namespace cairn::kv::etcd::swap {
 
-// The parts of a member's configuration that a conversion uses. AddConnection runs on the acceptor's threads.
+// The parts of a member's configuration that a conversion uses.
 struct Environment {
-  using AddConnection = std::function<void(UniqueFd socket, const std::string& first_bytes)>;
-
   ApiOptions api;  // For its listen addresses.
   DatabaseOptions database;
   std::shared_ptr<tls::Source> peer_tls;  // May be null.
   raft::TlsCredentialsFor peer_credentials;
   std::function<void()> reload_tls;
-  std::function<absl::StatusOr<std::unique_ptr<api::Acceptor>>(AddConnection)> listen_for_peers;
+  api::Acceptor::Options peer_listener;
 };
 
 }  // namespace cairn::kv::etcd::swap

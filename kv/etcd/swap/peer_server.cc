@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
-#include "kv/api/protocol/peer_messages.h"
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/log_transfer.h"
+#include "kv/integrity/repair/procedure.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
@@ -37,12 +37,9 @@ std::map<std::uint64_t, State> PeerServer::TakeReceived() {
   return std::exchange(received_, {});
 }
 
-grpc::Status PeerServer::Call(grpc::ServerContext* /*context*/, const v1::RepairRequest* request,
-                              v1::RepairResponse* response) {
-  repair::Response result = Serve(*request);
-  if (!result.ok()) return api::ToGrpcStatus(result.status());
-  *response = *std::move(result);
-  return grpc::Status::OK;
+absl::Status PeerServer::Start(const Environment& environment) {
+  return server_.Start<v1::RepairRequest>(environment.peer_listener, repair::kRepairPath,
+                                          std::bind_front(&PeerServer::Serve, this));
 }
 
 repair::Response PeerServer::Serve(const v1::RepairRequest& request) {

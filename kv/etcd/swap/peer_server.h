@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "cairn/repair.grpc.pb.h"
+#include "cairn/repair.pb.h"
 #include "kv/api/peer/offline_server.h"
 #include "kv/datadir/identity.h"
 #include "kv/etcd/swap/agreement.h"
@@ -19,14 +19,12 @@ namespace cairn::kv::etcd::swap {
 inline constexpr std::size_t kMaxPeers = 256;
 
 // The peer port of a converting member: exchanges states, and serves etcd's log and the offered store.
-// Thread-safe. gRPC's threads serve the calls until it is destroyed. `etcd` must outlive it.
-class PeerServer final : private v1::Repair::Service {
+// Thread-safe. It serves calls until it is destroyed. `etcd` must outlive it.
+class PeerServer {
  public:
   PeerServer(const Identity& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}
 
-  absl::Status Start(const Environment& environment) {
-    return server_.Start(*this, environment.listen_for_peers);
-  }
+  absl::Status Start(const Environment& environment);
   void Publish(const State& state);
   // Closes the previous store, which fails the copies in flight. `store` may be null.
   void Offer(std::unique_ptr<KvDatabase> store);
@@ -35,8 +33,6 @@ class PeerServer final : private v1::Repair::Service {
   absl::StatusOr<v1::ComparisonResponse> ListOfferedItems(const std::string& after);
 
  private:
-  grpc::Status Call(grpc::ServerContext* context, const v1::RepairRequest* request,
-                    v1::RepairResponse* response) override;
   repair::Response Serve(const v1::RepairRequest& request);
   repair::Response ServeComparison(const v1::RepairRequest& request);
 

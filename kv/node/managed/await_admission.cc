@@ -15,7 +15,7 @@
 #include <thread>
 #include <utility>
 
-#include "cairn/enrollment.grpc.pb.h"
+#include "cairn/enrollment.pb.h"
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/peer/offline_server.h"
 #include "kv/datadir/checksummed_file.h"
@@ -88,15 +88,14 @@ struct Outcome {
 };
 
 // A process that has no member yet. It serves probes on all its ports, and drives a Joiner.
-class WaitingMember final : private v1::Enrollment::Service {
+class WaitingMember {
  public:
   WaitingMember(const Settings& settings, const FormerMember& former, const RejoinCause& cause);
 
   absl::StatusOr<Outcome> Run(const Resources& resources);
 
  private:
-  grpc::Status Probe(grpc::ServerContext* context, const v1::MemberProbe* caller,
-                     v1::MemberProbe* response) override;
+  absl::StatusOr<v1::MemberProbe> Probe(const v1::MemberProbe& caller);
   api::HttpResponse RespondToHttp(const api::HttpRequest& request);
   [[nodiscard]] Joiner CopyJoiner();
   [[nodiscard]] Joiner::Space MeasureSpace() const;
@@ -145,15 +144,14 @@ WaitingMember::WaitingMember(const Settings& settings, const FormerMember& forme
   }
 }
 
-grpc::Status WaitingMember::Probe(grpc::ServerContext* /*context*/, const v1::MemberProbe* caller,
-                                  v1::MemberProbe* response) {
+absl::StatusOr<v1::MemberProbe> WaitingMember::Probe(const v1::MemberProbe& caller) {
   const std::string proof =
-      caller->challenge().empty() ? "" : credentials_.Prove(request_, caller->challenge()).value_or("");
+      caller.challenge().empty() ? "" : credentials_.Prove(request_, caller.challenge()).value_or("");
   const absl::MutexLock lock(&mu_);
-  joiner_.OnCall(*caller);
-  *response = joiner_.own();
-  response->set_proof(proof);
-  return grpc::Status::OK;
+  joiner_.OnCall(caller);
+  v1::MemberProbe response = joiner_.own();
+  response.set_proof(proof);
+  return response;
 }
 
 api::HttpResponse WaitingMember::RespondToHttp(const api::HttpRequest& request) {
@@ -248,11 +246,11 @@ absl::StatusOr<Outcome> WaitingMember::Run(const Resources& resources) {
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(CheckSettingsBeforeJoining(settings_));
   api::OfflinePeerServer server;
-  server.RejectOtherCallsWith({grpc::StatusCode::UNAVAILABLE, kWaitsToJoin});
-  const auto listen = [this](api::OfflinePeerServer::AddConnection add) {
-    return ListenForPeers(settings_.listen_peer_urls, tls_.peer(), std::move(add));
-  };
-  CAIRN_RETURN_IF_ERROR(Annotate(server.Start(*this, listen), "peer port"));
+  server.RejectOtherCallsWith(absl::UnavailableError(kWaitsToJoin));
+  CAIRN_RETURN_IF_ERROR(
+      Annotate(server.Start<v1::MemberProbe>(PeerListenerOf(settings_.listen_peer_urls, tls_.peer()),
+                                             kProbePath, std::bind_front(&WaitingMember::Probe, this)),
+               "peer port"));
   const recovery::OfflineProbes probes(ListeningApiOptionsOf(settings_, resources, tls_),
                                        std::bind_front(&WaitingMember::RespondToHttp, this));
   CAIRN_RETURN_IF_ERROR(Annotate(probes.listening(), "client port"));

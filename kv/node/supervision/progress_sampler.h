@@ -17,7 +17,7 @@ class ProgressSampler {
 
  private:
   const PartContext& member_;
-  RunQueueMeter run_queue_{{"cairn-replica", "cairn-peers", "cairn-log", "cairn-apply"}};
+  RunQueueMeter run_queue_{{"cairn-replica", "cairn-peers", "cairn-peer-port", "cairn-log", "cairn-apply"}};
   std::uint64_t flushes_ = 0;
   raft::Index applied_;
   raft::Index flush_target_;

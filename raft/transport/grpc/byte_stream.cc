@@ -9,19 +9,23 @@
 
 namespace cairn::raft {
 
-void* ByteStream::Operation::Arm() {
+CompletionTag* ByteStream::Operation::Arm() {
   keep = stream.shared_from_this();
   in_flight.store(true, std::memory_order_release);
-  return static_cast<CompletionTag*>(this);
+  return this;
+}
+
+std::shared_ptr<ByteStream> ByteStream::Operation::Disarm() {
+  const bool was_in_flight = in_flight.exchange(false, std::memory_order_acquire);
+  CAIRN_ASSERT(was_in_flight, "an operation completed twice");
+  return std::move(keep);
 }
 
 void ByteStream::Operation::Complete(bool ok) {
-  const bool was_in_flight = in_flight.exchange(false, std::memory_order_acquire);
-  CAIRN_ASSERT(was_in_flight, "an operation completed twice");
-  const std::shared_ptr<ByteStream> alive = std::move(keep);  // Releases the loop only after the turn.
-  // An arrival may complete on another loop's thread, which must not block on this loop.
-  std::unique_lock<std::mutex> turn;
-  if (handle != &ByteStream::HandleArrival) turn = alive->loop_.TakeTurn();
+  const std::shared_ptr<ByteStream> alive = Disarm();  // Releases the loop only after the turn.
+  if (alive->is_accepted() && alive->loop_.kind() == CompletionLoop::Kind::kBackground)
+    return alive->loop_.Post([alive, handler = handle, ok] { ((*alive).*handler)(ok); });
+  const auto turn = alive->loop_.TakeTurn();
   ((*alive).*handle)(ok);
 }
 
@@ -61,6 +65,18 @@ void ByteStream::Write(const grpc::ByteBuffer& message, Last last) {
   StartWrite(message, last, write_.Arm());
 }
 
+bool ByteStream::WriteInline(const grpc::ByteBuffer& message) {
+  if (!StartInlineWrite(message, write_.Arm())) return false;
+  std::shared_ptr<ByteStream> self = write_.Disarm();
+  {
+    absl::MutexLock lock(&mu_);
+    writing_ = false;
+    if (!ending_) return true;
+  }
+  loop_.Post([self = std::move(self)] { self->Advance(); });  // The shutdown has waited for this write.
+  return true;
+}
+
 void ByteStream::Cancel() {
   TryCancel();
   // With no operation in flight, no completion would start the shutdown.
@@ -82,20 +98,11 @@ void ByteStream::HandleOpen(bool ok) {
     absl::MutexLock lock(&mu_);
     opening_ = false;
     if (!ok) read_all_ = true;
-    // The server shuts down while it waits for a call: there is no call to finish.
-    if (!ok && ends_without_finish()) ending_ = finishing_ = finished_ = true;
     ending = ending_;
   }
   if (!ok) return BeginEnd();
   if (!ending) events_->OnOpened();
   Advance();
-}
-
-void ByteStream::HandleArrival(bool ok) {
-  loop_.Post([self = shared_from_this(), ok] {
-    self->BeginIo();
-    self->HandleOpen(ok);
-  });
 }
 
 void ByteStream::HandleRead(bool ok) {
@@ -152,7 +159,7 @@ void ByteStream::Advance() {
     if (finish) finishing_ = true;
     // gRPC delivers the status to a client only after all earlier messages are read. Without draining, the
     // stream to a dead peer could appear open forever.
-    drain = ending_ && !ends_without_finish() && !opening_ && !reading_ && !read_all_ && !finished_;
+    drain = ending_ && !is_accepted() && !opening_ && !reading_ && !read_all_ && !finished_;
     if (drain) reading_ = true;
     report = finished_ && !opening_ && !reading_ && !writing_ && !reported_;
     if (report) reported_ = true;
@@ -174,7 +181,7 @@ std::shared_ptr<DialledStream> DialledStream::Start(CompletionLoop& loop,
   return stream;
 }
 
-void DialledStream::StartWrite(const grpc::ByteBuffer& message, Last last, void* tag) {
+void DialledStream::StartWrite(const grpc::ByteBuffer& message, Last last, CompletionTag* tag) {
   if (last == Last::kYes) {
     call_->WriteLast(message, grpc::WriteOptions(), tag);
   } else {
@@ -182,16 +189,8 @@ void DialledStream::StartWrite(const grpc::ByteBuffer& message, Last last, void*
   }
 }
 
-std::shared_ptr<AcceptedStream> AcceptedStream::Wait(CompletionLoop& loop,
-                                                     std::shared_ptr<StreamEvents> events,
-                                                     const Request& request) {
-  std::shared_ptr<AcceptedStream> stream(new AcceptedStream(loop, std::move(events)));
-  request(&stream->context_, &stream->call_, loop.queue(), stream->ArmArrival());
-  return stream;
-}
-
-void AcceptedStream::StartWrite(const grpc::ByteBuffer& message, Last /*last*/, void* tag) {
-  call_.Write(message, tag);
+bool DialledStream::StartInlineWrite(const grpc::ByteBuffer& message, CompletionTag* tag) {
+  return loop().StartInline(tag, [&] { call_->Write(message, tag); });
 }
 
 }  // namespace cairn::raft

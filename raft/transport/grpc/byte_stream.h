@@ -3,9 +3,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 #include <grpcpp/client_context.h>
-#include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>
-#include <grpcpp/server_context.h>
 #include <grpcpp/support/async_stream.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/status.h>
@@ -17,6 +15,7 @@
 #include <string>
 
 #include "raft/transport/grpc/completion_loop.h"
+#include "raft/transport/grpc/incoming_call.h"
 
 namespace cairn::raft {
 
@@ -51,8 +50,10 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   // Any thread. Last::kYes half-closes a dialled stream. REQUIRES: a successful ClaimWrite().
   enum class Last : bool { kNo, kYes };
   void Write(const grpc::ByteBuffer& message, Last last = Last::kNo);
+  // Like Write(), but true means that the write is complete: no OnWritten() follows, which saves a wake-up.
+  [[nodiscard]] bool WriteInline(const grpc::ByteBuffer& message) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The stream ends as soon as possible. Any thread. REQUIRES of accepted streams: OnOpened() was called.
+  // The stream ends as soon as possible. Any thread.
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Accepted streams: ends with this status, after the write in flight. In the loop's turn.
@@ -66,7 +67,8 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
     Operation(ByteStream& owner, Handler handler) : stream(owner), handle(handler) {}
     void Complete(bool ok) override;
     // Returns the gRPC tag, and keeps the stream alive until the operation completes.
-    void* Arm();
+    CompletionTag* Arm();
+    std::shared_ptr<ByteStream> Disarm();
     ByteStream& stream;
     const Handler handle;
     std::shared_ptr<ByteStream> keep;
@@ -75,23 +77,21 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   };
 
   // The tag of the operation that opens the call; in flight from the beginning.
-  void* ArmOpen() { return open_.Arm(); }
-  // Like ArmOpen(), for an operation that may complete on another loop's queue.
-  void* ArmArrival() { return arrival_.Arm(); }
+  CompletionTag* ArmOpen() { return open_.Arm(); }
+  void HandleOpen(bool ok);
+  [[nodiscard]] CompletionLoop& loop() const { return loop_; }
   // Registers the stream's I/O with the loop until destruction. Call once.
   void BeginIo();
 
  private:
-  virtual void StartRead(grpc::ByteBuffer* message, void* tag) = 0;
-  virtual void StartWrite(const grpc::ByteBuffer& message, Last last, void* tag) = 0;
+  virtual void StartRead(grpc::ByteBuffer* message, CompletionTag* tag) = 0;
+  virtual void StartWrite(const grpc::ByteBuffer& message, Last last, CompletionTag* tag) = 0;
+  virtual bool StartInlineWrite(const grpc::ByteBuffer& message, CompletionTag* tag) = 0;
   // `status`: to send (accepted) or to fill in (dialled).
-  virtual void StartFinish(grpc::Status* status, void* tag) = 0;
+  virtual void StartFinish(grpc::Status* status, CompletionTag* tag) = 0;
   virtual void TryCancel() = 0;
-  // True on the accepting side, where a call that never opened needs no Finish.
-  [[nodiscard]] virtual bool ends_without_finish() const = 0;
+  [[nodiscard]] virtual bool is_accepted() const = 0;
 
-  void HandleOpen(bool ok);
-  void HandleArrival(bool ok);
   void HandleRead(bool ok);
   void HandleWrite(bool ok);
   void HandleFinish(bool ok);
@@ -104,7 +104,6 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   bool io_ = false;
 
   Operation open_{*this, &ByteStream::HandleOpen};
-  Operation arrival_{*this, &ByteStream::HandleArrival};
   Operation read_{*this, &ByteStream::HandleRead};
   Operation write_{*this, &ByteStream::HandleWrite};
   Operation finish_{*this, &ByteStream::HandleFinish};
@@ -136,45 +135,40 @@ class DialledStream final : public ByteStream {
 
  private:
   using ByteStream::ByteStream;
-  void StartRead(grpc::ByteBuffer* message, void* tag) override { call_->Read(message, tag); }
-  void StartWrite(const grpc::ByteBuffer& message, Last last, void* tag) override;
-  void StartFinish(grpc::Status* status, void* tag) override { call_->Finish(status, tag); }
+  void StartRead(grpc::ByteBuffer* message, CompletionTag* tag) override { call_->Read(message, tag); }
+  void StartWrite(const grpc::ByteBuffer& message, Last last, CompletionTag* tag) override;
+  bool StartInlineWrite(const grpc::ByteBuffer& message, CompletionTag* tag) override;
+  void StartFinish(grpc::Status* status, CompletionTag* tag) override { call_->Finish(status, tag); }
   void TryCancel() override { context_.TryCancel(); }
-  [[nodiscard]] bool ends_without_finish() const override { return false; }
+  [[nodiscard]] bool is_accepted() const override { return false; }
 
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
 };
 
-// The server side of a stream. Waits for one call and then reports OnOpened(), or only OnEnded() if the
-// server shuts down first.
+// The server side of a stream.
 class AcceptedStream final : public ByteStream {
  public:
-  using Stream = grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer>;
+  AcceptedStream(CompletionLoop& loop, std::shared_ptr<StreamEvents> events,
+                 std::shared_ptr<IncomingCall> call)
+      : ByteStream(loop, std::move(events)), call_(std::move(call)) {}
 
-  // Requests a call whose operations use `queue`. Its arrival may complete on another loop's queue.
-  using Request = std::function<void(grpc::GenericServerContext* context, Stream* stream,
-                                     grpc::CompletionQueue* queue, void* tag)>;
-
-  static std::shared_ptr<AcceptedStream> Wait(CompletionLoop& loop, std::shared_ptr<StreamEvents> events,
-                                              const Request& request);
-
-  // The caller's address, in gRPC's format.
-  [[nodiscard]] std::string peer() const { return context_.peer(); }
-  // "/package.Service/Method". Set only for calls of a generic service.
-  [[nodiscard]] const std::string& method() const { return context_.method(); }
-  [[nodiscard]] std::chrono::system_clock::time_point deadline() const { return context_.deadline(); }
+  void Open() { HandleOpen(true); }  // Calls OnOpened(). Once, in a loop turn.
+  [[nodiscard]] const IncomingCall& call() const { return *call_; }
 
  private:
-  using ByteStream::ByteStream;
-  void StartRead(grpc::ByteBuffer* message, void* tag) override { call_.Read(message, tag); }
-  void StartWrite(const grpc::ByteBuffer& message, Last last, void* tag) override;
-  void StartFinish(grpc::Status* status, void* tag) override { call_.Finish(*status, tag); }
-  void TryCancel() override { context_.TryCancel(); }
-  [[nodiscard]] bool ends_without_finish() const override { return true; }
+  void StartRead(grpc::ByteBuffer* message, CompletionTag* tag) override { call_->Read(*message, *tag); }
+  void StartWrite(const grpc::ByteBuffer& message, Last /*last*/, CompletionTag* tag) override {
+    call_->Write(message, *tag);
+  }
+  bool StartInlineWrite(const grpc::ByteBuffer& message, CompletionTag* tag) override {
+    return call_->WriteInline(message, *tag);
+  }
+  void StartFinish(grpc::Status* status, CompletionTag* tag) override { call_->Finish(*status, *tag); }
+  void TryCancel() override { call_->Cancel(); }
+  [[nodiscard]] bool is_accepted() const override { return true; }
 
-  grpc::GenericServerContext context_;
-  Stream call_{&context_};
+  const std::shared_ptr<IncomingCall> call_;
 };
 
 }  // namespace cairn::raft

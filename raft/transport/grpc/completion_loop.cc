@@ -1,5 +1,6 @@
 #include "raft/transport/grpc/completion_loop.h"
 
+#include <grpc/grpc.h>
 #include <grpc/support/time.h>
 #include <pthread.h>
 
@@ -15,16 +16,24 @@ namespace {
 // The replica takes its turn once the queue is empty, or after this many events.
 constexpr int kEventsBeforeTurn = 64;
 
+// gRPC tears itself down after its last user, which can take ten seconds if its backup poller is asleep. This
+// reference is never released.
+void KeepGrpcUp() {
+  static std::once_flag once;
+  std::call_once(once, &grpc_init);
+}
+
 }  // namespace
 
 CompletionLoop::CompletionLoop(std::string name) : name_(std::move(name)) {}
 
 CompletionLoop::~CompletionLoop() { Stop(); }
 
-void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals, Task after_poll) {
-  queue_ = std::move(queue);
+void CompletionLoop::Start(Kind kind, Task after_poll) {
+  KeepGrpcUp();
+  queue_ = std::make_unique<grpc::CompletionQueue>();
   after_poll_ = std::move(after_poll);
-  arrivals_ = arrivals;
+  kind_ = kind;
   {
     const std::lock_guard lock(mutex_);
     running_ = true;
@@ -55,6 +64,23 @@ void CompletionLoop::Post(Task task) {
   if (running_) WakeUp();
 }
 
+bool CompletionLoop::StartInline(CompletionTag* tag, absl::FunctionRef<void()> start) {
+  void* completed = nullptr;
+  bool ok = false;
+  if (queue_->DoThenAsyncNext(start, &completed, &ok, gpr_time_0(GPR_CLOCK_MONOTONIC)) !=
+      grpc::CompletionQueue::GOT_EVENT)
+    return false;
+  if (completed == tag && ok) return true;
+  const std::lock_guard lock(mutex_);
+  if (completed == static_cast<CompletionTag*>(&wake_)) {
+    alarm_pending_ = false;
+  } else {
+    returned_.emplace_back(static_cast<CompletionTag*>(completed), ok);
+  }
+  WakeUp();
+  return false;
+}
+
 void CompletionLoop::WakeUp() {
   if (parked_) return changed_.notify_all();
   if (alarm_pending_) return;
@@ -72,10 +98,13 @@ void CompletionLoop::Wake::Complete(bool /*ok*/) {
 
 void CompletionLoop::RunTasks() {
   std::vector<Task> tasks;
+  std::vector<std::pair<CompletionTag*, bool>> completions;
   {
     const std::lock_guard lock(mutex_);
     tasks.swap(tasks_);
+    completions.swap(returned_);
   }
+  for (const auto& [tag, ok] : completions) tag->Complete(ok);
   for (Task& task : tasks) {
     {
       const auto turn = TakeTurn();
@@ -88,6 +117,10 @@ void CompletionLoop::RunTasks() {
 CompletionLoop::Timer CompletionLoop::After(std::chrono::milliseconds delay, Task task) {
   const Timer timer{Clock::now() + delay, ++timers_made_};
   timers_.emplace(timer, std::move(task));
+  if (timer.first < waits_until_) {
+    waits_until_ = timer.first;
+    Post([] {});
+  }
   return timer;
 }
 
@@ -100,9 +133,16 @@ void CompletionLoop::RunDueTimers() {
   }
 }
 
+void CompletionLoop::RunAfterReplicaTurn() {
+  if (after_replica_turn_.empty()) return;
+  const auto turn = TakeTurn();
+  for (Task& task : std::exchange(after_replica_turn_, {})) task();
+}
+
 CompletionLoop::Clock::time_point CompletionLoop::NextTimer() {
   const auto turn = TakeTurn();
-  return timers_.empty() ? Clock::time_point::max() : timers_.begin()->first.first;
+  waits_until_ = timers_.empty() ? Clock::time_point::max() : timers_.begin()->first.first;
+  return waits_until_;
 }
 
 gpr_timespec CompletionLoop::NextDeadline() {
@@ -143,7 +183,7 @@ bool CompletionLoop::MayPark() const {
 }
 
 bool CompletionLoop::Park() {
-  if (arrivals_ == Arrivals::kYes) return false;
+  if (kind_ == Kind::kPeerStreams) return false;
   const Clock::time_point until = NextTimer();
   std::unique_lock lock(mutex_);
   if (!MayPark()) return false;
@@ -168,7 +208,7 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 
 void CompletionLoop::Run() {
   std::optional<InlineExecutor> executor;
-  if (arrivals_ == Arrivals::kYes) executor.emplace();
+  if (kind_ == Kind::kPeerStreams) executor.emplace();
   int events = 0;
   bool draining = false;  // Handling events that arrived while parked.
   while (true) {
@@ -185,6 +225,7 @@ void CompletionLoop::Run() {
       events = 0;
       executor->TakeTurn();
     }
+    if (!executor || !executor->has_scheduled_turn()) RunAfterReplicaTurn();
     if (after_poll_) after_poll_();
   }
 }

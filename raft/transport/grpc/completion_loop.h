@@ -1,6 +1,7 @@
 #pragma once
 
 #include <absl/functional/any_invocable.h>
+#include <absl/functional/function_ref.h>
 #include <grpcpp/alarm.h>
 #include <grpcpp/completion_queue.h>
 
@@ -40,10 +41,13 @@ class CompletionLoop {
   CompletionLoop(const CompletionLoop&) = delete;
   CompletionLoop& operator=(const CompletionLoop&) = delete;
 
-  // `arrivals`: whether a server delivers new calls to `queue`. Such a loop always polls, and runs the
-  // replica's turns for what it receives. `after_poll`, if set, runs on the thread outside any turn.
-  enum class Arrivals : bool { kNo, kYes };
-  void Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals, Task after_poll = nullptr);
+  enum class Kind : bool {
+    kBackground,   // Its turns may block, so the completions of accepted streams are posted to it.
+    kPeerStreams,  // Always polls, and runs the replica's turns for what it receives.
+  };
+  // `after_poll`, if set, runs on the thread outside any turn.
+  void Start(Kind kind, Task after_poll = nullptr);
+  [[nodiscard]] Kind kind() const { return kind_; }
 
   // Waits for all holds and posted tasks, joins the thread and drops remaining timers. Cancel the holders
   // first. Idempotent.
@@ -52,12 +56,20 @@ class CompletionLoop {
   // Runs `task` in a turn of the loop's thread, after Start(). Any thread; after Stop() the task is dropped.
   void Post(Task task);
 
-  // Starts a turn for a completion; it lasts while the lock is held. Not reentrant.
+  // Runs `start`, which begins an operation with `tag` on queue(). True if that has succeeded at once: then
+  // the tag is not completed, and the loop's thread is not woken. Otherwise gRPC polls once on this thread,
+  // without waiting. Any thread that holds the loop.
+  [[nodiscard]] bool StartInline(CompletionTag* tag, absl::FunctionRef<void()> start);
+
+  // Starts a turn on any thread; it lasts while the lock is held. Not reentrant.
   [[nodiscard]] std::unique_lock<std::mutex> TakeTurn() { return std::unique_lock(turn_); }
 
   // Call only in a turn. `task` also runs in one.
   Timer After(std::chrono::milliseconds delay, Task task);
   void Cancel(Timer timer) { timers_.erase(timer); }
+
+  // Runs `task` in a turn, once the replica has had its turn for what was received. The loop's thread only.
+  void AfterReplicaTurn(Task task) { after_replica_turn_.push_back(std::move(task)); }
 
   // Any thread.
   void Hold();
@@ -85,6 +97,7 @@ class CompletionLoop {
   grpc::CompletionQueue::NextStatus CompleteNext(gpr_timespec deadline);
   void RunTasks();
   void RunDueTimers();
+  void RunAfterReplicaTurn();
   // The earliest timer's deadline, or max().
   Clock::time_point NextTimer();
   gpr_timespec NextDeadline();
@@ -93,17 +106,21 @@ class CompletionLoop {
   const std::string name_;
   std::unique_ptr<grpc::CompletionQueue> queue_;
   Task after_poll_;
-  Arrivals arrivals_ = Arrivals::kNo;
+  std::vector<Task> after_replica_turn_;  // The loop's thread only.
+  Kind kind_ = Kind::kBackground;
   std::thread thread_;
 
   std::mutex turn_;  // Taken before mutex_.
   std::map<Timer, Task> timers_;
   std::uint64_t timers_made_ = 0;
+  Clock::time_point waits_until_;  // The thread notices an earlier timer only if it is woken.
 
   // Not absl::Mutex: its timed waits use the wall clock, which may be set back.
   std::mutex mutex_;  // Guards all that follows.
   std::condition_variable changed_;
   std::vector<Task> tasks_;
+  std::vector<std::pair<CompletionTag*, bool>>
+      returned_;  // Completions that StartInline() took from the queue.
   int holds_ = 0;
   int io_ = 0;
   bool running_ = false;        // Between Start() and the closing of the queue.

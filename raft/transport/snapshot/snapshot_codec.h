@@ -17,6 +17,8 @@
 
 namespace cairn::raft {
 
+inline constexpr char kSnapshotMethod[] = "/cairn.raft.wire.Snapshots/Send";
+
 // The messages of a snapshot stream (proto/cairn/snapshot.proto).
 struct SnapshotBegin {
   Hello hello;

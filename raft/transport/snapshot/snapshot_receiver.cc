@@ -14,6 +14,9 @@ namespace {
 // Limits incoming streams. One admitted stream has the sink; the other admitted ones are closing.
 constexpr std::size_t kMaxStreams = 32;
 
+// Limits the calls that wait while the loop is blocked.
+constexpr std::size_t kMaxArriving = 64;
+
 // Limits streams that await a hello. A new one evicts the oldest, as in peers.cc.
 constexpr std::size_t kMaxUnidentifiedSenders = 16;
 
@@ -24,9 +27,11 @@ constexpr std::size_t kMaxBeginBytes = 1 << 20;
 
 class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable_shared_from_this<Incoming> {
  public:
-  static void Accept(SnapshotReceiver& receiver) {
-    std::shared_ptr<Incoming> incoming(new Incoming(receiver));
-    incoming->stream_ = AcceptedStream::Wait(receiver.loop_, incoming, receiver.request_);
+  static void Accept(SnapshotReceiver& receiver, std::shared_ptr<IncomingCall> call) {
+    const std::shared_ptr<Incoming> incoming(new Incoming(receiver));
+    const auto stream = std::make_shared<AcceptedStream>(receiver.loop_, incoming, std::move(call));
+    incoming->stream_ = stream;
+    stream->Open();
   }
 
   [[nodiscard]] Term term() const { return term_; }
@@ -175,13 +180,14 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
   std::unique_ptr<SnapshotSink> sink_;  // Set from Begin() until Finish().
 };
 
-void SnapshotReceiver::Listen(AcceptedStream::Request request) {
-  request_ = std::move(request);
-  AcceptNext();
-}
-
-void SnapshotReceiver::AcceptNext() {
-  if (!closed_) Incoming::Accept(*this);
+absl::Status SnapshotReceiver::Accept(std::shared_ptr<IncomingCall> call) {
+  if (arriving_ >= kMaxArriving) return absl::UnavailableError("too many snapshots wait to be received");
+  ++arriving_;
+  loop_.Post([this, call = std::move(call)] {
+    --arriving_;
+    Incoming::Accept(*this, call);
+  });
+  return absl::OkStatus();
 }
 
 void SnapshotReceiver::OnAccepted(const std::shared_ptr<Incoming>& incoming) {
@@ -193,7 +199,6 @@ void SnapshotReceiver::OnAccepted(const std::shared_ptr<Incoming>& incoming) {
     unidentified_.front()->Cancel();
     unidentified_.pop_front();
   }
-  AcceptNext();
 }
 
 void SnapshotReceiver::OnIdentified(const std::shared_ptr<Incoming>& incoming) {

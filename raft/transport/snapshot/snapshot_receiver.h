@@ -21,8 +21,8 @@ class SnapshotReceiver {
   SnapshotReceiver(const Environment& environment, CompletionLoop& loop, Peers& peers)
       : environment_(environment), loop_(loop), peers_(peers) {}
 
-  // Accepts Snapshots.Send calls, using `request` for each.
-  void Listen(AcceptedStream::Request request);
+  // Takes a Snapshots.Send call, or returns its status. One thread, which need not be the loop's.
+  absl::Status Accept(std::shared_ptr<IncomingCall> call);
 
   // Cancels all streams and stops accepting.
   void Close();
@@ -37,7 +37,6 @@ class SnapshotReceiver {
  private:
   class Incoming;
 
-  void AcceptNext();
   void OnAccepted(const std::shared_ptr<Incoming>& incoming);
   void OnIdentified(const std::shared_ptr<Incoming>& incoming);
   void OnClosed(const std::shared_ptr<Incoming>& incoming);
@@ -50,7 +49,7 @@ class SnapshotReceiver {
   CompletionLoop& loop_;
   Peers& peers_;
   Counters counters_;
-  AcceptedStream::Request request_;
+  std::atomic<std::size_t> arriving_{0};  // Calls that wait for the loop.
   bool closed_ = false;
   std::set<std::shared_ptr<Incoming>> streams_;
   std::deque<std::shared_ptr<Incoming>> unidentified_;  // Awaiting a hello, oldest first.

@@ -13,8 +13,6 @@
 namespace cairn::raft {
 namespace {
 
-constexpr char kSendMethod[] = "/cairn.raft.wire.Snapshots/Send";
-
 // The minimum, however low the rate limit.
 constexpr std::uint64_t kChunksPerIdleTimeout = 4;
 
@@ -70,7 +68,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     timed_out_ = false;
     --attempts_left_;
     stream_ =
-        DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kSendMethod,
+        DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kSnapshotMethod,
                              DialledStream::Wait::kNo, std::make_shared<AttemptEvents>(shared_from_this()));
     StartIdleTimer(sender_.environment_.options.snapshot_idle_timeout);
   }

@@ -56,6 +56,8 @@ TEST_F(FlowControl, ANewConnectionHasAWindowOfMegabytes) {
   ASSERT_EQ(::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)), 0);
   const sockaddr_in address{AF_INET, htons(receiver_.port()), {htonl(INADDR_LOOPBACK)}, {}};
   ASSERT_EQ(::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
+  constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+  ASSERT_EQ(::send(fd, kPreface.data(), kPreface.size(), 0), std::ssize(kPreface));
   EXPECT_GT(FirstWindowUpdate(fd), 3U << 20);
 }
 

@@ -3,6 +3,7 @@
 #include <grpcpp/generic/generic_stub.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -48,6 +49,10 @@ class Socket {
   Socket& operator=(const Socket&) = delete;
 
   void Send(std::string_view bytes) const { (void)send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL); }
+  [[nodiscard]] bool IsClosed() const {
+    pollfd polled{.fd = fd_, .events = POLLRDHUP, .revents = 0};
+    return poll(&polled, 1, 0) > 0;
+  }
 
  private:
   const int fd_;
@@ -134,6 +139,34 @@ TEST_F(Hostile, AnOversizedHello) {
   call.Write(EncodeFrame(frame));
   EXPECT_EQ(EndOf(call).error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   ExpectUnharmed();
+}
+
+TEST_F(Hostile, AHugeFirstMessageIsRejectedByItsLength) {
+  RawCall call(b_.port(), testing::kExchangeMethod);
+  call.Write(std::string(10'000'000, 'x'));
+  const grpc::Status status = EndOf(call);
+  EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_NE(status.error_message().find("10000000"), std::string::npos) << status.error_message();
+}
+
+TEST_F(Hostile, OnlyASilentConnectionWithACallIsClosed) {
+  using namespace std::string_literals;
+  TestMember c(3);
+  c.options.hello_timeout = std::chrono::minutes(5);
+  c.server_options.keepalive_interval = c.server_options.keepalive_timeout = std::chrono::milliseconds(1);
+  ASSERT_TRUE(c.Start().ok());
+  const std::string opening = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"s;  // With SETTINGS.
+  // HPACK: POST, the path and the content type.
+  const std::string fields = "\x83\x04\x1e"s + testing::kExchangeMethod + "\x0f\x10\x10" + "application/grpc";
+  const Socket idle(c.port());
+  idle.Send(opening);
+  for (int round = 0; round < 2; ++round) {
+    const Socket calling(c.port());
+    calling.Send(fmt::format("{}{}{}{}{}", opening, "\0\0"s, static_cast<char>(fields.size()),
+                             "\1\4\0\0\0\1"s, fields));
+    EXPECT_TRUE(Eventually([&] { return calling.IsClosed(); }, std::chrono::seconds(8)));
+  }
+  EXPECT_FALSE(idle.IsClosed());
 }
 
 TEST_F(Hostile, MessagesWithoutAHello) {

@@ -90,16 +90,34 @@ TestMember::TestMember(std::uint64_t id, std::uint64_t cluster, std::uint64_t in
   options.self = NodeId{id};
   options.cluster = ClusterId{cluster};
   options.incarnation = Incarnation{incarnation == 0 ? 7000 + id : incarnation};
-  options.listen_urls = {"http://127.0.0.1:0"};
+  server_options.acceptor.listen = {{.host = "127.0.0.1", .port = 0}};
   options.rejected_pause = std::chrono::milliseconds(50);
 }
 
 absl::Status TestMember::Start() {
+  Stop();
   transport = std::make_unique<Transport>(options, hooks);
-  if (absl::Status started = transport->Start(recorder); !started.ok()) return started;
-  url_ = transport->listen_urls().at(0);
-  options.listen_urls = {url_};  // The next start takes the same port.
+  transport->Start(recorder);
+  server_options.max_message_bytes = transport->max_receive_bytes();
+  server_options.accept = std::bind_front(&Transport::Accept, transport.get());
+  auto server = kv::api::PeerPortServer::Start(server_options);
+  if (!server.ok()) return server.status();
+  server_ = *std::move(server);
+  server_options.acceptor.listen[0].port = server_->ports().at(0);  // The next start takes the same port.
+  url_ = "http://127.0.0.1:" + std::to_string(server_->ports().at(0));
   return absl::OkStatus();
+}
+
+void TestMember::StopThreads() {
+  if (transport != nullptr) transport->BeginStop();
+  if (server_ != nullptr) server_->Close();
+  if (transport != nullptr) transport->Stop();
+  server_.reset();
+}
+
+void TestMember::Stop() {
+  StopThreads();
+  transport.reset();
 }
 
 PeerPort::Peer TestMember::AsPeer(bool with_incarnation) const {

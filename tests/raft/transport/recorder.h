@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/port/peer/peer_port_server.h"
 #include "raft/replica/ports.h"
 #include "raft/transport/transport.h"
 
@@ -102,7 +103,9 @@ class TestMember {
 
   // Starts or restarts with the current `options`.
   absl::Status Start();
-  void Stop() { transport.reset(); }
+  void StopThreads();  // The transport can still be called.
+  void Stop();
+  ~TestMember() { Stop(); }
 
   [[nodiscard]] PeerPort::Peer AsPeer(bool with_incarnation = true) const;
   [[nodiscard]] NodeId id() const { return options.self; }
@@ -111,11 +114,13 @@ class TestMember {
   [[nodiscard]] PeerStats StatsOf(NodeId peer) const;
 
   TransportOptions options;
+  kv::api::PeerPortServer::Options server_options;
   Recorder recorder;
   TransportHooks hooks = recorder.hooks();
   std::unique_ptr<Transport> transport;
 
  private:
+  std::unique_ptr<kv::api::PeerPortServer> server_;
   std::string url_;
 };
 

@@ -108,7 +108,7 @@ TEST(Transport, ACallerThatTheOwnerHasYetToAdmitTriesAgain) {
   Connect({&a, &b});
   EXPECT_GE(asked, 3);
   EXPECT_EQ(a.StatsOf(b.id()).streams_rejected, 0u);
-  b.transport->Stop();
+  b.StopThreads();
 }
 
 TEST(Transport, ThreeMembersTalkToEachOther) {
@@ -311,18 +311,38 @@ TEST(Transport, APortInUseIsReported) {
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
   TestMember b(2);
-  b.options.listen_urls = {a.url()};
+  b.server_options.acceptor.listen[0].port = a.port();
   const absl::Status status = b.Start();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
   EXPECT_NE(status.ToString().find(std::to_string(a.port())), std::string::npos) << status;
 }
 
-TEST(Transport, AnHttpsListenUrlIsRejected) {
+// Writes complete at once or later, depending on their size and on who holds the connection. No message may
+// stay queued, whichever thread completes the write before it.
+TEST(Transport, DeliversInOrderWhileManyThreadsFlushInBothDirections) {
+  constexpr std::uint64_t kThreads = 3;
+  constexpr std::uint64_t kEach = 400;
   TestMember a(1);
-  a.options.listen_urls = {"https://127.0.0.1:0"};
-  const absl::Status status = a.Start();
-  EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_NE(status.ToString().find("https"), std::string::npos) << status;
+  TestMember b(2);
+  Connect({&a, &b});
+  std::vector<std::jthread> senders;
+  for (std::uint64_t thread = 0; thread < 2 * kThreads; ++thread) {
+    senders.emplace_back([thread, &from = thread < kThreads ? a : b, to = (thread < kThreads ? b : a).id()] {
+      for (std::uint64_t i = 0; i < kEach; ++i) {
+        from.transport->Send(to, Numbered(thread * kEach + i, i % 50 == 7 ? 500'000 : 100));
+        from.transport->Flush();
+      }
+    });
+  }
+  for (TestMember* member : {&a, &b}) {
+    ASSERT_TRUE(
+        member->recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == kThreads * kEach; }));
+    member->recorder.With([](const Seen& seen) {
+      std::map<std::uint64_t, std::uint64_t> next;
+      for (const auto& [from, message] : seen.messages)
+        EXPECT_EQ(NumberOf(message) % kEach, next[NumberOf(message) / kEach]++);
+    });
+  }
 }
 
 TEST(Transport, StopsWhileMessagesAreOnTheirWay) {
@@ -334,8 +354,8 @@ TEST(Transport, StopsWhileMessagesAreOnTheirWay) {
       a.transport->Send(b.id(), Numbered(i, 100000));
       a.transport->Flush();
     }
-    if (round % 2 == 0) a.transport->Stop();
-    b.transport->Stop();
+    if (round % 2 == 0) a.StopThreads();
+    b.StopThreads();
     const auto heard = b.recorder.With([](const Seen& seen) { return seen.messages.size(); });
     a.transport->Send(b.id(), Numbered(51));
     a.transport->Flush();

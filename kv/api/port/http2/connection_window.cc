@@ -6,15 +6,20 @@
 namespace cairn::kv::api {
 namespace {
 
-// Some clients give each update to one stream, so a small request waits for one update per upload.
-constexpr std::size_t kMaxUnreturnedBytes = 64 << 10;
 // A nearby client's window has to cover the pauses of its threads and ours.
 constexpr std::chrono::milliseconds kMinRoundTrip{10};
 
 }  // namespace
 
+ConnectionWindow ConnectionWindow::ForPeer() {
+  ConnectionWindow window;
+  window.size_ = kMaxBytes;
+  window.max_unreturned_ = 1 << 20;
+  return window;
+}
+
 ConnectionWindow::Update ConnectionWindow::OnReceived(std::size_t unreturned, Clock::time_point now) {
-  if (size_ == announced_ && unreturned < std::min(size_ / 4, kMaxUnreturnedBytes)) return {};
+  if (size_ == announced_ && unreturned < std::min(size_ / 4, max_unreturned_)) return {};
   const std::size_t growth = size_ - std::exchange(announced_, size_);
   // The client cannot have filled a window that it has not heard of yet.
   const bool ping = !ping_sent_ && growth == 0 && size_ < kMaxBytes;

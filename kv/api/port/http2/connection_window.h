@@ -20,6 +20,9 @@ class ConnectionWindow {
     bool ping = false;          // Goes before it.
   };
 
+  // Starts at the largest size, with few updates: a peer has one stream, which nothing has to overtake.
+  static ConnectionWindow ForPeer();
+
   // `unreturned`: the bytes of DATA frames since the last update.
   Update OnReceived(std::size_t unreturned, Clock::time_point now);
   void OnPingResponse(std::size_t unreturned, Clock::time_point now);
@@ -27,6 +30,8 @@ class ConnectionWindow {
   [[nodiscard]] std::size_t size() const { return size_; }
 
  private:
+  // Some clients give each update to one stream, so a small request waits for one update per upload.
+  std::size_t max_unreturned_ = 64 << 10;
   std::size_t size_ = kInitialBytes;
   std::size_t announced_ = kInitialBytes;
   std::optional<Clock::time_point> ping_sent_;

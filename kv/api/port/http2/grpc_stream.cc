@@ -16,6 +16,11 @@
 namespace cairn::kv::api {
 namespace {
 
+// The first message on the peer port is a handshake or a small request, from anyone. Only a caller whose
+// second message is read gets the port's limit, and a window of twice Linux's largest default send buffer.
+constexpr std::size_t kMaxFirstPeerMessageBytes = 4 << 20;
+constexpr std::size_t kPeerWindowBytes = 8 << 20;
+
 class GrpcStream final : public Http2Stream, private CallStream {
  public:
   GrpcStream(Http2Session& session, Http2Session::StreamId id, const RequestHead& head,
@@ -41,12 +46,17 @@ class GrpcStream final : public Http2Stream, private CallStream {
       if (name == "grpc-encoding" && !value.empty()) encoding = value;
       context_.metadata.Set(name, value);
     });
-    const std::optional<MethodIndex> method = FindMethod(path);
-    if (!method) return UnknownMethod(path);
-    context_.method = *method;
-    is_unary_ = !Methods()[*method].is_served_as_stream();
+    const bool is_peer = session().port().is_for_peers();
+    if (is_peer) {
+      context_.path = path;
+    } else {
+      const std::optional<MethodIndex> method = FindMethod(path);
+      if (!method) return UnknownMethod(path);
+      context_.method = *method;
+      is_unary_ = !Methods()[*method].is_served_as_stream();
+    }
     has_encoding_ = encoding != "identity";
-    if (has_encoding_ && encoding != "gzip") {
+    if (has_encoding_ && (encoding != "gzip" || is_peer)) {
       return absl::UnimplementedError(fmt::format(
           "grpc: Decompressor is not installed for grpc-encoding \"{}\"", encoding.substr(0, 100)));
     }
@@ -67,8 +77,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
   // rejected message is skipped first, unless it is far too large.
   void FailInput(absl::Status reason) {
     input_error_ = std::move(reason);
-    if (reader_.prefix() && reader_.missing() <= 2 * session().port().max_message_bytes)
-      bytes_to_skip_ = reader_.missing();
+    if (reader_.prefix() && reader_.missing() <= 2 * MessageLimit()) bytes_to_skip_ = reader_.missing();
     DropInput();
   }
 
@@ -103,7 +112,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
   // Without a complete message, asks the client for the rest.
   absl::Status MaybeTakeMessage(std::optional<Bytes>& message) {
     const auto [flags, bytes] = reader_.prefix().value_or(MessageReader::Prefix{});
-    const std::size_t limit = session().port().max_message_bytes;
+    const std::size_t limit = MessageLimit();
     if (bytes > limit) return MessageTooLarge(bytes, limit);
     if (flags > 1)
       return absl::InternalError(fmt::format("grpc: received unexpected payload format {}", flags));
@@ -113,6 +122,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
     if (const std::size_t missing = reader_.missing(); missing > 0) {
       if (input_ended())
         return input().size() == 0 ? absl::OkStatus() : absl::InternalError("unexpected EOF");
+      if (session().port().is_for_peers()) ReserveForPeer(bytes, missing);
       is_unary_ ? AskForRequest(missing) : OpenWindow(missing);
       return absl::OkStatus();
     }
@@ -120,12 +130,25 @@ class GrpcStream final : public Http2Stream, private CallStream {
     const bool queues = is_unary_ && (compressed || bytes > BufferPool::kSmallBytes);
     if (queues && !delivery().TryAdmit(compressed ? limit : bytes)) return absl::OkStatus();
     Bytes taken = reader_.Take();
+    had_message_ = true;
     if (compressed) {
       CAIRN_ASSIGN_OR_RETURN(taken, Decompress(taken.view, limit));
       if (queues) delivery().TryAdmit(taken.view.size());
     }
     message = std::move(taken);
     return absl::OkStatus();
+  }
+
+  [[nodiscard]] std::size_t MessageLimit() {
+    const Http2Port& port = session().port();
+    return port.is_for_peers() && !had_message_ ? std::min(port.max_message_bytes, kMaxFirstPeerMessageBytes)
+                                                : port.max_message_bytes;
+  }
+
+  // With space for the start of the next message, so that a large one is never copied.
+  void ReserveForPeer(std::size_t bytes, std::size_t missing) {
+    if (bytes > BufferPool::kSmallBytes && session().buffers().MayReserve(missing))
+      input().Reserve(missing + std::min<std::size_t>(bytes / 8, 32 << 10));
   }
 
   absl::StatusOr<Bytes> Decompress(std::string_view compressed, std::size_t limit) {
@@ -142,6 +165,10 @@ class GrpcStream final : public Http2Stream, private CallStream {
   void Read() override {
     reading_ = true;
     delivery().Release();
+    if (had_message_ && writable() && session().port().is_for_peers()) {
+      set_window(kPeerWindowBytes);
+      OpenWindow(0);  // A distant sender must not wait for the buffer to be empty.
+    }
     if (handler_ != nullptr) ScheduleInput();  // Otherwise OnInput() is running.
   }
 
@@ -206,6 +233,7 @@ class GrpcStream final : public Http2Stream, private CallStream {
   std::size_t bytes_to_skip_ = 0;   // Still to come before input_error_ is reported.
   bool is_unary_ = false;
   bool has_encoding_ = false;
+  bool had_message_ = false;
   bool reading_ = false;
 };
 

@@ -41,7 +41,9 @@ bool EndsStream(const nghttp2_frame_hd& frame) {
   return CarriesStream(frame) && (frame.flags & NGHTTP2_FLAG_END_STREAM) != 0;
 }
 
-raft::Priority PriorityOf(std::string_view path, const HttpServerOptions& http) {
+raft::Priority PriorityOf(std::string_view path, const Http2Port& port) {
+  if (port.is_for_peers()) return raft::Priority::kOrdinary;
+  const HttpServerOptions& http = port.http->options();
   if (const std::optional<MethodIndex> method = FindMethod(path)) return Methods()[*method].priority();
   return http.is_urgent && http.is_urgent(path.substr(0, path.find('?'))) ? raft::Priority::kUrgent
                                                                           : raft::Priority::kOrdinary;
@@ -103,6 +105,7 @@ Http2Connection::Http2Connection(Http2Loop& loop, AcceptedConnection accepted)
       session_(loop.port, loop.buffers, *client_, Callbacks(), this, [this] { Wake(); }),
       // With TLS, etcd serves gRPC through Go's HTTP server, which allows any rate of pings.
       limits_(socket_->has_tls() ? Clock::duration::zero() : loop.port.ping_interval_min),
+      window_(loop.port.is_for_peers() ? ConnectionWindow::ForPeer() : ConnectionWindow()),
       close_at_(last_read_ + loop.port.settings_timeout) {
   client_->common_name = socket_->CommonName();
   ++loop.port.connections;
@@ -176,10 +179,10 @@ void Http2Connection::OpenStream(StreamId id) {
   // nghttp2 1.52 opens streams until the GOAWAY is written. Their client retries them, so they must not run.
   if (last_stream_chosen_) return reject(NGHTTP2_REFUSED_STREAM);
   const bool is_grpc = IsGrpcContentType(head_.Find("content-type")) && head_.Find(":method") == "POST";
+  if (!is_grpc && loop_.port.is_for_peers()) return reject(NGHTTP2_PROTOCOL_ERROR);
   if (head_.IsMalformed(is_grpc ? RequestHead::Kind::kGrpc : RequestHead::Kind::kHttp))
     return reject(NGHTTP2_PROTOCOL_ERROR);
-  if (session_.IsOverBudget() &&
-      session_.IsOverBudget(PriorityOf(head_.Find(":path"), loop_.port.http.options()))) {
+  if (session_.IsOverBudget() && session_.IsOverBudget(PriorityOf(head_.Find(":path"), loop_.port))) {
     session_.CountRejection();
     return reject(NGHTTP2_REFUSED_STREAM);
   }
@@ -351,9 +354,11 @@ void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
   session_.PublishMemory();  // Its buffers may have moved to files.
-  if (now - last_read_ >= loop_.port.keepalive_interval && close_at_ == Clock::time_point::max()) {
+  // A peer's gRPC library may not read a connection that has no call.
+  const bool pings = !loop_.port.is_for_peers() || !streams_.empty();
+  if (pings && now - last_read_ >= loop_.port.keepalive_interval && close_at_ == Clock::time_point::max()) {
     nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, nullptr);
-    close_at_ = now + loop_.port.keepalive_timeout;
+    close_at_ = std::max(now, Clock::now()) + loop_.port.keepalive_timeout;
     Wake();
   }
   if (now < session_.earliest_deadline) return;

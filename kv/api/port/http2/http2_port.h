@@ -14,7 +14,10 @@ class HttpServer;
 
 // What the HTTP/2 connections of all loops share; outlives them. Thread-safe.
 struct Http2Port {
-  HttpServer& http;  // Gets the requests that are not gRPC.
+  // The peer port has only gRPC, passes on every method, takes no compression, and has large, fixed windows.
+  [[nodiscard]] bool is_for_peers() const { return http == nullptr; }
+
+  HttpServer* const http;  // Gets the requests that are not gRPC. Null on the peer port.
   SpillFiles& files;
   RejectionRecord& rejections;  // For lack of memory.
   const std::size_t loops = 1;

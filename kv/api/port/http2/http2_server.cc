@@ -39,15 +39,16 @@ void Http2Server::RunTurns() {
 }
 
 void Http2Server::Tick(EventLoop::Clock::time_point now) {
-  loop_->buffers.Tick();
+  // A peer's buffers refer to no cache, and copying a large message would delay heartbeats.
+  if (!loop_->port.is_for_peers()) loop_->buffers.Tick();
   for (const auto& connection : connections_) connection->Tick(now);
-  CloseIdleHttpConnections(now);
+  if (!loop_->port.is_for_peers()) CloseIdleHttpConnections(now);
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
 }
 
 // As for HTTP/1.1, so that a prober that leaks connections cannot use up the descriptors.
 void Http2Server::CloseIdleHttpConnections(EventLoop::Clock::time_point now) {
-  const HttpServerOptions& options = loop_->port.http.options();
+  const HttpServerOptions& options = loop_->port.http->options();
   std::vector<Http2Connection*> idle;
   for (const auto& connection : connections_) {
     if (!connection->is_idle_http()) continue;

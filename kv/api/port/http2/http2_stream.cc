@@ -7,6 +7,7 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr std::size_t kStreamStateBytes = 2 << 10;
+constexpr std::int64_t kMaxWindowStep = 1 << 20;
 
 // Below both, a write completes at once, so that small messages share a frame.
 constexpr std::size_t kCoalescedStreamBytes = 16 << 10;
@@ -105,10 +106,10 @@ void Http2Stream::OpenWindow(std::size_t needed) {
   const std::int64_t open =
       std::int64_t{nghttp2_session_get_stream_effective_local_window_size(session_.get(), id_)} -
       nghttp2_session_get_stream_effective_recv_data_length(session_.get(), id_);
-  const auto window = static_cast<std::int64_t>(session_.stream_window());
+  const auto window = static_cast<std::int64_t>(window_);
   const std::int64_t wanted =
       std::max(static_cast<std::int64_t>(needed), window - static_cast<std::int64_t>(input_.size()));
-  if (std::cmp_greater_equal(open, needed) && wanted - open < window / 2) return;
+  if (std::cmp_greater_equal(open, needed) && wanted - open < std::min(window / 2, kMaxWindowStep)) return;
   nghttp2_submit_window_update(session_.get(), NGHTTP2_FLAG_NONE, id_,
                                static_cast<std::int32_t>(wanted - open));
 }

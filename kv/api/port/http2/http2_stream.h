@@ -53,6 +53,7 @@ class Http2Stream : private BufferPool::Stream {
       std::string_view bytes);  // Appends to input(). False: the connection holds too much.
   // Lets the client send `needed` more bytes, and tops its window up, less what is buffered.
   void OpenWindow(std::size_t needed);
+  void set_window(std::size_t bytes) { window_ = bytes; }  // For later top-ups.
   // Opens the window for the rest of a request that goes through delivery(). Only if neither memory nor disk
   // has space does it wait for its turn there first.
   void AskForRequest(std::size_t missing);
@@ -88,6 +89,7 @@ class Http2Stream : private BufferPool::Stream {
   Http2Session& session_;
   const Http2Session::StreamId id_;
   const std::size_t fixed_bytes_;
+  std::size_t window_ = session_.stream_window();
   std::size_t input_memory_ = 0;  // As counted in the session.
   Clock::time_point deadline_ = Clock::time_point::max();
   StreamBuffer input_;

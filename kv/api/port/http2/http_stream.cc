@@ -16,7 +16,7 @@ class HttpStream final : public Http2Stream {
   HttpStream(Http2Session& session, Http2Session::StreamId id, const RequestHead& head,
              const HttpStreamOrigin& origin)
       : Http2Stream(session, id, head.bytes()),
-        options_(session.port().http.options()),
+        options_(session.port().http->options()),
         sink_(std::make_shared<Sink>(*this, origin.loop)) {
     request_.client = origin.address;
     rejection_ = origin.serves_http ? ParseHead(head) : 404;
@@ -133,7 +133,7 @@ class HttpStream final : public Http2Stream {
     const std::size_t bytes = request_.open_body ? 0 : input().size();
     if (bytes > BufferPool::kSmallBytes && !delivery().TryAdmit(bytes))
       return SetDeadline(Clock::time_point::max());
-    awaits_server_ = rejection_ == 0 && !session().port().http.MayServe(bytes);
+    awaits_server_ = rejection_ == 0 && !session().port().http->MayServe(bytes);
     if (awaits_server_) return SetTimeout(HttpBodyBudget::kPollInterval);
     served_ = true;
     keeps_body_ = request_.open_body;
@@ -141,8 +141,8 @@ class HttpStream final : public Http2Stream {
     if (rejection_ != 0)
       return Respond(
           {.status = rejection_, .body = std::string(HttpReason(rejection_)) + "\n", .headers = {}});
-    session().port().http.Serve(std::move(request_), {.too_large = too_large_, .bytes = input().Take(bytes)},
-                                sink_->inbox, sink_);
+    session().port().http->Serve(std::move(request_), {.too_large = too_large_, .bytes = input().Take(bytes)},
+                                 sink_->inbox, sink_);
   }
 
   void DeliverBodyPiece() {

@@ -23,7 +23,11 @@ void StreamBuffer::Append(Bytes piece) {
 }
 
 void StreamBuffer::Reserve(std::size_t more_bytes) {
-  if (pieces_.empty()) tail_.reserve(tail_.size() + more_bytes);  // Otherwise Take() copies anyway.
+  if (!pieces_.empty() || tail_.size() + more_bytes <= tail_.capacity())
+    return;  // Take() copies pieces anyway.
+  std::string larger;
+  larger.reserve(size_ + more_bytes);
+  larger.append(tail_, std::exchange(tail_removed_, 0)).swap(tail_);
 }
 
 void StreamBuffer::SealTail() {
@@ -62,9 +66,11 @@ void StreamBuffer::MoveTo(std::string& out, std::size_t bytes) {
 std::string StreamBuffer::Take(std::size_t bytes) {
   std::string taken;
   // Budgets count a message's size, so it must not keep a much larger buffer.
-  if (bytes == size_ && bytes == tail_.size() && tail_.capacity() <= bytes + bytes / 8 + 64) {
+  if (pieces_.empty() && tail_removed_ == 0 && tail_.capacity() <= bytes + bytes / 8 + 64) {
     taken.swap(tail_);
     Clear();
+    Append(std::string_view(taken).substr(bytes));
+    taken.resize(bytes);
   } else {
     taken.reserve(bytes);
     MoveTo(taken, bytes);

@@ -175,19 +175,6 @@ void Acceptor::StartThread() {
   pthread_setname_np(thread_.native_handle(), "cairn-accept");
 }
 
-void Acceptor::StartRelayed(std::function<void(UniqueFd, const std::string&)> http2) {
-  if (!handshakes_.empty()) relay_ = std::make_unique<TlsRelay>();
-  Start(
-      [this, http2 = std::move(http2)](AcceptedConnection connection) {
-        std::unique_ptr<Socket>& socket = connection.socket;
-        UniqueFd plain = socket->has_tls() ? relay_->Add(std::move(socket)) : socket->Release();
-        if (plain.valid() && plain.get() < options_.max_descriptor)
-          return http2(std::move(plain), connection.first_bytes);
-        if (options_.on_exhausted) options_.on_exhausted(ErrnoText(EMFILE));
-      },
-      [](const AcceptedConnection& /*connection*/) {});
-}
-
 void Acceptor::JoinThread() {
   const int result = ::eventfd_write(stop_event_.get(), 1);
   CAIRN_ASSERT(result == 0, "eventfd: {}", ErrnoText(errno));

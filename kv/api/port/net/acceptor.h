@@ -19,7 +19,7 @@
 
 #include "kv/api/port/net/handshake_thread.h"
 #include "kv/api/port/net/listen_address.h"
-#include "kv/api/port/net/tls_relay.h"
+#include "kv/api/port/net/socket.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
@@ -55,8 +55,6 @@ class Acceptor {
 
   // Starts accepting. Once.
   void Start(Receiver http2, Receiver http1);
-  // The same for a server of the gRPC library. TLS connections are relayed while this object lives.
-  void StartRelayed(std::function<void(UniqueFd plain_socket, const std::string& first_bytes)> http2);
   // Closes only the listeners, so that the clients that have connected are still delivered.
   void StopListening();
   [[nodiscard]] bool HasUndeliveredConnections() const;
@@ -123,7 +121,6 @@ class Acceptor {
 
   absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.
   bool stopped_ ABSL_GUARDED_BY(deliver_mu_) = false;
-  std::unique_ptr<TlsRelay> relay_;
   std::size_t next_handshake_ = 0;
   std::vector<std::unique_ptr<HandshakeThread>>
       handshakes_;  // Last, since their threads use the other fields.

@@ -32,8 +32,10 @@ bool EventLoop::Inbox::IsOpen() {
   return loop_ != nullptr;
 }
 
-EventLoop::EventLoop()
-    : inbox_(std::make_shared<Inbox>(*this)), io_(std::make_unique<boost::asio::io_context>(1)) {
+EventLoop::EventLoop(std::mutex* mutex)
+    : mutex_(mutex),
+      inbox_(std::make_shared<Inbox>(*this)),
+      io_(std::make_unique<boost::asio::io_context>(1)) {
   // Asio opens its epoll descriptors with the first I/O object, and throws if it cannot. That must happen at
   // startup, not when a client connects to a process at its descriptor limit.
   const boost::asio::steady_timer first_io_object(*io_);
@@ -42,11 +44,20 @@ EventLoop::EventLoop()
 
 EventLoop::~EventLoop() { inbox_->Close(); }
 
-void EventLoop::Post(Job job) { boost::asio::post(*io_, std::move(job)); }
+void EventLoop::Execute(Job& job) {
+  const auto lock = mutex_ == nullptr ? std::unique_lock<std::mutex>() : std::unique_lock(*mutex_);
+  job();
+  job = nullptr;
+}
+
+void EventLoop::Post(Job job) {
+  boost::asio::post(*io_, [this, job = std::move(job)]() mutable { Execute(job); });
+}
 
 void EventLoop::After(Clock::duration delay, Job job) {
   const auto timer = std::make_shared<boost::asio::steady_timer>(*io_, delay);
-  timer->async_wait([timer, job = std::move(job)](const boost::system::error_code&) mutable { job(); });
+  timer->async_wait(
+      [this, timer, job = std::move(job)](const boost::system::error_code&) mutable { Execute(job); });
 }
 
 EventLoop::Check EventLoop::AddCheck(Job check) {

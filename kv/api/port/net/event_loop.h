@@ -6,6 +6,7 @@
 #include <chrono>
 #include <list>
 #include <memory>
+#include <mutex>
 
 namespace boost::asio {
 class io_context;  // NOLINT(readability-identifier-naming)
@@ -33,7 +34,9 @@ class EventLoop {
     EventLoop* loop_ ABSL_GUARDED_BY(mu_);
   };
 
-  EventLoop();
+  // With `mutex`, every job runs under it, and its holder may use the loop and its sockets from any thread.
+  EventLoop() : EventLoop(nullptr) {}
+  explicit EventLoop(std::mutex* mutex);
   ~EventLoop();
 
   void Post(Job job);  // Jobs run in order.
@@ -51,10 +54,12 @@ class EventLoop {
   bool RunReady();                               // Does not wait. True if it stopped with more to run.
 
   [[nodiscard]] boost::asio::io_context& io() { return *io_; }
+  void Execute(Job& job);  // For Asio's handlers: runs and destroys it.
 
  private:
   void RunChecks();
 
+  std::mutex* const mutex_;
   const std::shared_ptr<Inbox> inbox_;
   std::list<Job> checks_;
   Check next_check_ = checks_.end();

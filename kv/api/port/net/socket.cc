@@ -16,14 +16,15 @@
 namespace cairn::kv::api {
 
 struct Socket::Registration {
-  explicit Registration(EventLoop& loop) : watched(loop.io()) {}
+  explicit Registration(EventLoop& events) : loop(events), watched(events.io()) {}
   ~Registration() { watched.release(); }  // Completes the waits; the Socket owns the descriptor.
 
   void Await(boost::asio::posix::descriptor_base::wait_type type, EventLoop::Job ready) {
-    watched.async_wait(type,
-                       [ready = std::move(ready)](const boost::system::error_code&) mutable { ready(); });
+    watched.async_wait(type, [&events = loop, ready = std::move(ready)](
+                                 const boost::system::error_code&) mutable { events.Execute(ready); });
   }
 
+  EventLoop& loop;
   boost::asio::posix::basic_stream_descriptor<boost::asio::io_context::executor_type> watched;
   std::optional<EventLoop::Check> trust_check;
 };
@@ -140,11 +141,6 @@ void Socket::Close() {
   registration_.reset();
   descriptor_.reset();
   share_.reset();
-}
-
-UniqueFd Socket::Release() {
-  CAIRN_ASSERT(!has_tls() && loop_ == nullptr, "only a plain socket can be released");
-  return std::move(descriptor_);
 }
 
 std::optional<std::string> Socket::CommonName() const {

@@ -49,8 +49,6 @@ class Socket {
   void Hold(SharedLimit::Share share) { share_ = std::move(share); }  // Until Close().
   void RecheckTrust();
   void Close();
-  // Gives up the descriptor. REQUIRES: neither TLS nor attached.
-  UniqueFd Release();
 
   [[nodiscard]] int descriptor() const { return descriptor_.get(); }
   [[nodiscard]] bool has_tls() const { return tls_ != nullptr; }

@@ -75,9 +75,8 @@ TEST(ByteStream, EndsDespiteUnreadMessages) {
   int port = 0;
   builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
   builder.RegisterCallbackGenericService(&talker);
-  auto queue = builder.AddCompletionQueue();
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
-  loop.Start(std::move(queue), CompletionLoop::Arrivals::kNo);
+  loop.Start(CompletionLoop::Kind::kBackground);
   const auto channel =
       grpc::CreateChannel("127.0.0.1:" + std::to_string(port), grpc::InsecureChannelCredentials());
 

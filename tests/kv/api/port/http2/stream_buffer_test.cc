@@ -5,6 +5,19 @@
 namespace cairn::kv::api {
 namespace {
 
+TEST(StreamBuffer, KeepsTheBytesAroundAReservedMessage) {
+  const std::string message(100'000, 'm');
+  StreamBuffer buffer;
+  buffer.Reserve(1000);
+  buffer.Append("first" + message.substr(0, 10));
+  EXPECT_EQ(buffer.Take(5), "first");
+  buffer.Reserve(message.size());
+  buffer.Append(message.substr(10) + "next");
+  EXPECT_EQ(buffer.Take(message.size()), message);
+  EXPECT_LT(buffer.memory_bytes(), 1000U);
+  EXPECT_EQ(buffer.Take(buffer.size()), "next");
+}
+
 TEST(StreamBuffer, LargeMessageOfSmallPiecesIsNotCopied) {
   StreamBuffer queue;
   std::string expected;

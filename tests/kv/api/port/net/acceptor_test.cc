@@ -40,7 +40,7 @@ class AcceptorTest : public testing::Test {
   };
   void Keep(std::vector<Received>& list, const AcceptedConnection& accepted) {
     const absl::MutexLock lock(&mu_);
-    list.push_back({accepted.socket->Release(), accepted.first_bytes});
+    list.push_back({UniqueFd(::dup(accepted.socket->descriptor())), accepted.first_bytes});
   }
   std::string Await(const std::vector<Received>& list, std::size_t count) {
     const absl::MutexLock lock(&mu_);

@@ -34,13 +34,12 @@ class TlsPort : public testing::Test, public tls::TestPki {
               }).value();
     options.listen = {{.host = "127.0.0.1", .port = 0, .tls = source_}, {.host = "127.0.0.1", .port = 0}};
     acceptor_ = Acceptor::Bind(options).value();
-    const auto receive = [this](UniqueFd socket, const std::string& first_bytes) {
-      EXPECT_EQ(first_bytes, Http2Preface());
-      BlockWithTimeout(socket.get());
-      server_ = std::move(socket);
+    const auto receive = [this](AcceptedConnection accepted) {
+      EXPECT_EQ(accepted.first_bytes, Http2Preface());
+      server_ = std::move(accepted.socket);
       delivered_.Notify();
     };
-    acceptor_->StartRelayed(receive);
+    acceptor_->Start(receive, receive);
   }
 
   void TearDown() override { acceptor_.reset(); }
@@ -64,13 +63,36 @@ class TlsPort : public testing::Test, public tls::TestPki {
   void Send(std::string_view bytes) {
     SSL_write(client_.get(), bytes.data(), static_cast<int>(bytes.size()));
   }
-  bool Delivered() { return delivered_.WaitForNotificationWithTimeout(absl::Seconds(20)); }
+  bool Delivered() {
+    return delivered_.WaitForNotificationWithTimeout(absl::Seconds(20)) && server_->Attach(loop_);
+  }
+
+  bool Await(void (Socket::*wait)(EventLoop::Job)) {
+    ready_ = false;
+    ((*server_).*wait)([this] { ready_ = true; });
+    const auto deadline = EventLoop::Clock::now() + std::chrono::seconds(20);
+    while (!ready_ && loop_.RunOneUntil(deadline)) {
+    }
+    return ready_;
+  }
 
   // Fewer bytes at the end of the input.
   std::string ServerReads(std::size_t size) {
-    std::string bytes(size, '\0');
-    const ssize_t got = ::recv(server_.get(), bytes.data(), size, MSG_WAITALL);
-    return got < 0 ? "an error" : bytes.substr(0, static_cast<std::size_t>(got));
+    std::string bytes;
+    char buffer[4096];
+    while (bytes.size() < size) {
+      if (!Await(&Socket::AwaitReadable)) return "a timeout";
+      const ReadResult read = server_->Read(buffer);
+      if (read.closed()) break;
+      bytes.append(buffer, read.bytes);
+    }
+    return bytes;
+  }
+
+  void ServerResponds(std::string_view bytes) {
+    server_->Write(bytes);
+    server_->EndOutput();
+    EXPECT_TRUE(Await(&Socket::AwaitFlushed));
   }
 
   std::string ClientReadsToEnd() {
@@ -94,7 +116,9 @@ class TlsPort : public testing::Test, public tls::TestPki {
   absl::Notification failed_;
   tls::Failure failure_;
   absl::Notification delivered_;
-  UniqueFd server_;
+  EventLoop loop_;
+  bool ready_ = false;
+  std::unique_ptr<Socket> server_;
   UniqueFd socket_{::socket(AF_INET, SOCK_STREAM, 0)};
   tls::Owned<SSL_CTX> context_{SSL_CTX_new(TLS_client_method())};
   tls::Owned<SSL> client_{SSL_new(context_.get())};
@@ -102,36 +126,15 @@ class TlsPort : public testing::Test, public tls::TestPki {
   std::unique_ptr<Acceptor> acceptor_;
 };
 
-TEST_F(TlsPort, RelaysMoreThanAllBuffersHoldAndPassesOnAHalfClose) {
+TEST_F(TlsPort, CarriesMoreThanAllBuffersHoldAndPassesOnAHalfClose) {
   Connect(Issue("client"));
   ASSERT_TRUE(Delivered());
   std::string sent;
   for (int i = 0; sent.size() < (16 << 20); ++i) sent += std::to_string(i) + std::string(250, '.');
-  const std::jthread echo([&] {
-    std::string got;
-    char buffer[512];
-    for (ssize_t n = 0; (n = ::recv(server_.get(), buffer, sizeof(buffer), 0)) != 0;) {
-      ASSERT_GT(n, 0);
-      got.append(buffer, static_cast<std::size_t>(n));
-    }
-    EXPECT_EQ(::send(server_.get(), got.data(), got.size(), 0), std::ssize(got));
-    server_.reset();
-  });
+  const std::jthread echo([&] { ServerResponds(ServerReads(SIZE_MAX)); });
   Send(sent);
   SSL_shutdown(client_.get());
   EXPECT_TRUE(ClientReadsToEnd() == sent);
-}
-
-TEST_F(TlsPort, AResponseArrivesThoughTheServerClosesWithUnreadInput) {
-  Connect(Issue("client"));
-  ASSERT_TRUE(Delivered());
-  Send("unread");
-  char first = 0;
-  ASSERT_EQ(::recv(server_.get(), &first, 1, 0), 1);
-  ASSERT_EQ(::send(server_.get(), "response", 8, 0), 8);
-  server_.reset();
-  Send("more");
-  EXPECT_EQ(ClientReadsToEnd(), "response");
 }
 
 TEST_F(TlsPort, AnEstablishedConnectionDoesNotWaitForHandshakes) {
@@ -143,8 +146,7 @@ TEST_F(TlsPort, AnEstablishedConnectionDoesNotWaitForHandshakes) {
   EXPECT_TRUE(failed_.WaitForNotificationWithTimeout(absl::Seconds(20)));
 
   Send("x");
-  char byte = 0;
-  EXPECT_EQ(::recv(server_.get(), &byte, 1, 0), 1);
+  EXPECT_EQ(ServerReads(1), "x");
   release_.Notify();
 }
 
@@ -196,8 +198,7 @@ TEST_F(TlsPort, RevocationClosesAnOpenConnection) {
   ASSERT_TRUE(Delivered());
   Revoke(identity);
   ASSERT_TRUE(source_->Reload().value() || source_->Reload().value());
-  char byte = 0;
-  EXPECT_EQ(::recv(server_.get(), &byte, 1, 0), 0);
+  EXPECT_EQ(ServerReads(1), "");
 }
 
 TEST_F(TlsPort, NamesPlaintextAsTheCause) {
@@ -243,8 +244,7 @@ TEST_F(TlsPort, ContinuesAfterAKeyUpdateAndWithShortRecords) {
   std::string bytes(5000, 'x');
   Send(bytes);
   EXPECT_EQ(ServerReads(bytes.size()), bytes);
-  EXPECT_EQ(::send(server_.get(), bytes.data(), bytes.size(), 0), std::ssize(bytes));
-  server_.reset();
+  ServerResponds(bytes);
   EXPECT_EQ(ClientReadsToEnd(), bytes);
 }
 
