@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/store/background_priority.h"
 #include "kv/store/compaction/compactor.h"
 #include "kv/store/count/refine_ranks.h"
 #include "kv/store/count/stored_ranks.h"
@@ -78,7 +79,10 @@ void Store::FreezeIndex(Freeze when) {
     if (generation->retired()) return;
     // Skipped after a failure, since the oldest table may be partly written.
     absl::Status status = background_status();
-    if (status.ok()) status = WriteOldestFrozenTable(generation->index(), generation->kv());
+    const auto write = [&] { status = WriteOldestFrozenTable(generation->index(), generation->kv()); };
+    // With a second frozen table, the applier may soon have to wait.
+    const bool urgent = HasWaiters() || generation->index().tables()->unwritten.size() > 2;
+    if (status.ok()) urgent ? write() : BackgroundThread::Run(write);
     RecordBackgroundError(status);
     // Wakes the applier if it is blocked; it sees the error before its next Apply().
     if (!status.ok()) generation->index().MarkWriteFailed();
@@ -112,7 +116,9 @@ void Store::PostCompaction(std::shared_ptr<Generation> generation, Worker::Urgen
     if (generation->retired() || !background_status().ok()) return;
     if (!HasWaiters() && !generation->compactor().AdmitStep())
       return PostCompaction(std::move(generation), Worker::Urgency::kLater);
-    const absl::StatusOr<bool> more = generation->compactor().Step();
+    absl::StatusOr<bool> more;
+    const auto step = [&] { more = generation->compactor().Step(); };
+    HasWaiters() || generation->compactor().lagging() ? step() : BackgroundThread::Run(step);
     if (!more.ok()) return RecordBackgroundError(more.status());
     NotifyWaiters(generation->compactor().done());
     if (*more) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);

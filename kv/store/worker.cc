@@ -75,7 +75,7 @@ class ThreadWorker final : public Worker {
   }
 
   void Run() {
-    UseBackgroundPriority();
+    BackgroundThread background;
     while (Task task = AwaitTask()) task();
   }
 

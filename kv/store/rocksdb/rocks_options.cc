@@ -25,8 +25,9 @@ std::atomic<rocksdb::Env*> env_for_tests = nullptr;
 // RocksDB's own setting has only the lowest priority, at which other programs could starve a compaction.
 // Flushes keep their priority, since writes stop when the memtables are full.
 class BackgroundPriority final : public rocksdb::EventListener {
-  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
-    UseBackgroundPriority();
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) override {
+    // A manual compaction may run on its caller's thread.
+    if (info.compaction_reason != rocksdb::CompactionReason::kManualCompaction) UseBackgroundPriority();
   }
 };
 

@@ -8,6 +8,8 @@
 #include <functional>
 #include <string>
 
+#include "kv/store/background_priority.h"
+
 namespace cairn::kv {
 namespace {
 
@@ -24,12 +26,15 @@ TEST(Worker, UrgentTasksGoBeforeIdleOnesAndStopDropsTheRest) {
   EXPECT_EQ(order, "soon idle ");
 }
 
-TEST(Worker, OnlyItsOwnThreadGetsALowerPriority) {
+TEST(Worker, OnlyBackgroundWorkGetsALowerPriority) {
   const int own = ::getpriority(PRIO_PROCESS, 0);
   absl::Notification ran;
   const auto worker = MakeThreadWorker({});
   worker->Post(Worker::Urgency::kSoon, [&] {
-    EXPECT_GT(::getpriority(PRIO_PROCESS, 0), std::min(own, 18));
+    int lower = -100;
+    BackgroundThread::Run([&] { lower = ::getpriority(PRIO_PROCESS, 0); });
+    EXPECT_GT(lower, std::min(own, 18));
+    EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), own);
     ran.Notify();
   });
   ran.WaitForNotification();
