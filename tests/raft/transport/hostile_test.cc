@@ -149,7 +149,7 @@ TEST_F(Hostile, AHugeFirstMessageIsRejectedByItsLength) {
   EXPECT_NE(status.error_message().find("10000000"), std::string::npos) << status.error_message();
 }
 
-TEST_F(Hostile, OnlyASilentConnectionWithACallIsClosed) {
+TEST_F(Hostile, TheShortKeepaliveAppliesOnlyToAConnectionWithACall) {
   using namespace std::string_literals;
   TestMember c(3);
   c.options.hello_timeout = std::chrono::minutes(5);
@@ -189,11 +189,11 @@ TEST_F(Hostile, AnIdleHandshakeTimesOut) {
 // However many there are that say nothing, a member gets in, and they do not add up.
 class ConnectionFlood : public ::testing::TestWithParam<const char*> {};
 TEST_P(ConnectionFlood, KeepsAtMostSixteenUnidentifiedStreams) {
+  const testing::SnapshotContent content = testing::RandomContent({10});
+  testing::SnapshotStaging staging;
   TestMember a(1);
   TestMember c(3);
   c.options.hello_timeout = std::chrono::seconds(60);  // So that it is not what ends them.
-  const testing::SnapshotContent content = testing::RandomContent({10});
-  testing::SnapshotStaging staging;
   a.hooks.open_snapshot = testing::Opens(content);
   c.hooks.receive_snapshot = staging.Receives();
   ASSERT_TRUE(a.Start().ok());

@@ -22,6 +22,8 @@ constexpr std::size_t kMaxDecodedHeadBytes = 4 * RequestHead::kMaxBytes;
 
 constexpr std::chrono::seconds kLastResponsesTimeout{30};
 constexpr std::chrono::seconds kGoawayReadTimeout{1};
+// Without a call, the gRPC library may read its connection only every 5 s.
+constexpr std::chrono::milliseconds kIdlePeerKeepalive{30'000};
 constexpr std::string_view kGoawayPing = "shutdown";
 constexpr std::string_view kWindowPing = "estimate";
 constexpr std::size_t kFrameHeaderBytes = 9;
@@ -354,11 +356,12 @@ void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
   session_.PublishMemory();  // Its buffers may have moved to files.
-  // A peer's gRPC library may not read a connection that has no call.
-  const bool pings = !loop_.port.is_for_peers() || !streams_.empty();
-  if (pings && now - last_read_ >= loop_.port.keepalive_interval && close_at_ == Clock::time_point::max()) {
+  const bool is_idle_peer = loop_.port.is_for_peers() && streams_.empty();
+  const auto interval = is_idle_peer ? kIdlePeerKeepalive : loop_.port.keepalive_interval;
+  const auto timeout = is_idle_peer ? kIdlePeerKeepalive : loop_.port.keepalive_timeout;
+  if (now - last_read_ >= interval && close_at_ == Clock::time_point::max()) {
     nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, nullptr);
-    close_at_ = std::max(now, Clock::now()) + loop_.port.keepalive_timeout;
+    close_at_ = std::max(now, Clock::now()) + timeout;
     Wake();
   }
   if (now < session_.earliest_deadline) return;
