@@ -1,5 +1,6 @@
 // Fuzzes an HTTP/2 connection as a whole, and gRPC's framing alone. PortHarness asserts the order of events,
 // valid response fields, the absence of busy loops, and that a disconnect releases everything.
+#include "cmd/cairn-bench/lean/split_messages.h"
 #include "kv/api/port/http/gzip.h"
 #include "kv/api/port/http2/grpc_framing.h"
 #include "tests/fuzz/target.h"
@@ -10,7 +11,8 @@ namespace {
 
 namespace api = kv::api;
 
-// The first byte selects the client's window, a tick and a GOAWAY; the second, where they cut the frames.
+// The first byte selects the client's window, a tick, a GOAWAY and the port; the second, where they cut the
+// frames.
 bool RunHttp2Port(std::string_view bytes) {
   constexpr std::size_t kLimit = 100'000;
   static const auto http = std::make_shared<api::FakeHttp>();
@@ -18,7 +20,9 @@ bool RunHttp2Port(std::string_view bytes) {
   const char mode = bytes[0];
   const std::string_view frames = bytes.substr(2);
   const std::size_t cut = frames.size() * static_cast<std::uint8_t>(bytes[1]) / 255;
-  api::PortHarness harness({.max_message_bytes = kLimit, .max_streams = 8, .memory_bytes = 32 << 10}, http);
+  api::PortHarness harness(
+      {.max_message_bytes = kLimit, .max_streams = 8, .memory_bytes = 32 << 10, .for_peers = (mode & 8) != 0},
+      http);
   api::Http2Client& client = harness.Connect({.window = 0});
   client.options.acknowledges = false;  // It would write into the middle of a frame.
   if ((mode & 1) == 0)
@@ -74,7 +78,21 @@ std::vector<std::string> Http2PortSeeds() {
 }
 
 // The bytes serve as a timeout, a status text, a gzip file and a stream of messages.
+void CheckLeanFraming(std::string_view bytes) {
+  std::string rest;
+  std::string joined;
+  const auto join = [&joined](std::string_view message) {
+    joined.append(api::MessagePrefix(message.size())).append(message);
+    return absl::OkStatus();
+  };
+  for (const std::string_view part : {bytes.substr(0, bytes.size() / 2), bytes.substr(bytes.size() / 2)}) {
+    if (!bench::SplitMessages(rest.append(part), join).ok()) return;
+  }
+  CAIRN_ASSERT(joined + rest == bytes, "the messages differ from their stream");
+}
+
 bool RunGrpcFraming(std::string_view bytes) {
+  CheckLeanFraming(bytes);
   const auto timeout = api::ParseGrpcTimeout(bytes);
   if (timeout) CAIRN_ASSERT(timeout->count() >= 0, "the timeout overflows");
 

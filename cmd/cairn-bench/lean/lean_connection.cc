@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "cmd/cairn-bench/lean/split_messages.h"
 #include "kv/tls/dial_socket.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -17,8 +18,6 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::size_t kPrefixBytes = 5;  // A flag for compression, and the length.
-constexpr std::size_t kMaxMessageBytes = 256 << 20;
 constexpr std::int32_t kWindowBytes = 16 << 20;
 constexpr std::size_t kWriteBytes = 128 << 10;
 constexpr std::chrono::milliseconds kMaxGrpcTimeout{99'999'999};
@@ -44,19 +43,7 @@ LeanCall* CallOf(nghttp2_session* session, std::int32_t id) {
 
 absl::Status LeanCall::Receive(std::string_view bytes) {
   partial_ += bytes;
-  std::string_view rest = partial_;
-  while (rest.size() >= kPrefixBytes) {
-    std::uint32_t size = 0;
-    std::memcpy(&size, &rest[1], sizeof size);
-    size = be32toh(size);
-    if (rest[0] != 0 || size > kMaxMessageBytes)
-      return absl::InternalError("the response is compressed, too large or not gRPC");
-    if (rest.size() - kPrefixBytes < size) break;
-    CAIRN_RETURN_IF_ERROR(OnMessage(rest.substr(kPrefixBytes, size)));
-    rest.remove_prefix(kPrefixBytes + size);
-  }
-  partial_.erase(0, partial_.size() - rest.size());
-  return absl::OkStatus();
+  return SplitMessages(partial_, [this](std::string_view message) { return OnMessage(message); });
 }
 
 absl::Status LeanCall::Result(std::uint32_t http2_error) const {

@@ -17,6 +17,36 @@ TEST(Http2FlowControl, UnreadStreamGetsOneWindowAndBlocksNoOther) {
   EXPECT_EQ(harness.Await(client, id), "0");
 }
 
+TEST(Http2FlowControl, PeerGetsTheFullLimitAndWindowOnlyAfterItsFirstMessage) {
+  PortHarness harness({.max_message_bytes = 8 << 20, .for_peers = true});
+  Http2Client& client = harness.Connect();
+  const std::string large = GrpcMessage(RandomPayload(5'000'000));
+  EXPECT_NE(harness.Await(client, client.Request(GrpcHead("/any/Method"), large)).find("larger than max"),
+            std::string::npos);
+  const int id = client.Open(GrpcHead("/any/Method"));
+  client.Send(id, GrpcMessage("hello"));
+  harness.Run();
+  EXPECT_GT(client.streams[id].credit, 7 << 20);
+  client.Send(id, large);
+  client.End(id);
+  EXPECT_EQ(harness.Await(client, id), "0");
+  EXPECT_TRUE(client.streams[id].body == GrpcMessage("hello") + large);
+}
+
+TEST(Http2Peer, IdleConnectionIsClosedOnlyIfItIgnoresAPing) {
+  PortHarness harness({.for_peers = true});
+  Http2Client& alive = harness.Connect();
+  harness.Connect({.acknowledges = false});
+  harness.Run();
+  for (const int seconds : {40, 80}) {
+    EXPECT_EQ(harness.port.connections, 2U);
+    harness.Tick(std::chrono::seconds(seconds));
+    harness.Run();
+  }
+  EXPECT_EQ(harness.port.connections, 1U);
+  EXPECT_TRUE(harness.Serves(alive));
+}
+
 TEST(Http2FlowControl, ClientThatIgnoresTheWindowLosesItsCall) {
   PortHarness harness;
   Http2Client& client = harness.Connect();

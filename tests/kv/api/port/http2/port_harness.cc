@@ -90,7 +90,7 @@ void FakeHttp::Handle(const HttpRequest& request, const HttpBody& body, const Ht
 PortHarness::PortHarness(const PortLimits& limits, std::shared_ptr<FakeHttp> with_http)
     : http(std::move(with_http)),
       files(limits.file_bytes),
-      port{.http = &http->server,
+      port{.http = limits.for_peers ? nullptr : &http->server,
            .files = files,
            .rejections = rejections,
            .max_message_bytes = limits.max_message_bytes,

@@ -63,6 +63,7 @@ struct PortLimits {
   std::uint32_t max_streams = 65536;
   std::size_t memory_bytes = 64 << 20;
   std::uint64_t file_bytes = 1 << 30;
+  bool for_peers = false;
 };
 
 // An Http2Server and its clients, on the caller's thread. Only Tick() makes a timeout expire.
