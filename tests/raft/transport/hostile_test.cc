@@ -143,10 +143,10 @@ TEST_F(Hostile, AnOversizedHello) {
 
 TEST_F(Hostile, AHugeFirstMessageIsRejectedByItsLength) {
   RawCall call(b_.port(), testing::kExchangeMethod);
-  call.Write(std::string(10'000'000, 'x'));
+  call.Write(std::string(5'000'000, 'x'));
   const grpc::Status status = EndOf(call);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
-  EXPECT_NE(status.error_message().find("10000000"), std::string::npos) << status.error_message();
+  EXPECT_NE(status.error_message().find("5000000"), std::string::npos) << status.error_message();
 }
 
 TEST_F(Hostile, TheShortKeepaliveAppliesOnlyToAConnectionWithACall) {
