@@ -75,13 +75,15 @@ void Store::FreezeIndex(Freeze when) {
   index.WaitForCapacity(options_.key_index_frozen_max);
   index.Freeze(generation->current());
   generation->ResetTail();
-  worker_->Post(Worker::Urgency::kSoon, [this, generation] {
+  worker_->Post(Worker::Urgency::kSoon, [this, generation, when] {
     if (generation->retired()) return;
     // Skipped after a failure, since the oldest table may be partly written.
     absl::Status status = background_status();
     const auto write = [&] { status = WriteOldestFrozenTable(generation->index(), generation->kv()); };
+    // A physical compaction forces its freeze before it registers as a waiter.
     // With a second frozen table, the applier may soon have to wait.
-    const bool urgent = HasWaiters() || generation->index().tables()->unwritten.size() > 2;
+    const bool urgent =
+        when == Freeze::kAlways || HasWaiters() || generation->index().tables()->unwritten.size() > 2;
     if (status.ok()) urgent ? write() : BackgroundThread::Run(write);
     RecordBackgroundError(status);
     // Wakes the applier if it is blocked; it sees the error before its next Apply().
