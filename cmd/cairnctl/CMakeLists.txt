@@ -23,7 +23,7 @@ cairn_library(cairnctl_parts
           commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/line_reader.cc commands/auth/auth.cc
           commands/auth/role.cc commands/auth/user.cc output/auth_text.cc commands/kv/put_line.cc commands/snapshot/migrate_verify.cc
           commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc cli/deferred_signals.cc
-          commands/snapshot/archive.cc commands/snapshot/archive_restore.cc output/archive_report.cc
+          commands/snapshot/archive.cc output/archive_report.cc
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
           commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc

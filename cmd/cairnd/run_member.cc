@@ -126,6 +126,7 @@ absl::StatusOr<std::optional<Admission>> MemberRunner::Admit() {
                          AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
   if (admission) {
     settings_.force_new_cluster = false;
+    settings_.grow_to = 0;  // It must not undo a later shrink.
     repairs_ = {};
     awaits_first_run_ = true;
   }
@@ -214,6 +215,7 @@ absl::Status MemberRunner::Serve(Node& node) {
     }
     if (!ready && node.IsReady()) {
       ready = true;
+      settings_.grow_to = 0;
       NotifySystemd("READY=1");
     }
   }

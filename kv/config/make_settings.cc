@@ -14,6 +14,7 @@
 #include "kv/config/connection_settings.h"
 #include "kv/config/discovery.h"
 #include "kv/config/follow_settings.h"
+#include "kv/config/founding_settings.h"
 #include "kv/config/log_settings.h"
 #include "kv/config/object_url.h"
 #include "kv/config/tls_settings.h"
@@ -436,6 +437,9 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyArchiveFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyRetentionFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyFollowFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyFoundingFlags(flags, settings));
+  if (settings.restore && !settings.restore->is_archive())
+    CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("restore-from", settings.restore->source, settings));
   ApplyConnectionFlags(flags, settings);
   ApplyTracingFlags(flags, settings);
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));

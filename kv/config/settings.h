@@ -12,6 +12,7 @@
 #include "kv/config/trace_options.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
+#include "kv/model/stamp.h"
 #include "kv/tls/policy.h"
 
 namespace cairn::kv {
@@ -45,6 +46,17 @@ struct ArchiveSettings {
   std::string key_file;  // Empty: not encrypted.
   std::chrono::milliseconds retention = std::chrono::hours(168);
   std::chrono::milliseconds base_interval = std::chrono::hours(24);  // --backup-interval, if it is set.
+};
+
+// What a new self-managed cluster begins with.
+struct RestoreSettings {
+  [[nodiscard]] bool is_archive() const { return source.find("://") != std::string::npos; }
+
+  std::string source;  // A snapshot's path, or an archive's URL.
+  std::string key_file;
+  std::string history;
+  std::optional<std::string> to = {};
+  std::optional<std::int64_t> revision_bump = {};
 };
 
 // The etcd cluster of --follow-etcd.
@@ -87,6 +99,7 @@ struct Settings {
   std::optional<tls::Policy> peer_tls;
   int self_signed_days = 365;
   AuthOptions auth;
+  std::string root_password_file;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; includes this member. Empty on a restart.
   std::string cluster_token;
@@ -102,6 +115,9 @@ struct Settings {
   // If set, `initial_cluster` is read at every start, and `joins` is also set if it lacks this member.
   bool self_managed = false;
   std::string join_secret_file;
+  std::optional<WallTime> found_before;
+  std::optional<RestoreSettings> restore;
+  std::uint32_t grow_to = 0;  // 0: none, or this process has been a member.
   std::int64_t leader_priority = 0;
   std::string previous_etcd_version;  // Empty if unknown. Only a conversion reads it.
   std::string trusted_etcd_member;    // A name or a hexadecimal ID. Empty: none.

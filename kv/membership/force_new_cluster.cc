@@ -105,7 +105,10 @@ absl::Status ForceNewCluster(DataDirectory& directory, const Settings& settings)
                                                         raft::Term{log.hard_state.term.value() + 1}));
     CAIRN_ASSIGN_OR_RETURN(database, KvDatabase::Open(directory.store_path(), {}, {}));
   }
-  CAIRN_RETURN_IF_ERROR(MakeSoleMember(self, settings.advertise_peer_urls, log, *database));
+  // etcd keeps the recorded URLs. Self-managed members join at once, and must not dial where the disk came
+  // from.
+  CAIRN_RETURN_IF_ERROR(MakeSoleMember(self, settings.advertise_peer_urls, log, *database,
+                                       /*replaces_urls=*/settings.self_managed));
   LogWarning("forced a new cluster of this member alone; remove --force-new-cluster before the next start",
              {{"cluster", fmt::format("{:x}", directory.identity().cluster)},
               {"members_before", fmt::to_string(before->members.size())},

@@ -36,16 +36,17 @@ absl::Status ApplyRestOfLog(const raft::RestoredState& log, raft::NodeId self, r
 }
 
 absl::Status MakeSoleMember(raft::NodeId self, const std::vector<std::string>& peer_urls,
-                            const raft::RestoredState& log, KvDatabase& database) {
+                            const raft::RestoredState& log, KvDatabase& database, bool replaces_urls) {
   raft::StateMachine& machine = database.state_machine();
   CAIRN_RETURN_IF_ERROR(ApplyRestOfLog(log, self, machine));
   const std::shared_ptr<const Members> before = database.members();
   const MemberInfo* const recorded = before->Find(self);
+  MemberInfo member = recorded != nullptr ? *recorded : MemberInfo{.id = self};
+  if (recorded == nullptr || replaces_urls) member.peer_urls = peer_urls;
   // The change bypasses the log, where it would break Raft's rules for membership changes. The store is then
   // ahead of the log, as after a snapshot, and the next Reconcile() restarts the log there.
   CAIRN_RETURN_IF_ERROR(
-      ApplySoleMembership(recorded != nullptr ? *recorded : MemberInfo{.id = self, .peer_urls = peer_urls},
-                          raft::Term{log.hard_state.term.value() + 1}, machine));
+      ApplySoleMembership(std::move(member), raft::Term{log.hard_state.term.value() + 1}, machine));
   return database.Close();
 }
 

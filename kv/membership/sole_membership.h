@@ -12,8 +12,8 @@ namespace cairn::kv {
 absl::Status ApplyRestOfLog(const raft::RestoredState& log, raft::NodeId self, raft::StateMachine& machine);
 
 // Applies the rest of `log`, makes `self` the only member, and closes the database.
-// REQUIRES: the member has a new cluster ID.
+// `peer_urls` apply if none are recorded, or with `replaces_urls`. REQUIRES: the member has a new cluster ID.
 absl::Status MakeSoleMember(raft::NodeId self, const std::vector<std::string>& peer_urls,
-                            const raft::RestoredState& log, KvDatabase& database);
+                            const raft::RestoredState& log, KvDatabase& database, bool replaces_urls = false);
 
 }  // namespace cairn::kv

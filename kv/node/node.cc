@@ -232,6 +232,8 @@ absl::Status Member::MakeParts() {
   parts_.push_back(MakeJobs(context, auth_, *member_changes_, clock_->Now()));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> takeover, MakeTakeover(context, *hub_));
   parts_.push_back(std::move(takeover));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
+  parts_.push_back(std::move(root_password));
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));

@@ -32,6 +32,8 @@ void DescribePlatform(cairn::v1::MemberDetails& details) {
         std::getenv(name);  // NOLINT(concurrency-mt-unsafe): set only before threads run.
     return std::string(value == nullptr ? "" : value);
   };
+  details.set_node(variable("CAIRN_NODE"));
+  details.set_zone(variable("CAIRN_ZONE"));
   if (!variable("KUBERNETES_SERVICE_HOST").empty()) {
     details.set_platform(cairn::v1::MemberDetails::KUBERNETES);
     details.set_pod(variable("POD"));

@@ -81,6 +81,7 @@ struct Acts {
   std::string degradation = {};
   std::optional<raft::NodeId> transfer_to = {};
   std::optional<std::uint32_t> declares_size = {};  // Propose the first DeclareSize.
+  std::optional<std::uint32_t> raises_size = {};    // Propose a later one.
   bool appends_entry = false;                       // Any entry; it shows which members respond.
   // After a read barrier, propose Supervisor::PlanChange(). Then call OnChangeEnded().
   bool changes_members = false;

@@ -118,6 +118,12 @@ std::vector<raft::NodeId> LeaderDuties::Confirm(const Step& step) {
 std::vector<raft::NodeId> LeaderDuties::Run(const Step& step) {
   const Facts& facts = step.facts;
   const MembershipController::Action action = PlanNext(step);
+  step.acts.raises_size = controller_.TakeGrowth(facts.cluster());
+  if (step.acts.raises_size) {
+    step.acts.events.push_back(
+        {.text = "raising the declared size",
+         .evidence = fmt::format("a member with --grow-to={} has no place", *step.acts.raises_size)});
+  }
   std::string obstacle = action.obstacle;
   if (facts.raft.is_leader()) {
     AskAboutSilentMembers(step);

@@ -147,6 +147,7 @@ Handlings RowOf(const AccessRule& rule) {
 }
 
 Handling Cell(const Handlings& row, MemberPhase phase) {
+  if (phase == MemberPhase::kAwaitsAuth) return row.front() == kLocal ? kLocal : kReject;
   return phase == MemberPhase::kIndependent ? kLocal : row[static_cast<std::size_t>(phase)];
 }
 
@@ -198,6 +199,9 @@ bool Runs(BackgroundJob job, MemberPhase phase) {
 }
 
 absl::Status RejectionIn(MemberPhase phase) {
+  if (phase == MemberPhase::kAwaitsAuth)
+    return absl::UnavailableError(
+        "etcdserver: not available until --root-password-file has enabled authentication");
   if (phase == MemberPhase::kNoFlag) return errors::MemberDoesNotFollow();
   if (phase <= MemberPhase::kLoading) return errors::LoadingFromEtcd();
   return absl::UnavailableError("etcdserver: not available until the takeover from etcd is complete");

@@ -14,7 +14,7 @@
 // phase_table.cc is rejected until the takeover is complete.
 namespace cairn::kv::api {
 
-// The cluster's FollowPhase, as it applies to one member. All but the last are the table's columns.
+// The cluster's FollowPhase, as it applies to one member. All but the last two are the table's columns.
 enum class MemberPhase : std::uint8_t {
   kEmpty,  // etcd's users are not copied yet, so every client would have root's rights.
   kLoading,
@@ -24,6 +24,8 @@ enum class MemberPhase : std::uint8_t {
   kFinishing,
   kNoFlag,       // etcd is the authority, but this member lacks --follow-etcd.
   kIndependent,  // No takeover, or a complete one.
+  kAwaitsAuth,   // For clients only: --root-password-file has not taken effect. Serves what kEmpty does
+                 // locally.
 };
 
 // `revision` and `auth_revision` are this member's. They matter only while loading.

@@ -5,24 +5,22 @@
 #include <filesystem>
 #include <utility>
 
+#include "kv/auth/password_file.h"
 #include "kv/client/tls_identity.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/tls/dial_credentials.h"
 #include "kv/tls/dial_protocol.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
 
 absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   if (path.empty()) return std::string();
-  absl::StatusOr<std::string> text = files::ReadAll(path);
+  const absl::StatusOr<std::string> text = files::ReadAll(path);
   if (!text.ok()) return Annotate(text.status(), "--follow-etcd-password-file");
-  *text = std::string(SkipByteOrderMarks(*text));
-  while (text->ends_with('\n') || text->ends_with('\r')) text->pop_back();
-  return text;
+  return auth::PasswordIn(*text);
 }
 
 absl::StatusOr<client::TlsCredentials> DialCredentialsOf(const std::shared_ptr<tls::Source>& source,

@@ -93,6 +93,11 @@ void MembershipController::Observe(const ClusterView& view, MemberFitness fitnes
   term_ = view.raft.term;
   now_ = now;
   fitness_ = std::move(fitness);
+  // Followers observe this too, so the pause outlasts a change of leader.
+  const std::uint32_t size = view.members.declared_size;
+  const bool shrinks =
+      std::exchange(declared_size_, size) > size || (size > 0 && view.members.config.voters.size() > size);
+  if (shrinks && !Sabotaged("grow-during-a-shrink")) may_grow_at_ = now + kGrowthPause;
   std::erase_if(heard_, [&](const auto& each) { return view.members.WasRemoved(each.first); });
   std::erase_if(responded_, [&](raft::NodeId id) { return !heard_.contains(id); });
   std::erase_if(waiting_, [&](const auto& each) { return now - each.second > kApplicationLifetime; });
@@ -171,7 +176,7 @@ absl::StatusOr<MembershipController::Enrollment> MembershipController::PlanEnrol
   if (member.enrolled && voter != nullptr) member.replaces = voter->id;
   if (voter == nullptr && learner == nullptr) {
     CAIRN_RETURN_IF_ERROR(CheckNotRetired(view.members, applicant));
-    CAIRN_RETURN_IF_ERROR(CheckRoom(view.members, member.name));
+    CAIRN_RETURN_IF_ERROR(CheckRoom(view.members, applicant));
   }
   CAIRN_RETURN_IF_ERROR(backoff_.Admit(member, now_));
   const MemberInfo* const silent = voter != nullptr ? voter : learner;
@@ -186,7 +191,8 @@ absl::StatusOr<MembershipController::Enrollment> MembershipController::PlanEnrol
 }
 
 // The first names get the free places, since the last ones are those that leave.
-absl::Status MembershipController::CheckRoom(const Members& members, const std::string& name) {
+absl::Status MembershipController::CheckRoom(const Members& members, const Applicant& applicant) {
+  const std::string& name = applicant.member.name;
   if (waiting_.size() < kMaxApplications) waiting_[name] = now_;
   for (const MemberInfo& member : members.members) waiting_.erase(member.name);
   const auto taken =
@@ -194,9 +200,25 @@ absl::Status MembershipController::CheckRoom(const Members& members, const std::
                             [](const MemberInfo& each) { return !each.learner || IsNewcomer(each); }) +
       std::ranges::count_if(waiting_, [&](const auto& each) { return NamePrecedes(each.first, name); });
   if (taken < members.declared_size || Sabotaged("join-beyond-the-declared-size")) return absl::OkStatus();
+  if (applicant.grow_to > members.declared_size && applicant.grow_to <= kMaxDeclaredSize) {
+    if (now_ < may_grow_at_) {
+      return absl::UnavailableError(
+          fmt::format("the cluster has just shrunk to {}, so --grow-to waits for {} s", members.declared_size,
+                      kGrowthPause.count()));
+    }
+    asked_size_ = std::max(asked_size_, applicant.grow_to);
+    return absl::UnavailableError(fmt::format("it is raising the declared size to {}", applicant.grow_to));
+  }
   return absl::ResourceExhaustedError(
       fmt::format("the cluster has its declared size of {}; 'cairnctl cluster resize' changes it",
                   members.declared_size));
+}
+
+std::optional<std::uint32_t> MembershipController::TakeGrowth(const ClusterView& view) {
+  const std::uint32_t size = std::exchange(asked_size_, 0);
+  if (!view.raft.is_leader() || size <= view.members.declared_size || now_ < may_grow_at_)
+    return std::nullopt;
+  return size;
 }
 
 MembershipController::Action MembershipController::PlanNext(const ClusterView& view) const {

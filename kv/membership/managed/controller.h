@@ -20,6 +20,7 @@ struct Applicant {
   MemberInfo member;  // With an unused ID, its name, its URLs and its incarnation.
   std::vector<raft::NodeId> former_members = {};  // The owners of the files that it will set aside.
   raft::NodeId removed_member = {};               // Their owner, if it knows that that was removed.
+  std::uint32_t grow_to = 0;                      // The size to declare if there is no place for it.
 };
 
 // The members that a change of voters cannot rely on.
@@ -41,6 +42,8 @@ class MembershipController {
   static constexpr std::chrono::seconds kSilenceAtOtherUrl{10};
   // How long a silent learner keeps its place.
   static constexpr std::chrono::seconds kLearnerTimeout{60};
+  // How long after a shrink no applicant raises the size. Those that have left are yet to be stopped.
+  static constexpr std::chrono::seconds kGrowthPause{60};
 
   struct Enrollment {
     raft::NodeId id;
@@ -65,6 +68,8 @@ class MembershipController {
 
   // An error says what the applicant waits for.
   absl::StatusOr<Enrollment> PlanEnrollment(const ClusterView& view, const Applicant& applicant);
+  // The size that an applicant has asked for since the last call, if the leader should declare it.
+  std::optional<std::uint32_t> TakeGrowth(const ClusterView& view);
   // The next step towards the declared size.
   [[nodiscard]] Action PlanNext(const ClusterView& view) const;
   // Whether `id` runs on an older copy of its disk, and the others are a healthy majority without it.
@@ -77,7 +82,7 @@ class MembershipController {
   [[nodiscard]] bool IsPresent(const ClusterView& view, raft::NodeId id) const;  // In sync, and not unfit.
   [[nodiscard]] bool IsHealthy(const ClusterView& view, raft::NodeId id) const;  // And not slow.
   [[nodiscard]] std::string DescribeSilence(const MemberInfo& member) const;
-  absl::Status CheckRoom(const Members& members, const std::string& name);
+  absl::Status CheckRoom(const Members& members, const Applicant& applicant);
   [[nodiscard]] Action PlanForLearner(const ClusterView& view, const MemberInfo& learner,
                                       bool has_room) const;
   [[nodiscard]] Action PlanShrink(const ClusterView& view) const;
@@ -86,6 +91,9 @@ class MembershipController {
   raft::Term term_;
   MemberFitness fitness_;
   JoinBackoff backoff_;
+  std::uint32_t declared_size_ = 0;
+  std::uint32_t asked_size_ = 0;
+  Time may_grow_at_;
   std::map<raft::NodeId, Time> heard_;   // Or when this leader first listed the member.
   std::set<raft::NodeId> responded_;     // Those that were heard in this term.
   std::map<std::string, Time> waiting_;  // When each newcomer last asked, by name.

@@ -53,8 +53,8 @@ absl::Status CheckMayFound(const v1::MemberProbe& own, const ProbeRound& round,
   }
   for (const auto& [url, peer] : round) {
     if (peer.ok() && peer->cluster() != own.cluster())
-      return absl::FailedPreconditionError(url +
-                                           " has another --initial-cluster, or may not found a cluster");
+      return absl::FailedPreconditionError(
+          url + " has another --initial-cluster or --restore-from, or may not found a cluster");
   }
   // A founder that has begun has listened too, and would elect a leader without this one.
   if (has_begun || listened >= kListenBeforeFounding) return absl::OkStatus();

@@ -168,7 +168,17 @@ absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono
   if (!std::ranges::includes(std::views::keys(round), urls()))
     return absl::UnavailableError("a member with data has made contact");
   const absl::Status may_found = CheckMayFound(own(), round, waited);
+  if (may_found.ok() && !options_.restorer.empty() && !Sabotaged("found-beside-a-restore"))
+    return absl::UnavailableError(options_.restorer + " restores the cluster's data");
   if (may_found.ok()) return Plan{.evidence = "all listed members are empty, and no other has called"};
+  if (!options_.missed_deadline.empty() && std::ranges::all_of(round, [](const auto& each) {
+        return each.second.ok() && !HasPast(*each.second);
+      })) {
+    return absl::FailedPreconditionError(
+        fmt::format("no member has a cluster, and this one started after --found-before={}. If the cluster "
+                    "has never run, set a later time. If all data is lost, restore a backup",
+                    options_.missed_deadline));
+  }
   if (const std::vector<std::string> strangers = Strangers(round); cluster.empty() && !strangers.empty()) {
     return absl::FailedPreconditionError(
         "no listed member has a cluster; " + strangers.front() +

@@ -33,6 +33,8 @@ class Joiner {
     std::set<raft::ClusterId> own_clusters = {};
     raft::Lineage former_lineage = {};  // Of its files; empty if unknown.
     std::vector<Directory> directories = {};
+    std::string restorer = {};  // Another founder that restores the cluster, so that this one only joins.
+    std::string missed_deadline = {};  // --found-before, if that is why it may not found.
   };
 
   struct Space {

@@ -29,13 +29,16 @@
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
 #include "kv/node/managed/check_settings.h"
+#include "kv/node/managed/found_from_backup.h"
 #include "kv/node/managed/probe_calls.h"
 #include "kv/node/node_options.h"
 #include "kv/node/peer_listener.h"
+#include "kv/recovery/backup/restored_directory.h"
 #include "kv/recovery/repair/offline_probes.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
+#include "raft/base/checksum.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
@@ -51,6 +54,23 @@ constexpr std::chrono::seconds kSilenceBeforeRetry{10};
 
 std::string FormerFolderOf(const std::string& directory) {
   return directory + "/" + LockedDirectory::kFormerMember;
+}
+
+void OfferToFound(const Settings& settings, const Bootstrap& founding, Joiner::Options& options) {
+  if (settings.found_before && WallTimeNow() >= *settings.found_before) {
+    options.missed_deadline = FormatWallTime(*settings.found_before);
+    return;
+  }
+  options.own.set_cluster(founding.cluster.value());
+  options.own.set_member(founding.self.value());
+  if (!settings.restore) return;
+  // Founders compare this ID, so none starts empty while another expects a restore.
+  const RestoreSettings& restore = *settings.restore;
+  options.own.set_cluster(
+      Checksum(fmt::format("{}\n{}\n{}", restore.source, restore.history, restore.to.value_or("")),
+               founding.cluster.value()));
+  if (const std::string& first = settings.initial_cluster.front().name; first != settings.name)
+    options.restorer = first;
 }
 
 Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& former) {
@@ -74,10 +94,8 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 
   options.own.set_state(former.has_past() ? v1::MemberProbe::FORMER : v1::MemberProbe::EMPTY);
   options.own.set_incarnation(RandomNonZero());
-  if (!settings.joins && !former.has_past() && (contacts.ok() || absl::IsNotFound(contacts.status()))) {
-    options.own.set_cluster(founding.cluster.value());
-    options.own.set_member(founding.self.value());
-  }
+  if (!settings.joins && !former.has_past() && (contacts.ok() || absl::IsNotFound(contacts.status())))
+    OfferToFound(settings, founding, options);
   return options;
 }
 
@@ -85,6 +103,7 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 struct Outcome {
   std::optional<Admission> admission = {};  // Otherwise it starts without one.
   Joiner::Plan plan = {};
+  bool founds = false;
 };
 
 // A process that has no member yet. It serves probes on all its ports, and drives a Joiner.
@@ -133,6 +152,7 @@ WaitingMember::WaitingMember(const Settings& settings, const FormerMember& forme
   for (const std::string& url : settings.advertise_client_urls) request_.add_client_urls(url);
   request_.set_incarnation(own.incarnation());
   request_.set_supported_cluster_version(kSupportedClusterVersion);
+  request_.set_grow_to(settings.grow_to);
   if (!former.has_past()) return;
   for (const Identity& owner : former.owners()) {
     if (IsRemovalError(cause.status)) {
@@ -267,18 +287,12 @@ absl::StatusOr<Outcome> WaitingMember::Run(const Resources& resources) {
   }
 }
 
-}  // namespace
-
-bool CanRejoinAfter(const absl::Status& status, const Settings& settings) {
-  return settings.self_managed && (IsRemovalError(status) || IsIdentityLost(status) ||
-                                   (absl::IsDataLoss(status) && settings.self_repair));
-}
-
-absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
-                                                        const RejoinCause& cause) {
+// Holds the lock on the directories.
+absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const Resources& resources,
+                                     const RejoinCause& cause) {
   CAIRN_ASSIGN_OR_RETURN(const FormerMember former,
                          FormerMember::Open(settings.data_directory, settings.log_directory));
-  if (cause.status.ok() && former.can_start()) return std::nullopt;
+  if (cause.status.ok() && former.can_start()) return Outcome();
   if (!former.has_past())
     CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings.data_directory, settings.log_directory,
                                                          settings.etcd_directory));
@@ -290,15 +304,15 @@ absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings
     LogWarning("this member joins again under a new ID; its files stay until a leader admits it",
                {{"cause", why}});
   }
-  CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, waiting.Run(resources));
+  CAIRN_ASSIGN_OR_RETURN(Outcome outcome, waiting.Run(resources));
   if (!outcome.admission && former.can_start()) {
     LogInfo("no leader confirms the removal, so this member starts on its files again");
-    return std::nullopt;
+    return Outcome();
   }
   if (!outcome.admission) {
     CAIRN_ASSERT(!former.has_past(), "{} would found a cluster", settings.data_directory);
     LogInfo("founding a new cluster", {{"evidence", outcome.plan.evidence}});
-    return std::nullopt;
+    return Outcome{.founds = true};
   }
   CAIRN_RETURN_IF_ERROR(Annotate(former.SetAside(), "cannot set the former member's files aside"));
   LogInfo("joined the cluster as a learner",
@@ -317,6 +331,23 @@ absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings
     LogWarning("the former member's files are kept; delete them when they are no longer needed",
                {{"directory", folder}});
   }
+  return outcome;
+}
+
+}  // namespace
+
+bool CanRejoinAfter(const absl::Status& status, const Settings& settings) {
+  return settings.self_managed && (IsRemovalError(status) || IsIdentityLost(status) ||
+                                   (absl::IsDataLoss(status) && settings.self_repair));
+}
+
+absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
+                                                        const RejoinCause& cause) {
+  // The peers are asked again before another attempt.
+  if (settings.restore) CAIRN_RETURN_IF_ERROR(recovery::DiscardUnfinishedRestore(settings));
+  CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, AwaitOutcome(settings, resources, cause));
+  if (settings.restore && outcome.founds) CAIRN_RETURN_IF_ERROR(FoundFromBackup(settings, resources));
+  if (settings.restore && !outcome.founds) LogInfo("--restore-from is ignored, because the cluster exists");
   return outcome.admission;
 }
 

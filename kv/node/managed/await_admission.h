@@ -20,9 +20,9 @@ struct RejoinCause {
 };
 
 // Call before each start of a self-managed member. Returns nullopt once it may start on its own files, or as
-// a founder. Otherwise waits until a leader has added it, and then sets its files aside. Fails with
-// IsStorageReplaced() if its directories change meanwhile. May block indefinitely; the process may be killed
-// at any point.
+// a founder, after any restore. Otherwise waits until a leader has added it, and then sets its files aside.
+// Fails with IsStorageReplaced() if its directories change meanwhile. May block indefinitely; the process may
+// be killed at any point.
 absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
                                                         const RejoinCause& cause);
 

@@ -95,7 +95,8 @@ absl::StatusOr<v1::EnrollResponse> EnrollmentService::Enroll(const v1::EnrollReq
                                  .client_urls = {request.client_urls().begin(), request.client_urls().end()},
                                  .peer_urls = {request.peer_urls().begin(), request.peer_urls().end()},
                                  .incarnation = raft::Incarnation{request.incarnation()}},
-                      .removed_member = raft::NodeId{request.removed_member()}};
+                      .removed_member = raft::NodeId{request.removed_member()},
+                      .grow_to = request.grow_to()};
   for (const std::uint64_t id : request.former_members()) applicant.former_members.emplace_back(id);
   Enrollment enrollment;
   const auto plan = [&](const ClusterView& view,

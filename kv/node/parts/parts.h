@@ -20,6 +20,8 @@ std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, Member
                                std::chrono::steady_clock::time_point now);
 // Drives kv/supervisor: the survey, degradation, leadership transfers and self-management.
 absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, MemberChanges& member_changes);
+// With --root-password-file, keeps clients out until it has enabled authentication.
+absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);
 // Serves the peers that repair themselves, and reports this member's past repairs.
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);

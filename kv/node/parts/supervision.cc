@@ -249,10 +249,10 @@ void Supervision::Perform(Acts acts) {
   degradation_->Set(acts.level, std::move(acts.degradation));
   if (acts.transfer_to) replica.TransferLeadership(acts.transfer_to, retried);
   if (acts.appends_entry) replica.Propose(EncodeCommand(CommandKind::kLeaseExpire, ""), retried);
-  if (acts.declares_size) {
+  if (const auto size = acts.declares_size ? acts.declares_size : acts.raises_size) {
     v1::DeclareSize declare;
-    declare.set_size(*acts.declares_size);
-    declare.set_initial(true);
+    declare.set_size(*size);
+    declare.set_initial(acts.declares_size.has_value());
     replica.Propose(AsRoot(*member_.database().auth(),
                            EncodeCommand(CommandKind::kDeclareSize, declare.SerializeAsString())),
                     retried);

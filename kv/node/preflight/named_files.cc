@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "kv/auth/jwt_signer.h"
+#include "kv/auth/password_file.h"
 #include "kv/membership/managed/join_credentials.h"
 #include "kv/node/preflight/preflight.h"
 #include "kv/node/preflight/writable_path.h"
@@ -46,7 +47,9 @@ absl::Status CheckNamedFiles(const Settings& settings) {
         Annotate(recovery::ReadObjectKey(settings.archive->key_file).status(), "--archive-key-file"));
   for (const std::string& output : settings.log.outputs)
     CAIRN_RETURN_IF_ERROR(Annotate(CheckLogOutput(output), "--log-outputs"));
-  return JoinCredentials(settings).CheckUsable(/*auth_enabled=*/false);
+  const bool enables_auth = !settings.root_password_file.empty();
+  if (enables_auth) CAIRN_RETURN_IF_ERROR(auth::ReadRootPassword(settings.root_password_file).status());
+  return JoinCredentials(settings).CheckUsable(enables_auth && settings.self_managed);
 }
 
 }  // namespace cairn::kv::node

@@ -126,4 +126,11 @@ absl::Status BackupReader::CheckEnd() {
   return Corruption(input_->name(), end_, "the SHA-256 does not match the contents");
 }
 
+std::string WarningOfBackup(const std::string& path) {
+  auto input = OpenBackupFile(path);
+  if (!input.ok()) return "";
+  const auto backup = BackupReader::Open(*std::move(input), BackupDigest::kOptional);
+  return backup.ok() ? (*backup)->info().warning : "";
+}
+
 }  // namespace cairn::kv::recovery

@@ -63,4 +63,7 @@ class BackupReader {
   Sha256 digest_;
 };
 
+// What the backup at `path` may lack, if its header says so; otherwise empty.
+[[nodiscard]] std::string WarningOfBackup(const std::string& path);
+
 }  // namespace cairn::kv::recovery

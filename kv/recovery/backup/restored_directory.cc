@@ -110,6 +110,20 @@ absl::Status InheritDirectoryOwner(const std::string& path) {
 
 }  // namespace
 
+absl::Status DiscardUnfinishedRestore(const Settings& settings) {
+  const std::string& path = settings.data_directory;
+  if (std::error_code error; !fs::exists(MarkerPath(path), error) || fs::exists(path + "/identity", error))
+    return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const auto data, BeginRestore(path, "--data-dir", path));
+  if (LockedDirectory::HasContent(settings.log_directory)) {
+    CAIRN_ASSIGN_OR_RETURN(const auto log, BeginRestore(settings.log_directory, "--wal-dir", path));
+    CAIRN_RETURN_IF_ERROR(files::Sync(log->path()));
+    CAIRN_RETURN_IF_ERROR(FinishRestore(log->path()));
+  }
+  CAIRN_RETURN_IF_ERROR(files::Sync(path));  // The marker must be the last to go.
+  return FinishRestore(path);
+}
+
 raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
                                   std::int64_t revision_bump, raft::Incarnation incarnation) {
   std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);

@@ -34,6 +34,9 @@ using MakeStore = absl::FunctionRef<absl::StatusOr<RestoredContents>(const std::
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
 
+// Empties the directories of a restore that has failed or was interrupted, and leaves any others alone.
+absl::Status DiscardUnfinishedRestore(const Settings& settings);
+
 // Derives a cluster ID that only members with the same initial state share. It excludes the original cluster,
 // whose flags may be equal, and members restored from another file or with another bump.
 //

@@ -12,6 +12,7 @@ void CheckConnectivity(const Reports& all, const Commands& commands, Findings& o
 bool CheckSplitHistory(const Reports& all, const Commands& commands, Findings& out);
 void CheckDeclaredSize(const Reports& all, const Commands& commands, Findings& out);
 void CheckStrangers(const Reports& all, const Commands& commands, Findings& out);
+void CheckPlacement(const Reports& all, const Commands& commands, Findings& out);
 void CheckReplaceable(const Reports& all, const Commands& commands, Findings& out);
 // Returns whether the member is replacing itself, which explains its other symptoms.
 bool CheckRejoining(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out);

@@ -46,9 +46,9 @@ class Commands {
   [[nodiscard]] Remedy Replace(const MemberReport& member) const;
   // Replaces a stopped member that has no data. Empty if starting it is enough.
   [[nodiscard]] std::string ReplaceStopped(const MemberReport& member) const;
+  [[nodiscard]] bool in_kubernetes() const { return platform_ == cairn::v1::MemberDetails::KUBERNETES; }
 
  private:
-  [[nodiscard]] bool in_kubernetes() const { return platform_ == cairn::v1::MemberDetails::KUBERNETES; }
   [[nodiscard]] std::string Empty(const MemberReport& member) const;
 
   const Reports& all_;

@@ -122,6 +122,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckConnectivity(all, commands, findings);
     CheckDeclaredSize(all, commands, findings);
     CheckStrangers(all, commands, findings);
+    CheckPlacement(all, commands, findings);
     CheckReplaceable(all, commands, findings);
     for (const MemberReport& member : all) CheckProgress(all, member, commands, findings);
     CheckSpace(all, commands, findings);

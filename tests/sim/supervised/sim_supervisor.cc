@@ -103,6 +103,7 @@ void SimSupervisor::Perform(kv::supervisor::Acts acts) {
   }
   if (acts.appends_entry) cluster_.Propose(id_, kv::EncodeCommand(kv::CommandKind::kLeaseExpire, ""));
   if (acts.declares_size) cluster_.Propose(id_, DeclareSizeCommand(*acts.declares_size, /*initial=*/true));
+  if (acts.raises_size) cluster_.Propose(id_, DeclareSizeCommand(*acts.raises_size, /*initial=*/false));
   if (acts.changes_members) {
     Execute(
         {.plan = [this](const kv::supervisor::Facts& facts) { return supervisor_.PlanChange(facts).change; },

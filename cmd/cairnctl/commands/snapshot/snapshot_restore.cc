@@ -3,16 +3,15 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/snapshot/archive_restore.h"
+#include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
-#include "kv/etcd/format/backup_label.h"
 #include "kv/etcd/format/etcd_source.h"
-#include "kv/etcd/format/import_store.h"
+#include "kv/etcd/format/restore_file.h"
+#include "kv/recovery/archive/restore_member.h"
 #include "kv/recovery/backup/restored_directory.h"
-#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -39,12 +38,6 @@ constexpr Usage kSnapshotRestoreUsage = {
         "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"
         "    --initial-advertise-peer-urls http://10.0.0.1:2380",
 };
-
-// Reads only the start, so that wrong flags are reported before a large file is verified.
-bool HasBackupLabel(const std::string& path) {
-  std::string head;
-  return files::ReadAt(path, 0, kv::etcd::kLabelEnd, head).ok() && kv::etcd::BackupLabelOf(head).has_value();
-}
 
 class SnapshotRestoreCommand final : public Command {
  public:
@@ -99,32 +92,27 @@ class SnapshotRestoreCommand final : public Command {
     if (context.options().has_etcd_name()) UseEtcdDefaults();
     CAIRN_RETURN_IF_ERROR(CheckBump());
     CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
-    return RestoreFromArchive(context, archive_, flags_->IsSet("to") ? std::optional(to_) : std::nullopt,
-                              settings, flags_->IsSet("bump-revision") ? std::optional(bump_) : std::nullopt);
+    return kv::recovery::archive::RestoreMember(
+        settings, {.url = archive_.url,
+                   .key_file = archive_.key_file,
+                   .history = archive_.history,
+                   .to = flags_->IsSet("to") ? std::optional(to_) : std::nullopt,
+                   .revision_bump = flags_->IsSet("bump-revision") ? std::optional(bump_) : std::nullopt,
+                   .progress = ProgressLines(context),
+                   .notice = [&context](const std::string& line) { context.Err(line + "\n"); },
+                   .reject_to = BadArguments});
   }
 
   absl::StatusOr<kv::recovery::RestoredMember> Restore(CommandContext& context, const std::string& path) {
-    const bool from_etcd = kv::etcd::IsSource(path);
     const bool as_etcdutl = context.options().has_etcd_name();
     if (as_etcdutl) UseEtcdDefaults();
-    if (from_etcd && (as_etcdutl || !HasBackupLabel(path)) && !flags_->IsSet("bump-revision")) bump_ = 0;
+    const bool from_etcd = as_etcdutl ? kv::etcd::IsSource(path) : kv::etcd::WasWrittenByEtcd(path);
+    if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
     CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
     const auto digest =
         skip_hash_check_ ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
-    if (from_etcd) {
-      CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                             kv::etcd::OpenSource(path, digest, ProgressLines(context)));
-      const auto convert = [&source](const std::string& directory,
-                                     const kv::recovery::RestoreOptions& options) {
-        return kv::etcd::ImportStore(source, directory, options);
-      };
-      return kv::recovery::RestoreDirectory(settings, convert, bump_);
-    }
-    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::recovery::BackupBytesInput> input,
-                           kv::recovery::OpenBackupFile(path));
-    CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::recovery::BackupReader::Open(std::move(input), digest));
-    return kv::recovery::RestoreDirectory(settings, *backup, bump_);
+    return kv::etcd::RestoreFile(settings, path, digest, bump_, ProgressLines(context));
   }
 
   void UseEtcdDefaults() {

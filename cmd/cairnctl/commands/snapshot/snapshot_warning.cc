@@ -8,12 +8,9 @@
 namespace cairn::ctl {
 
 bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path) {
-  auto input = kv::recovery::OpenBackupFile(path);
-  if (!input.ok()) return false;
-  const auto backup =
-      kv::recovery::BackupReader::Open(*std::move(input), kv::recovery::BackupDigest::kOptional);
-  if (!backup.ok() || (*backup)->info().warning.empty()) return false;
-  context.Err(fmt::format("Warning: {}\n", Printable((*backup)->info().warning)));
+  const std::string warning = kv::recovery::WarningOfBackup(path);
+  if (warning.empty()) return false;
+  context.Err(fmt::format("Warning: {}\n", Printable(warning)));
   return true;
 }
 

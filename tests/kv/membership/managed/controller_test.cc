@@ -60,8 +60,9 @@ class ControllerTest : public testing::Test {
     Pass(0);
   }
 
-  std::string Enroll(std::uint64_t number) {
-    const auto enrollment = controller_.PlanEnrollment(view(), {.member = Host(number, ++last_id_)});
+  std::string Enroll(std::uint64_t number, std::uint32_t grow_to = 0) {
+    const auto enrollment =
+        controller_.PlanEnrollment(view(), {.member = Host(number, ++last_id_), .grow_to = grow_to});
     if (enrollment.ok() && !enrollment->change.steps.empty()) Apply(enrollment->change);
     return std::string(MessageOf(enrollment.status()));
   }
@@ -118,6 +119,38 @@ TEST_F(ControllerTest, AHostThatLeftInAResizeReturns) {
   EXPECT_THAT(Enroll(3), HasSubstr("declared size of 2"));
   members_.declared_size = 3;
   EXPECT_EQ(Enroll(3), "");
+}
+
+TEST_F(ControllerTest, OnlyANewcomerWithoutAPlaceRaisesTheSize) {
+  Found(4);
+  Apply(PlanRemove(view(), NodeId{4}).value());
+  EXPECT_THAT(Enroll(4, 7), HasSubstr("an operator has removed it"));
+  EXPECT_EQ(Enroll(5, 7), "");
+  down_ = {3};
+  Pass(2);
+  EXPECT_EQ(Enroll(3, 7), "");
+  for (const std::uint32_t size : {3u, 4u, 16u})
+    EXPECT_THAT(Enroll(6, size), HasSubstr("declared size of 4"));
+  EXPECT_EQ(controller_.TakeGrowth(view()), std::nullopt);
+  EXPECT_THAT(Enroll(6, 7), HasSubstr("raising"));
+  EXPECT_EQ(controller_.TakeGrowth(view()), 7u);
+  EXPECT_EQ(controller_.TakeGrowth(view()), std::nullopt);
+}
+
+TEST_F(ControllerTest, AHostThatRestartsDuringAShrinkDoesNotUndoIt) {
+  Found(3);
+  EXPECT_THAT(Enroll(4, 5), HasSubstr("raising"));
+  members_.declared_size = 2;
+  Pass(0);
+  EXPECT_EQ(controller_.TakeGrowth(view()), std::nullopt);
+  Pass(100);
+  Apply(controller_.PlanNext(view()).change);
+  Pass(59);
+  EXPECT_THAT(Enroll(3, 3), HasSubstr("has just shrunk"));
+  EXPECT_EQ(controller_.TakeGrowth(view()), std::nullopt);
+  Pass(1);
+  EXPECT_THAT(Enroll(3, 3), HasSubstr("raising"));
+  EXPECT_EQ(controller_.TakeGrowth(view()), 3u);
 }
 
 TEST_F(ControllerTest, AShrinkKeepsNoDeadVoterInPlaceOfAHealthyOne) {

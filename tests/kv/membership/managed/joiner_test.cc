@@ -70,6 +70,14 @@ TEST_F(JoinerTest, NorIsAClusterFoundedBesideIt) {
   EXPECT_TRUE(Decide().value().leader_urls.empty());
 }
 
+TEST_F(JoinerTest, AFounderWaitsForTheOneThatRestoresAndThenJoinsIt) {
+  options_.restorer = "n1";
+  for (const std::string& url : options_.listed) round_[url] = options_.own;
+  EXPECT_THAT(std::string(MessageOf(Decide().status())), HasSubstr("n1 restores"));
+  Runs("n1", 7, /*leads=*/true);
+  EXPECT_THAT(Decide().value().leader_urls, ElementsAre("n1"));
+}
+
 TEST_F(JoinerTest, AnUnlistedMemberLeadsToTheClusterThatTheFlagsDeriveOrThatListsThisHost) {
   Runs("n4", 1, /*leads=*/true);
   EXPECT_THAT(Decide().value().leader_urls, ElementsAre("n4"));

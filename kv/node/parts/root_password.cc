@@ -1,0 +1,172 @@
+#include <pthread.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "cairn/command.pb.h"
+#include "kv/auth/change.h"
+#include "kv/auth/errors.h"
+#include "kv/auth/password.h"
+#include "kv/auth/password_file.h"
+#include "kv/membership/managed/join_credentials.h"
+#include "kv/membership/version_check.h"
+#include "kv/model/errors.h"
+#include "kv/node/parts/parts.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/status.h"
+#include "raft/replica/awaited_status.h"
+
+namespace cairn::kv::node {
+namespace {
+
+// Rejects clients until authentication is on, and turns it on. Any member does that, not only the leader: a
+// rolling restart waits for the first member that has the flag.
+class RootPassword final : public Part {
+ public:
+  RootPassword(const PartContext& member, std::string password)
+      : member_(member), password_(std::move(password)) {}
+
+  void Extend(ApiDependencies& api) override {
+    api.follow.phase = [this] {
+      using enum api::MemberPhase;
+      const api::MemberPhase phase = member_.phase();
+      // Those phases serve no keys either, and have a more useful error.
+      if (IsReady() || phase <= kLoading || phase == kNoFlag) return phase;
+      return kAwaitsAuth;
+    };
+  }
+  void Start() override {
+    thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+    pthread_setname_np(thread_.native_handle(), "cairn-root");
+  }
+  absl::Status Step(const Tick& /*tick*/) override {
+    const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
+    if (!std::exchange(logged_disabled_, disabled) && disabled)
+      LogWarning("--root-password-file will enable authentication again at this member's next start");
+    return absl::OkStatus();
+  }
+  [[nodiscard]] bool IsReady() const override { return was_enabled_ || member_.database().auth()->enabled; }
+  void Stop(Stage stage, bool /*graceful*/) override {
+    if (stage == Stage::kServing) thread_.request_stop();
+    if (stage == Stage::kClientsDrained) thread_ = {};
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kPoll{100};
+
+  void Run(const std::stop_token& stop) {
+    stop_ = stop;
+    for (absl::Status logged; !stop.stop_requested(); std::this_thread::sleep_for(kPoll)) {
+      if (!member_.replica.has_leader()) continue;
+      const absl::Status status = Enable();
+      if (status.ok()) return Finish();
+      if (!IsReady() && !stop.stop_requested() && std::exchange(logged, status) != status)
+        LogWarning("serving no clients until authentication is enabled",
+                   {{"reason", std::string(MessageOf(status))}});
+    }
+  }
+
+  void Finish() {
+    was_enabled_ = true;
+    if (!RootHasThePassword())
+      LogWarning(
+          "root has another password than --root-password-file; only 'cairnctl user passwd root' changes it");
+  }
+
+  [[nodiscard]] bool RootHasThePassword() const {
+    const auto state = member_.database().auth();
+    const auth::User* const root = state->users.Find(auth::kRoot);
+    return root != nullptr && auth::PasswordMatches(password_, root->password_hash);
+  }
+
+  absl::Status Enable() {
+    const raft::AwaitedStatus current;
+    member_.replica.ReadBarrier(current.Setter());
+    CAIRN_RETURN_IF_ERROR(Await(current));
+    KvDatabase& database = member_.database();
+    if (database.auth()->enabled) return absl::OkStatus();
+    if (member_.storage.corruption_state().is_corrupt()) return errors::Quarantined();
+    if (const api::MemberPhase phase = member_.phase(); phase != api::MemberPhase::kIndependent) {
+      return phase != api::MemberPhase::kFollowing
+                 ? api::RejectionIn(phase)
+                 : absl::FailedPreconditionError(
+                       "the etcd that it follows has authentication off; enable it there, or leave out "
+                       "--root-password-file until the takeover is complete");
+    }
+    if (database.cluster_version() < kClusterVersionWithAuth) {
+      CAIRN_RETURN_IF_ERROR(CheckMembersSupport(kClusterVersionWithAuth, *database.members(), member_.self(),
+                                                member_.tls.outbound()));
+      v1::RaiseClusterVersion raise;
+      raise.set_version(kClusterVersionWithAuth);
+      CAIRN_RETURN_IF_ERROR(Propose(CommandKind::kRaiseClusterVersion, raise));
+    }
+    return SetUpRoot();
+  }
+
+  absl::Status SetUpRoot() {
+    using v1::AuthChange;
+    if (hash_.empty()) {
+      CAIRN_ASSIGN_OR_RETURN(hash_, auth::HashPassword(password_, member_.settings.auth.bcrypt_cost));
+    }
+    AuthChange change;
+    change.set_user(std::string(auth::kRoot));
+    change.set_role(std::string(auth::kRoot));
+    change.set_password_hash(hash_);
+    const auto make = [&](AuthChange::Kind kind) {
+      change.set_kind(kind);
+      return Propose(CommandKind::kAuthChange, change);
+    };
+    absl::Status added = make(AuthChange::ADD_USER);
+    // While authentication was off, anybody could choose root's password.
+    if (added == auth::UserExists())
+      added = RootHasThePassword() ? absl::OkStatus() : make(AuthChange::CHANGE_PASSWORD);
+    CAIRN_RETURN_IF_ERROR(added);
+    if (absl::Status role = make(AuthChange::ADD_ROLE); !role.ok() && role != auth::RoleExists()) return role;
+    CAIRN_RETURN_IF_ERROR(make(AuthChange::GRANT_ROLE));
+    return make(AuthChange::ENABLE);
+  }
+
+  // Without a sender, so that the command is rejected if another member has enabled authentication first.
+  absl::Status Propose(CommandKind kind, const google::protobuf::MessageLite& body) const {
+    const raft::AwaitedStatus applied;
+    member_.replica.Propose(EncodeCommand(kind, body.SerializeAsString()),
+                            [set = applied.Setter()](const auto& result) {
+                              set(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
+                            });
+    return Await(applied);
+  }
+
+  absl::Status Await(const raft::AwaitedStatus& awaited) const {
+    while (!stop_.stop_requested()) {
+      if (const std::optional<absl::Status> status = awaited.WaitFor(kPoll)) return *status;
+    }
+    return errors::Stopped();
+  }
+
+  const PartContext& member_;
+  const std::string password_;
+  std::atomic<bool> was_enabled_ =
+      false;                      // After a read barrier. From then on, `auth disable` has its effect.
+  bool logged_disabled_ = false;  // The main thread's.
+  std::string hash_;              // This and the next are those of `thread_`.
+  std::stop_token stop_;
+  std::jthread thread_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member) {
+  const Settings& settings = member.settings;
+  if (settings.root_password_file.empty()) return std::make_unique<Part>();
+  if (settings.self_managed)
+    CAIRN_RETURN_IF_ERROR(JoinCredentials(settings).CheckUsable(/*auth_enabled=*/true));
+  CAIRN_ASSIGN_OR_RETURN(std::string password, auth::ReadRootPassword(settings.root_password_file));
+  return std::make_unique<RootPassword>(member, std::move(password));
+}
+
+}  // namespace cairn::kv::node
