@@ -1,4 +1,4 @@
-"""A real API server and controller manager, the pod runner, and a restricted namespace for each test's release."""
+"""A real API server, controller manager and scheduler, the pod runner, and a restricted namespace for each test's release."""
 
 import base64
 import itertools
@@ -17,11 +17,26 @@ from deploy_tools import CHART, HELMS, can_unshare
 from kubernetes_test import PROGRAMS, ApiServer
 from package_test import run
 from pki import TlsCluster
-from pod_runner import PodRunner
+from pod_runner import NODE_LABEL, PodRunner
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
 CONTROLLERS = "statefulset,job,garbagecollector,endpointslice,serviceaccount,pvc-protection,disruption"
 NUMBERS = itertools.count()
+
+
+def start_scheduler(store, kubeconfig):
+    """It uses the runner's nodes, to each of which every volume can attach."""
+    nodes = {"requiredDuringSchedulingIgnoredDuringExecution": {
+        "nodeSelectorTerms": [{"matchExpressions": [{"key": NODE_LABEL, "operator": "Exists"}]}]}}
+    config = store.directory / "kube-scheduler.json"
+    config.write_text(json.dumps({
+        "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
+        "clientConnection": {"kubeconfig": str(kubeconfig)}, "leaderElection": {"leaderElect": False},
+        "profiles": [{"pluginConfig": [{"name": "NodeAffinity", "args": {"addedAffinity": nodes}}],
+                      "plugins": {"multiPoint": {"disabled": [{"name": "VolumeBinding"}, {"name": "VolumeZone"}]}}}]}))
+    scheduler = Node(store, "kube-scheduler", 0, 0)
+    scheduler.run([PROGRAMS / scheduler.name, f"--config={config}", "--secure-port=0"])
+    return scheduler
 
 
 class ChartTest(unittest.TestCase):
@@ -46,14 +61,16 @@ class ChartTest(unittest.TestCase):
         manager.run([PROGRAMS / manager.name, f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0",
                      f"--controllers={CONTROLLERS}"])
         cls.addClassCleanup(manager.kill)
+        cls.addClassCleanup(start_scheduler(store, config).kill)
         cls.runner = cls.enterClassContext(PodRunner(api, cls.directory))
 
     def setUp(self):
-        self.namespace, self.program = f"test-{next(NUMBERS)}", HELMS[0]
+        self.namespace, self.program, self.chart = f"test-{next(NUMBERS)}", HELMS[0], CHART
+        self.runner.set_nodes("node")
         self.runner.unschedulable = set()
         self.kubectl("create", "namespace", self.namespace)
         self.kubectl("label", "namespace", self.namespace, "pod-security.kubernetes.io/enforce=restricted")
-        self.addCleanup(self.kubectl, "delete", "statefulsets,jobs", "--all")
+        self.addCleanup(run, PROGRAMS / "kubectl", "-n", self.namespace, "delete", "statefulsets,jobs,pods", "--all")
 
     def kubectl(self, *arguments):
         return run(PROGRAMS / "kubectl", "-n", self.namespace, *arguments)
@@ -72,10 +89,10 @@ class ChartTest(unittest.TestCase):
             self.assertIn(error, result.stderr + "".join(pod.log.read_text() for pod in self.pods()[before:]))
 
     def install(self, *flags, error=None):
-        self.helm("install", "cairn", CHART, *flags, error=error)
+        self.helm("install", "cairn", self.chart, *flags, error=error)
 
     def upgrade(self, *flags, error=None):
-        self.helm("upgrade", "cairn", CHART, "--reuse-values", *flags, error=error)
+        self.helm("upgrade", "cairn", self.chart, "--reuse-values", *flags, error=error)
 
     def resize(self, replicas):
         self.upgrade(f"--set=replicas={replicas}", "--wait")
@@ -83,6 +100,9 @@ class ChartTest(unittest.TestCase):
 
     def pods(self):
         return [pod for pod in self.runner.pods.values() if pod.namespace == self.namespace]
+
+    def jobs(self):
+        return [pod for pod in self.pods() if "job-name" in pod.metadata.get("labels", {})]
 
     def members(self):
         """The current pods, by ordinal."""
@@ -113,6 +133,12 @@ class ChartTest(unittest.TestCase):
             self.assertEqual(json.loads(self.ctl("cluster", "resize", "-w", "json", *login)),
                              {"size": count, "voters": [f"cairn-{n}" for n in range(count)], "joining": []})
 
+    def settle(self, load, count):
+        self.wait_for_members(count)
+        goal = load.acknowledged() + 20
+        self.wait(lambda: load.acknowledged() >= goal, "more writes")
+        load.read_everywhere()
+
     def assert_waiting(self, *ordinals):
         """They stay outside of any cluster for longer than a founding takes."""
         for n in ordinals:
@@ -124,6 +150,13 @@ class ChartTest(unittest.TestCase):
     def lose_volumes(self, *ordinals):
         self.kubectl("delete", "pvc", "--wait=false", *(f"data-cairn-{n}" for n in ordinals))
         self.kubectl("delete", "pod", *(f"cairn-{n}" for n in ordinals))
+
+    def make_claim(self, name):
+        """Returns its volume's directory, which does not exist yet."""
+        path = f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims"
+        self.runner.api.write("POST", path, {"metadata": {"name": name}, "spec": {
+            "accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "10Gi"}}}})
+        return self.runner.provision(f"{path}/{name}")
 
     def root_files(self):
         data = self.get("secret", "cairn-root-tls")["data"]

@@ -7,7 +7,7 @@ import subprocess
 
 import chart_fixture
 from chart_fixture import TORTURE
-from deploy_tools import CHART, HELMS
+from deploy_tools import HELMS
 from package_test import run
 from pki import HTTP2_PREFACE, Authority, client_context
 from recorded_load import RecordedLoad
@@ -16,18 +16,12 @@ PASSWORD = " -p4ss:'\"$(POD) $$ `id` \\n*"
 
 
 class ClusterTest(chart_fixture.ChartTest):
-    def settle(self, load, count):
-        self.wait_for_members(count)
-        goal = load.acknowledged() + 20
-        self.wait(lambda: load.acknowledged() >= goal, "more writes")
-        load.read_everywhere()
-
     def certificates(self):
         return [each["data"] for each in self.get("secrets", "--field-selector=type=kubernetes.io/tls")["items"]]
 
-    def opens_peer_port(self, pair):
+    def opens_peer_port(self, pair, ca=None):
         pod = self.members()[0]
-        context = client_context(pod.directory / "volume-peer/ca.crt", pair)
+        context = client_context(ca or pod.directory / "volume-peer/ca.crt", pair)
         context.set_alpn_protocols(["h2"])
         host = f"cairn-0.cairn-peers.{self.namespace}.svc.cluster.local"
         with context.wrap_socket(socket.create_connection((pod.address, 2380), 30), server_hostname=host) as connection:
@@ -75,7 +69,7 @@ class ClusterTest(chart_fixture.ChartTest):
     def test_rollbacks_resize_with_a_password_and_without_tls(self):
         self.program = HELMS[-1]
         login = ("--user=root", f"--password={PASSWORD}")
-        self.install("--set=replicas=1,tls.mode=none", f"--set-literal=auth.rootPassword={PASSWORD}")
+        self.install("--set=replicas=1,tls.mode=none", f"--set-literal=auth.rootPassword={PASSWORD}", "--wait")
         self.assertIn("user name is empty", self.ctl("put", "k", "v", code=1))
         self.ctl("put", "k", "v", *login)
         self.upgrade("--set=replicas=3", "--wait")
@@ -95,7 +89,7 @@ class ClusterTest(chart_fixture.ChartTest):
         self.assert_waiting(0)
 
     def test_a_resize_that_would_leave_a_voter_without_a_pod_is_rejected(self):
-        self.install("--set=replicas=1")
+        self.install("--set=replicas=1", "--wait")
         self.runner.unschedulable = {"cairn-1", "cairn-2"}
         self.upgrade("--set=replicas=5")
         self.wait(lambda: sum(pod.ready for pod in self.members().values()) == 3, "pods 3 and 4 to join")
@@ -106,28 +100,36 @@ class ClusterTest(chart_fixture.ChartTest):
         self.resize(3)
 
     def test_a_failed_resize_puts_the_declared_size_back(self):
-        self.install("--set=replicas=1")
+        self.install("--set=replicas=1", "--wait")
         self.runner.unschedulable = {"cairn-1", "cairn-2"}
         self.upgrade("--set=replicas=3")
         self.upgrade("--set=replicas=2,hooks.timeoutSeconds=5", error="No pod was deleted")
         self.runner.unschedulable = set()
         self.wait_for_members(3)
 
-    def test_kubectl_scale_changes_no_membership_of_a_rendered_chart(self):
-        def apply():
-            manifest = self.directory / "manifest.yaml"
-            manifest.write_text(run(self.program, "template", "cairn", CHART, "-n", self.namespace, "--no-hooks"))
-            self.kubectl("apply", "-f", manifest)
+    def test_a_growth_that_is_taken_back_lets_no_late_pod_join(self):
+        self.install("--set=replicas=1", "--wait")
+        self.runner.unschedulable = {"cairn-1", "cairn-2"}
+        self.upgrade("--set=replicas=3")
+        self.upgrade("--set=replicas=1")
+        self.runner.unschedulable = set()
+        self.upgrade("--set=replicas=3")
+        self.wait(lambda: "has just shrunk to 1" in self.logs(), "the pause")
 
-        apply()
-        self.wait_for_members(3)
-        self.assertRaisesRegex(AssertionError, "immutable", apply)
-        self.kubectl("scale", "statefulset", "cairn", "--replicas=4")
-        self.assert_waiting(3)
-        self.kubectl("scale", "statefulset", "cairn", "--replicas=1")
-        self.wait(lambda: not self.members()[0].ready, "the loss of the quorum")
-        self.kubectl("scale", "statefulset", "cairn", "--replicas=3")
-        self.wait_for_members(3)
+    def test_clients_without_certificates_use_a_password(self):
+        self.install("--set=tls.clientCertAuth=false,auth.rootPassword=secret", "--wait")
+        self.assertIn("user name is empty", self.ctl("put", "k", "v", code=1))
+        self.execute(0, "sh", "-c", "echo changed | cairnctl --user=root:secret user passwd root --interactive=false")
+        self.upgrade("--set=replicas=1,auth.rootPassword=changed")
+        self.wait_for_members(1, "--user=root:changed")
+
+    def test_a_failed_rollback_does_not_block_upgrades_after_an_expansion(self):
+        self.install("--set=replicas=1", "--wait")
+        self.kubectl("delete", "statefulset", "cairn", "--cascade=orphan")
+        self.upgrade("--set=storage.size=20Gi")
+        self.helm("rollback", "cairn", "1", error="Forbidden")
+        self.upgrade("--set=storage.size=20480Mi")
+        self.wait_for_members(1)
 
     def test_existing_secrets_of_one_ca_keep_clients_from_the_peer_port(self):
         ca, suffix = Authority(self.directory), f"{self.namespace}.svc.cluster.local"
@@ -136,12 +138,14 @@ class ClusterTest(chart_fixture.ChartTest):
             ca.request(role, "-addext", f"subjectAltName=DNS:*.cairn-peers.{suffix},DNS:cairn.{suffix}",
                        "-keyout", key, "-out", "request")
             ca.ca("-notext", "-in", "request", "-out", certificate, "-days", "100")
-            self.kubectl("create", "secret", "generic", role, f"--from-file=tls.crt={certificate},tls.key={key},ca.crt={ca.file}")
-        self.install("--set=tls.mode=secrets,tls.peerCommonName=peer", *(f"--set=tls.secrets.{role}={role}" for role in pairs))
+            self.kubectl("create", "secret", "generic", role, f"--from-file=tls.crt={certificate},tls.key={key}")
+        self.kubectl("create", "configmap", "trust", f"--from-file=bundle.pem={ca.file}")
+        self.install("--set=tls.mode=secrets,tls.peerCommonName=peer,tls.caBundle.configMap=trust,tls.caBundle.key=bundle.pem",
+                     *(f"--set=tls.secrets.{role}={role}" for role in pairs))
         self.wait_for_members(3)
-        self.assertEqual([role for role, pair in pairs.items() if self.opens_peer_port(pair)], ["peer"])
+        self.assertEqual([role for role, pair in pairs.items() if self.opens_peer_port(pair, ca.file)], ["peer"])
         self.kubectl("create", "secret", "generic", "login", f"--from-literal=password={PASSWORD}\n")
-        self.upgrade("--set=auth.existingSecret=login")
+        self.upgrade("--set=auth.existingSecret=login", "--wait")
         self.assertIn("Status: true", self.ctl("auth", "status", "--user=root", f"--password={PASSWORD}"))
 
 

@@ -1,9 +1,11 @@
 """The recovery procedures of docs/getting-started/kubernetes.md."""
 
 import json
+import time
 
 import chart_fixture
 from deploy_tools import HELMS
+from pod import now
 
 REQUEST = "/var/lib/cairn/force-new-cluster"
 ARCHIVE = "--set=archive.url=file:///archive,archive.existingClaim=archive,archive.keySecret=archive"
@@ -56,9 +58,7 @@ class RecoveryTest(chart_fixture.ChartTest):
 
     def test_the_archive_is_restored_once(self):
         self.kubectl("create", "secret", "generic", "archive", "--from-literal=key=" + "5a" * 32)
-        self.runner.api.write("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
-            "metadata": {"name": "archive"},
-            "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.make_claim("archive")
         self.install(ARCHIVE, "--wait")
         self.wait_until_archived()
         self.ctl("put", "k", "archived")
@@ -66,13 +66,15 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.ctl("put", "k", "mistake")
         self.wait_until_archived()
         self.upgrade(*restore, error="an upgrade cannot restore")
+        self.upgrade()  # It records that the cluster has run.
         self.lose_volumes(0, 1, 2)
         self.assert_waiting(0, 1, 2)
 
         self.uninstall()
         self.install(ARCHIVE, *restore, error="hold an earlier cluster")
         self.delete_claims()
-        self.install(ARCHIVE, "--set=restore.enabled=true,restore.to=$(PATH)", error="$(PATH)")
+        self.install(ARCHIVE, "--set=restore.enabled=true,restore.to=$(PATH)")
+        self.wait(lambda: "$(PATH)" in self.logs(), "the error")
         self.upgrade(*restore, "--wait")
         self.assert_value("archived")
 
@@ -81,34 +83,68 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.upgrade("--wait")
         self.helm("rollback", "cairn", "2", "--wait")
         self.assert_value("newer")
-        self.assertEqual(sum("restored revision" in pod.log.read_text() for pod in self.pods()), 1)
+        self.assertEqual(sum("restored the cluster's data" in pod.log.read_text() for pod in self.pods()), 1)
 
     def wait_until_archived(self):
         restore = ("cairnctl snapshot restore --archive=file:///archive --archive-key-file=/etc/cairn/archive/key "
                    f"--to={self.header()['revision']} --data-dir=$(mktemp -d) || sleep 1")
         self.wait(lambda: "restored revision" in self.execute(0, "sh", "-c", restore), "the archive")
 
-    def test_an_upgrade_repairs_a_failed_install(self):
-        self.runner.unschedulable = {"cairn-3", "cairn-4"}
-        self.install("--set=replicas=5,hooks.timeoutSeconds=5", error="the cluster did not start")
-        self.kubectl("delete", "statefulset", "cairn", "--cascade=foreground")
-        self.upgrade("--set=replicas=3,hooks.timeoutSeconds=140", "--wait")
-        self.wait_for_members(3)
+    def test_upgrades_correct_the_values_of_a_failed_install(self):
+        for helm in HELMS:
+            self.setUp()
+            self.program = helm
+            self.install("--set=replicas=5,storage.className=missing,image.repository=missing,extraArgs={--no-such-flag}")
+            self.wait(lambda: len(self.get("pods")["items"]) == 5, "the pods")
+            self.upgrade("--set=replicas=3,storage.className=")
+            self.wait(lambda: len(self.members()) == 3, "the volumes")
+            self.upgrade("--set=image.repository=localhost/cairn")
+            self.wait(lambda: "no-such-flag" in self.logs(), "the error")
+            self.upgrade("--set-json=extraArgs=[]", "--wait")
+            self.wait_for_members(3)
 
-    def test_an_upgrade_finishes_an_install_whose_pods_started_late(self):
-        self.runner.unschedulable = {"cairn-2"}
-        self.install("--set=auth.rootPassword=secret,hooks.timeoutSeconds=5", error="the cluster did not start")
+    def let_the_deadline_pass(self):
+        time.sleep(2)
+        self.kubectl("patch", "configmap", "cairn-members", "-p", json.dumps({"data": {"foundBefore": now()}}))
+        time.sleep(2)
+
+    def test_an_upgrade_extends_the_deadline_only_for_a_cluster_that_has_never_run(self):
+        self.program = HELMS[-1]  # Helm 4 would object to the patch.
+        self.runner.unschedulable = {"cairn-0"}
+        self.install("--set=replicas=1")
+        self.wait(lambda: self.get("pods")["items"], "the pod")
+        self.let_the_deadline_pass()
+        self.upgrade()
         self.runner.unschedulable = set()
-        self.wait_for_members(3)
-        self.upgrade("--set=hooks.timeoutSeconds=140")
-        self.assertIn("Status: true", self.ctl("auth", "status"))
-        self.assertEqual(self.get("configmap", "cairn-founded")["data"]["state"], "existing")
+        self.wait_for_members(1)
+        self.let_the_deadline_pass()
+        self.lose_volumes(0)
+        self.upgrade("--set=image.tag=next")
+        self.wait(lambda: [pod.container["image"][-4:] for pod in self.members().values()] == ["next"], "the new pod")
+        self.assert_waiting(0)
+        self.assertIn("started after --found-before", self.logs())
+
+    def test_a_volume_from_another_namespace_becomes_a_cluster(self):
+        self.install("--wait")
+        self.ctl("put", "k", "v")
+        volume = self.members()[0].claims["data"]
+        self.uninstall()
+        self.setUp()
+        volume.rename(self.make_claim("data-cairn-0"))
+        self.install()
+        self.assert_waiting(1, 2)
+        self.execute(0, "touch", REQUEST)
+        self.kubectl("delete", "pod", "cairn-0")
+        self.assert_value("v")
+        self.assertEqual(self.ctl("member", "list").count(f".{self.namespace}."), 6)
 
     def test_an_unrecorded_cluster_is_not_founded_again_beside_claims_with_data(self):
         self.install("--no-hooks", "--wait")
         self.kubectl("delete", "statefulset", "cairn", "--cascade=foreground")
         self.kubectl("delete", "pvc", "data-cairn-0")
-        self.upgrade("--set=replicas=1", "--no-hooks")
+        self.upgrade("--set=replicas=1", error="install with replicas=3")
+        self.kubectl("delete", "configmap", "cairn-members")
+        self.upgrade("--set=replicas=1")
         self.assert_waiting(0)
 
     def test_a_new_install_continues_from_the_claims_or_starts_empty_without_them(self):

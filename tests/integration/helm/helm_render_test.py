@@ -1,12 +1,15 @@
 """What the chart renders and rejects without a cluster, with each installed major version of helm."""
 
+import base64
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
 
 import suite
-from deploy_tools import CHART, HELMS, expand
+from deploy_tools import CHART, HELMS, expand, released_chart
+from gitops import annotation, parent_chart
 from manifests_test import CONTAINER, DEPLOY, yaml  # Skips this file without python3-yaml.
 from package_test import run
 
@@ -24,7 +27,15 @@ REJECTED = {
     "archive.url=file:///archive": "archive.existingClaim",
     "restore.enabled=true": "needs archive.url",
     "restore.to=1h": "need restore.enabled",
-    "restore.enabled=true,archive.url=s3://bucket": "needs `helm install`",
+    "restore.enabled=true,archive.url=s3://bucket": "set foundBefore",
+    "restore.existingClaim=mine,restore.from=/x,founded=true": "is mounted at /restore",
+    "restore.from=/x,restore.to=1h,founded=true": "need an archive's URL",
+    "foundBefore=tomorrow": "foundBefore",
+    "tls.caBundle.configMap=mine": "needs tls.mode=secrets or cert-manager",
+    "extraClientUrls={http://a:1}": "must begin with https://",
+    "readinessProbe.enabled=false": "cannot be turned off",
+    "persistence.enabled=false,replicas=2": "choose 1 or 3",
+    "fullnameOverride=a.b": "have no dot",
     "extraArgs={--force-new-cluster}": "#lost-quorum",
     "extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER": "#lost-quorum",
     "extraArgs={--initial-cluster-state=new}": "must not set --initial-cluster-state",
@@ -40,11 +51,83 @@ def pod_of(objects, name="StatefulSet/cairn"):
 class RenderTest(unittest.TestCase):
     def render(self, *flags, chart=CHART):
         """The objects by kind and name. All versions of helm must agree, apart from the random Secrets."""
-        results = [{f"{each['kind']}/{each['metadata']['name']}": each["kind"] == "Secret" or each
+        results = [{f"{each['kind']}/{each['metadata']['name']}".partition("-resize-")[0]: each["kind"] == "Secret" or each
                     for each in yaml.safe_load_all(run(helm, "template", "cairn", chart, "-n", "store", *flags)) if each}
                    for helm in HELMS]
         self.assertEqual(results[0], results[-1])
         return results[0]
+
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_an_install_has_no_hook(self):
+        for text in (run(helm, "template", CHART, "--set=auth.rootPassword=p4ss") for helm in HELMS):
+            self.assertEqual({annotation(each, "hook") for each in yaml.safe_load_all(text) if each},
+                             {"", "pre-upgrade,pre-rollback"})
+
+    def test_the_defaults_of_the_last_release_give_the_same_objects(self):
+        if subprocess.run(["git", "-C", CHART, "cat-file", "-e", "32dd3e6"], capture_output=True).returncode != 0:
+            self.skipTest("needs the repository's history")
+        released, chart = released_chart(self.directory), shutil.copytree(CHART, self.directory / "chart")
+        shutil.copy(released / "values.yaml", chart)
+        values = "--set=auth.existingSecret=mine,networkPolicy.enabled=true,monitoring.enabled=true"
+        objects = self.render(values)
+        self.assertEqual(self.render(values, chart=chart), objects)
+        self.assertLessEqual({name for name in self.render(chart=released) if name.startswith("Secret/")}, objects.keys())
+
+    def test_a_parents_global_values_apply_and_two_clusters_stay_apart(self):
+        chart = parent_chart(self.directory, {
+            "global": {"imageRegistry": "mirror.example", "imagePullSecrets": ["pull"], "defaultStorageClass": "fast"},
+            "a": {"nameOverride": "etcd", "commonLabels": {"team": "a"}, "podSecurityContext": {"runAsUser": None}},
+            "b": {"fullnameOverride": "events", "image": {"repository": "own.example/cairn", "tag": "1"}}})
+        objects = self.render("--api-versions=security.openshift.io/v1", chart=chart)
+        first, second = pod_of(objects, "StatefulSet/cairn-etcd"), pod_of(objects, "StatefulSet/events")
+        self.assertRegex(first["spec"]["containers"][0]["image"], "^mirror.example/cairn:")
+        self.assertEqual(second["spec"]["containers"][0]["image"], "own.example/cairn:1")
+        self.assertEqual(first["spec"]["imagePullSecrets"], [{"name": "pull"}])
+        self.assertEqual(objects["StatefulSet/events"]["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"], "fast")
+        self.assertNotRegex(str(objects), "'(runAsUser|runAsGroup|fsGroup)'")
+        self.assertFalse(objects["Service/events"]["spec"]["selector"].items() <= first["metadata"]["labels"].items())
+        self.assertEqual({each["metadata"]["labels"].get("team") for name, each in objects.items()
+                          if "-etcd" in name and not name.startswith("Secret/")}, {"a"})
+
+    def test_outside_addresses_are_advertised_and_certified(self):
+        values = ("--set=service.type=NodePort,service.ports.client=443,service.nodePorts.client=32379,"
+                  "tls.extraNames={192.0.2.7,2001:db8::7},extraClientUrls={https://$(POD).store.example:443}")
+        objects = self.render(values)
+        self.assertEqual(objects["Service/cairn"]["spec"]["ports"],
+                         [{"name": "client", "port": 443, "targetPort": 2379, "nodePort": 32379}])
+        self.assertIn({"name": "client", "port": 2379}, objects["Service/cairn-peers"]["spec"]["ports"])
+        self.assertIn(":2379,https://$(POD).store.example:443", str(pod_of(objects)))
+        (secret,) = (each for each in yaml.safe_load_all(run(HELMS[0], "template", CHART, values))
+                     if each and "-server-" in each["metadata"]["name"])
+        (self.directory / "server.crt").write_bytes(base64.b64decode(secret["data"]["tls.crt"]))
+        for check in (["-checkip", "192.0.2.7"], ["-checkip", "2001:db8::7"], ["-checkhost", "cairn-1.store.example"]):
+            self.assertIn("does match", run("openssl", "x509", "-noout", "-in", self.directory / "server.crt", *check))
+
+    def test_probes_the_budget_and_the_container_can_be_tuned(self):
+        objects = self.render("--set=livenessProbe.enabled=false,readinessProbe.periodSeconds=7,pdb.minAvailable=51%,"
+                              "containerSecurityContext.readOnlyRootFilesystem=false,hooks.enabled=false,sidecars[0].name=proxy")
+        container, sidecar = pod_of(objects)["spec"]["containers"]
+        self.assertEqual(sidecar, {"name": "proxy"})
+        self.assertNotIn("livenessProbe", container)
+        self.assertEqual(container["readinessProbe"], CONTAINER["readinessProbe"] | {"periodSeconds": 7})
+        self.assertEqual(container["securityContext"], CONTAINER["securityContext"] | {"readOnlyRootFilesystem": False})
+        self.assertEqual(objects["PodDisruptionBudget/cairn"]["spec"].keys(), {"minAvailable", "selector"})
+        self.assertNotIn("Job/cairn", objects)
+
+    def test_the_network_policy_admits_each_pod_to_its_ports(self):
+        objects = self.render("--set=networkPolicy.enabled=true,networkPolicy.allowExternal=false")
+
+        def ports(labels):
+            return {port["port"] for rule in objects["NetworkPolicy/cairn"]["spec"]["ingress"] for port in rule["ports"]
+                    if "from" not in rule or any(each["podSelector"]["matchLabels"].items() <= labels.items()
+                                                 for each in rule["from"])}
+
+        self.assertEqual(ports(pod_of(objects)["metadata"]["labels"]), {2379, 2380, 2381})
+        self.assertEqual(ports(pod_of(objects, "Job/cairn")["metadata"]["labels"]), {2379, 2381})
+        self.assertEqual(ports({"cairn-client": "true"}), {2379, 2381})
+        self.assertEqual(ports({}), {2381})
 
     def test_lint(self):
         for helm in HELMS:
@@ -62,7 +145,7 @@ class RenderTest(unittest.TestCase):
 
     def test_size_state_and_password_are_not_in_the_pod_template(self):
         changed = self.render("--set=replicas=15,founded=true,auth.rootPassword=p4ss")
-        self.assertEqual(pod_of(changed), pod_of(self.render()))
+        self.assertEqual(pod_of(changed), pod_of(self.render("--set=auth.rootPassword=other")))
         self.assertEqual(changed["ConfigMap/cairn-members"]["data"]["state"], "existing")
         self.assertNotIn("p4ss", str(changed))
 
@@ -75,7 +158,7 @@ class RenderTest(unittest.TestCase):
         objects = self.render("--set=podLabels.team=a")
         for selector in (objects["Service/cairn"]["spec"]["selector"], objects["Service/cairn-peers"]["spec"]["selector"],
                          objects["PodDisruptionBudget/cairn"]["spec"]["selector"]["matchLabels"]):
-            self.assertEqual([name for name in ("StatefulSet/cairn", "Job/cairn-resize", "Job/cairn-setup")
+            self.assertEqual([name for name in ("StatefulSet/cairn", "Job/cairn")
                               if selector.items() <= pod_of(objects, name)["metadata"]["labels"].items()], ["StatefulSet/cairn"])
 
     def test_values_stay_text(self):
@@ -97,9 +180,8 @@ class RenderTest(unittest.TestCase):
         self.assertEqual([name for name in objects if name.startswith("Secret/")], [])
 
     def test_the_packaged_chart_has_the_alert_rules_for_its_own_job(self):
-        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        run(HELMS[0], "package", CHART, "-d", directory)
-        objects = self.render("--set=monitoring.enabled=true,monitoring.labels.release=a", chart=next(directory.iterdir()))
+        run(HELMS[0], "package", CHART, "-d", self.directory)
+        objects = self.render("--set=monitoring.enabled=true,monitoring.labels.release=a", chart=next(self.directory.iterdir()))
         job = objects["ServiceMonitor/cairn"]["spec"]["endpoints"][0]["relabelings"][0]["replacement"]
         rules = (DEPLOY / "prometheus-alerts.yml").read_text().replace('job=~"cairn.*"', f'job="{job}"')
         self.assertNotIn("job=~", rules)

@@ -12,6 +12,9 @@ import time
 from cluster import http_get
 from deploy_tools import expand
 
+# For a pod that names none, as on OpenShift.
+ASSIGNED_IDS = {"runAsUser": 1000650000, "runAsGroup": 0, "fsGroup": 1000650000}
+
 
 class Missing(Exception):
     """The container cannot start yet."""
@@ -45,7 +48,7 @@ class Pod:
     def __init__(self, runner, pod, claims):
         self.runner, self.metadata, self.spec, self.claims = runner, pod["metadata"], pod["spec"], claims
         self.name, self.namespace = self.metadata["name"], self.metadata["namespace"]
-        assert "initContainers" not in self.spec, "init containers are not supported"
+        self.user = ASSIGNED_IDS | self.spec["securityContext"]
         (self.container,) = self.spec["containers"]
         self.directory = runner.directory / self.metadata["uid"]
         self.directory.mkdir()
@@ -64,6 +67,12 @@ class Pod:
         return {key: base64.b64decode(value).decode() if resource == "secrets" else value
                 for key, value in (found or {}).get("data", {}).items()}
 
+    def field(self, path):
+        if path.startswith("metadata.labels['"):
+            return self.metadata["labels"].get(path.split("'")[1], "")
+        part, name = path.split(".")
+        return {"metadata": self.metadata, "spec": self.spec}[part][name]
+
     def read_variables(self):
         variables = {"PATH": "/image:/usr/sbin:/usr/bin", "KUBERNETES_SERVICE_HOST": "127.0.0.1"}
         for each in self.container.get("envFrom", []):
@@ -72,7 +81,7 @@ class Pod:
             if "valueFrom" not in each:
                 variables[each["name"]] = expand(each.get("value", ""), variables)
             elif field := each["valueFrom"].get("fieldRef"):
-                variables[each["name"]] = self.metadata[field["fieldPath"].removeprefix("metadata.")]
+                variables[each["name"]] = self.field(field["fieldPath"])
             else:
                 source = each["valueFrom"]["configMapKeyRef"]
                 data = self.data("configmaps", source["name"], source.get("optional"))
@@ -84,11 +93,16 @@ class Pod:
         (volume,) = (each for each in self.spec["volumes"] if each["name"] == name)
         directory = self.claims.get(name, self.directory / f"volume-{name}")
         directory.mkdir(exist_ok=True)
-        os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
+        os.chown(directory, 0, self.user["fsGroup"])
         directory.chmod(0o2775)
-        if secret := volume.get("secret"):
-            for key, text in self.data("secrets", secret["secretName"], secret.get("optional")).items():
-                (directory / key).write_text(text)
+        for kind, name in (("secret", "secretName"), ("configMap", "name")):
+            if source := volume.get(kind):
+                data = self.data(f"{kind.lower()}s", source[name], source.get("optional"))
+                for item in source.get("items") or [{"key": key, "path": key} for key in data]:
+                    if item["key"] in data:
+                        (directory / item["path"]).write_text(data[item["key"]])
+                    elif not source.get("optional"):
+                        raise Missing(item["key"])
         return directory
 
     def prepare(self):
@@ -97,12 +111,13 @@ class Pod:
         self.variables = self.read_variables()
         self.mounts = [(path, path, "ro") for path in ("/usr", "/bin", "/lib", "/lib64", "/dev", "/etc/alternatives")
                        if os.path.exists(path)]
-        self.mounts += [(self.runner.image, "/image", "ro"), ("/proc", "/proc", "rw")]
+        image = self.runner.images.get(self.container["image"], self.runner.image)
+        self.mounts += [(image, "/image", "ro"), ("/proc", "/proc", "rw")]
         self.mounts += [(self.make_volume(each["name"]), each["mountPath"], "ro" if each.get("readOnly") else "rw")
-                        for each in self.container["volumeMounts"]]
+                        for each in self.container.get("volumeMounts", [])]
 
     def spawn(self, command, **streams):
-        root, user = self.directory / "root", self.spec["securityContext"]
+        root, user = self.directory / "root", self.user
         steps = [["mkdir", "-p", *(f"{root}{target}" for _, target, _ in self.mounts)], ["cp", "/etc/resolv.conf", root / "etc"],
                  ["mount", "-o", "bind,ro", root, root],
                  *(["mount", "-o", f"rbind,{mode}", source, f"{root}{target}"] for source, target, mode in self.mounts),
@@ -121,7 +136,7 @@ class Pod:
                             {"metadata": {"uid": self.metadata["uid"]}, "status": status})
 
     def run_container(self):
-        command = [expand(word, self.variables) for word in self.container["command"] + self.container["args"]]
+        command = [expand(word, self.variables) for word in self.container["command"] + self.container.get("args", [])]
         with open(self.log, "a") as log:
             process = self.spawn(command, stdout=log, stderr=log)
         self.report("Running")
@@ -130,7 +145,7 @@ class Pod:
         while process.poll() is None and not (self.deleted.wait(0.2) or startup.failed or liveness.failed):
             for probe in (liveness, readiness) if startup.passing else (startup,):
                 probe.poll()
-            if readiness.passing != self.ready:
+            if readiness.passing != self.ready and self.container in self.spec["containers"]:
                 self.report("Running", readiness.passing)
         self.report("Running")
         if process.poll() is None:
@@ -142,17 +157,20 @@ class Pod:
         return process.wait()
 
     def run(self):
-        code = None
+        code, initial = None, list(self.spec.get("initContainers", []))
         with self.runner.network.attach() as self.address:
             while not self.deleted.is_set():
                 with contextlib.suppress(Missing):
+                    self.container = (initial or self.spec["containers"])[0]
                     self.prepare()
                     code = self.run_container()
+                    if initial and code == 0:
+                        del initial[0]
+                        continue
                     if self.spec["restartPolicy"] == "Never" or self.deleted.is_set():
                         break
                     self.restarts += 1
                 self.deleted.wait(1)
         self.report("Succeeded" if code == 0 else "Failed")
         self.deleted.wait()
-        self.runner.request("DELETE", self.path("pods", self.name),
-                            {"gracePeriodSeconds": 0, "preconditions": {"uid": self.metadata["uid"]}})
+        self.runner.release(self.metadata)

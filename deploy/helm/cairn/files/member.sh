@@ -1,6 +1,20 @@
 #!/bin/sh
 # Starts cairnd. A request for --force-new-cluster is deleted first, so that it takes effect at most once.
 set -eu
+fail() {
+  echo "Error: $*" >&2
+  exit 1
+}
+# The record overrides the revision's state, which a rollback can take back to "new".
+state=${RECORDED_STATE:-${STATE:?}}
+if [ "${TLS_MODE-}" = generated ] && ! cmp -s /etc/cairn/server/ca.crt /etc/cairn/root/ca.crt; then
+  fail "the server certificate has another CA than the clients trust, as after a second 'helm template'. Apply the previous manifest."
+fi
+# Under release 0.4.0 a hook enabled authentication, and recorded that.
+if ! cairnd --help | grep -q -e --root-password-file; then
+  [ -z "${ETCD_ROOT_PASSWORD_FILE-}" ] || [ "${RECORDED_AUTH-}" = true ] || fail "root's password needs an image of 0.5.0 or later."
+  [ -z "${ETCD_RESTORE_FROM-}" ] || [ "$state" = existing ] || fail "a restore needs an image of 0.5.0 or later."
+fi
 request=/var/lib/cairn/force-new-cluster
 if [ -e "$request" ]; then
   # The quorum may have returned since a forgotten request.
@@ -16,5 +30,4 @@ if [ -e "$request" ]; then
   rm "$request"
   sync /var/lib/cairn
 fi
-# The hooks' record overrides the revision's state, which a rollback can take back to "new".
-exec cairnd "$@" --initial-cluster-state="${RECORDED_STATE:-${STATE:?}}"
+exec cairnd "$@" --initial-cluster-state="$state"

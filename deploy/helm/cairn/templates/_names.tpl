@@ -1,5 +1,12 @@
+{{/*
+`helm upgrade --reuse-values` takes the defaults from the previous chart, so each value that 0.4.0 lacks may be missing.
+This is for a switch that is on by default.
+*/}}
+{{- define "cairn.unlessFalse" }}{{ if ne (toString .) "false" }}true{{ end }}{{ end }}
+
 {{- define "cairn.name" -}}
-{{ .Release.Name }}{{ if not (contains "cairn" .Release.Name) }}-cairn{{ end }}
+{{- $base := .Values.nameOverride | default "cairn" }}
+{{- .Values.fullnameOverride | default (contains $base .Release.Name | ternary .Release.Name (print .Release.Name "-" $base)) }}
 {{- end }}
 
 {{- define "cairn.domain" -}}
@@ -14,14 +21,21 @@
 {{ eq .Values.tls.mode "none" | ternary "http" "https" }}
 {{- end }}
 
+{{- define "cairn.servicePort" }}{{ ((.Values.service).ports).client | default 2379 }}{{ end }}
+
+{{- define "cairn.endpoint" -}}
+{{ include "cairn.scheme" . }}://{{ include "cairn.service" . }}:{{ include "cairn.servicePort" . }}
+{{- end }}
+
 {{/* Arguments: the root context, an ordinal and a port. */}}
 {{- define "cairn.url" -}}
 {{- $ := first . -}}
 {{ include "cairn.scheme" $ }}://{{ include "cairn.name" $ }}-{{ index . 1 }}.{{ include "cairn.domain" $ }}:{{ last . }}
 {{- end }}
 
+{{/* Either override changes them, so that two clusters in one release do not select each other's pods. */}}
 {{- define "cairn.labels" -}}
-app.kubernetes.io/name: cairn
+app.kubernetes.io/name: {{ .Values.nameOverride | default .Values.fullnameOverride | default "cairn" | quote }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
@@ -30,35 +44,22 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 app.kubernetes.io/component: member
 {{- end }}
 
-{{/* Arguments: the root context and the name's suffix. It ends with the labels, so that more can follow. */}}
-{{- define "cairn.metadata" -}}
-{{- $ := first . -}}
-metadata:
-  name: {{ include "cairn.name" $ }}{{ last . }}
-  namespace: {{ quote $.Release.Namespace }}
-  labels:
-    {{- include "cairn.labels" $ | nindent 4 }}
+{{/* An anti-affinity among the members must not select the Job's pod. */}}
+{{- define "cairn.jobLabels" -}}
+app.kubernetes.io/name: {{ include "cairn.name" . }}-resize
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+app.kubernetes.io/component: resize
 {{- end }}
 
-{{/* The three certificates, as YAML. The wildcard covers every ordinal. */}}
-{{- define "cairn.certificates" -}}
-{{- $name := include "cairn.name" . }}
-{{- $pods := print "*." (include "cairn.domain" .) }}
-{{- $short := print $name "." .Release.Namespace }}
-{{- $hosts := concat (list $pods $name $short (print $short ".svc") (include "cairn.service" .) "localhost") .Values.tls.extraNames }}
-{{- $all := dict
-  "server" (dict "ca" "client" "cn" (print $name "-server") "hosts" $hosts)
-  "peer" (dict "ca" "peer" "cn" (.Values.tls.peerCommonName | default (print $name "-peer." .Release.Namespace | trunc 64)) "hosts" (list $pods))
-  "root" (dict "ca" "client" "cn" "root" "hosts" list) }}
-{{- range $role, $each := $all }}
-  {{- $secret := print $name "-" $role "-tls" }}
-  {{- if eq $.Values.tls.mode "secrets" }}
-    {{- $secret = get $.Values.tls.secrets $role | required (print "tls.mode=secrets needs tls.secrets." $role) }}
-  {{- else if and (eq $.Values.tls.mode "generated") (ne $role "root") }}
-    {{- /* Generated Secrets are immutable, so other names need another Secret. */}}
-    {{- $secret = print $secret "-" (toJson $each | sha256sum | trunc 8) }}
+{{/* Arguments: the root context and the name's suffix; optionally annotations, and then labels. */}}
+{{- define "cairn.metadata" -}}
+{{- $ := first . }}
+{{- $more := concat (slice . 2) (list dict dict) -}}
+metadata:
+  name: {{ include "cairn.name" $ }}{{ index . 1 }}
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{ merge (include "cairn.labels" $ | fromYaml) (index $more 1 | default dict) ($.Values.commonLabels | default dict) | toJson }}
+  {{- with merge dict (first $more | default dict) ($.Values.commonAnnotations | default dict) }}
+  annotations: {{ toJson . }}
   {{- end }}
-  {{- $_ := set $each "secret" $secret }}
-{{- end }}
-{{- toYaml $all }}
 {{- end }}

@@ -1,125 +1,67 @@
-{{/* A string for a container's command, in which the kubelet expands no $(VARIABLE). */}}
+{{/* What the members and the Job share. */}}
+
+{{/* A string for a container's command or variables, in which the kubelet expands no $(VARIABLE). */}}
 {{- define "cairn.literal" -}}
 {{ replace "$" "$$" . | quote }}
 {{- end }}
 
+{{/* Arguments: a shell and its script. */}}
 {{- define "cairn.script" -}}
 command:
-  - sh
+  - {{ first . }}
   - -c
   - |
-    {{- replace "$" "$$" . | trim | nindent 4 }}
-  - sh
+    {{- last . | replace "$" "$$" | trim | nindent 4 }}
+  - {{ first . }}
 {{- end }}
+
+{{/* OpenShift assigns the IDs. Members that have run with fixed ones keep them, since those own the files. */}}
+{{- define "cairn.podSecurityContext" -}}
+{{- $state := include "cairn.state" . | fromYaml }}
+{{- $mode := (((.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" }}
+{{- $hasRun := and $state.founded (dig "template" "spec" "securityContext" "runAsUser" "" $state.set) }}
+{{- $adapts := and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not $hasRun) }}
+{{- $context := dict }}
+{{- range $key, $value := .Values.podSecurityContext }}
+  {{- $assigned := and (has $key (list "runAsUser" "runAsGroup" "fsGroup")) (or (eq $mode "force") (and $adapts (eq (toString $value) "10001"))) }}
+  {{- if not (or $assigned (kindIs "invalid" $value)) }}{{ $_ := set $context $key $value }}{{ end }}
+{{- end }}
+{{- include "cairn.ifEnabled" $context | default "{}" }}
+{{- end }}
+
+{{/* A map as JSON without its key "enabled", or nothing if that is false. */}}
+{{- define "cairn.ifEnabled" }}{{ if include "cairn.unlessFalse" .enabled }}{{ omit . "enabled" | toJson }}{{ end }}{{ end }}
 
 {{- define "cairn.pod" -}}
 automountServiceAccountToken: false
 # A Service named etcd would add ETCD_* variables, which cairnd reads.
 enableServiceLinks: false
-securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $key, $value := pick .Values "imagePullSecrets" "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
+securityContext: {{ include "cairn.podSecurityContext" . }}
+{{- $secrets := list }}
+{{- range concat ((.Values.global).imagePullSecrets | default list) (.Values.imagePullSecrets | default list) }}
+  {{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) | uniq }}
+{{- end }}
+{{- range $key, $value := set (pick .Values "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations") "imagePullSecrets" $secrets }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
 {{- end }}
 
+{{/* A repository that names its registry keeps it, unless that is the default. */}}
+{{- define "cairn.image" -}}
+{{- $path := .Values.image.repository }}
+{{- $registry := (.Values.global).imageRegistry | default .Values.image.registry }}
+{{- if and $registry (not (regexMatch "^[^/]*[.:][^/]*/" $path)) }}
+  {{- $path = print (trimSuffix "/" $registry) "/" (trimPrefix "localhost/" $path) }}
+{{- end }}
+{{- $path }}{{ with .Values.image.digest }}@{{ . }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
+{{- end }}
+
 {{- define "cairn.container" -}}
-image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- $restricted := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+image: {{ include "cairn.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
-{{- end }}
-
-{{- define "cairn.rootCertificateEnv" -}}
-- {name: CAIRNCTL_CACERT, value: /etc/cairn/root/ca.crt}
-- {name: CAIRNCTL_CERT, value: /etc/cairn/root/tls.crt}
-- {name: CAIRNCTL_KEY, value: /etc/cairn/root/tls.key}
-{{- end }}
-
-{{/* A hook Job up to its pod's spec. Arguments: the root context, the Job's name and the events. */}}
-{{- define "cairn.job" -}}
-{{- $ := first . -}}
-apiVersion: batch/v1
-kind: Job
-{{ include "cairn.metadata" (list $ (print "-" (index . 1))) }}
-  annotations:
-    helm.sh/hook: {{ last . }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 0
-  {{- if eq (index . 1) "resize" }}
-  # A pod that was pending must not resize the cluster long after helm gave up.
-  activeDeadlineSeconds: {{ add $.Values.hooks.timeoutSeconds 50 }}
-  {{- end }}
-  template:
-    metadata:
-      labels: {{ merge (dict "app.kubernetes.io/component" (index . 1)) (include "cairn.labels" $ | fromYaml) $.Values.podLabels | toJson }}
-      annotations: {{ toJson $.Values.hooks.podAnnotations }}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 1
-      {{- include "cairn.pod" $ | nindent 6 }}
-{{- end }}
-
-{{/* The rest is shared by the members and the restore. */}}
-{{- define "cairn.claimSpec" -}}
-accessModes: [ReadWriteOnce]
-{{- with .Values.storage.className }}
-storageClassName: {{ quote . }}
-{{- end }}
-resources:
-  requests: {storage: {{ .Values.storage.size }}}
-{{- end }}
-
-{{- define "cairn.dataArgs" -}}
-- --data-dir=/var/lib/cairn/data
-- --initial-cluster-token={{ include "cairn.domain" . }}
-{{- if .Values.archive.url }}
-- {{ include "cairn.literal" (print "--archive=" .Values.archive.url) }}
-{{- if .Values.archive.keySecret }}
-- --archive-key-file=/etc/cairn/archive/key
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{/* It ends with the mounts, so that more can follow. */}}
-{{- define "cairn.dataContainer" -}}
-{{ include "cairn.container" . }}
-resources: {{ toJson .Values.resources }}
-{{- with .Values.archive.envSecret }}
-envFrom:
-  - secretRef: {name: {{ quote . }}}
-{{- end }}
-volumeMounts:
-  - {name: data, mountPath: /var/lib/cairn}
-  - {name: tmp, mountPath: /tmp}
-  {{- if .Values.archive.keySecret }}
-  - {name: archive-key, mountPath: /etc/cairn/archive, readOnly: true}
-  {{- end }}
-  {{- if .Values.archive.existingClaim }}
-  - {name: archive, mountPath: {{ trimPrefix "file://" .Values.archive.url | quote }}}
-  {{- end }}
-  {{- range .Values.extraVolumeMounts }}
-  - {{ toJson . }}
-  {{- end }}
-{{- end }}
-
-{{- define "cairn.dataVolumes" -}}
-- {name: tmp, emptyDir: {}}
-{{- with .Values.archive.keySecret }}
-- name: archive-key
-  secret: {secretName: {{ quote . }}}
-{{- end }}
-{{- with .Values.archive.existingClaim }}
-- name: archive
-  persistentVolumeClaim: {claimName: {{ quote . }}}
-{{- end }}
-{{- range .Values.extraVolumes }}
-- {{ toJson . }}
-{{- end }}
+securityContext: {{ include "cairn.ifEnabled" (mergeOverwrite $restricted (.Values.containerSecurityContext | default dict)) | default "{}" }}
 {{- end }}

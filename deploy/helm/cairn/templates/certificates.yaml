@@ -10,6 +10,9 @@ spec:
   {{- with .hosts }}
   dnsNames: {{ toJson . }}
   {{- end }}
+  {{- with .addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
   privateKey: {algorithm: ECDSA, size: 256}
   usages:
     - digital signature

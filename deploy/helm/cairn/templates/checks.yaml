@@ -1,6 +1,5 @@
-{{- /* What the schema cannot say clearly. These fail before any hook has changed the cluster. */}}
+{{- /* What the schema cannot say clearly. */}}
 {{- $name := include "cairn.name" . }}
-{{- $state := include "cairn.state" . | fromYaml }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" $name) }}
   {{- fail (printf "the name %s must start with a letter, have no dot, and have at most 52 characters" $name) }}
 {{- end }}
@@ -27,8 +26,8 @@
   {{- fail "archive.url=file:///PATH and archive.existingClaim need each other" }}
 {{- end }}
 {{- range $label, $_ := include "cairn.memberLabels" . | fromYaml }}
-  {{- if hasKey $.Values.podLabels $label }}
-    {{- fail (print "podLabels must not set " $label) }}
+  {{- range $value, $labels := dict "podLabels" $.Values.podLabels "commonLabels" $.Values.commonLabels "hooks.podLabels" $.Values.hooks.podLabels }}
+    {{- if hasKey (default dict $labels) $label }}{{ fail (print $value " must not set " $label) }}{{ end }}
   {{- end }}
 {{- end }}
 
@@ -40,35 +39,32 @@
   {{- $flag := splitList "=" . | first }}
   {{- if eq $flag "--force-new-cluster" }}
     {{- fail "--force-new-cluster on every member would split the cluster: see docs/getting-started/kubernetes.md#lost-quorum" }}
-  {{- else if regexMatch "^--(name|data-dir|wal-dir|config-file|self-managed|initial-(cluster|advertise).*|listen-(client|peer|metrics)-urls)$" $flag }}
+  {{- else if regexMatch "^--(name|data-dir|wal-dir|config-file|self-managed|grow-to|found-before|restore-from|initial-(cluster|advertise).*|listen-(client|peer|metrics)-urls)$" $flag }}
     {{- fail (print "extraArgs and extraEnv must not set " $flag) }}
   {{- end }}
 {{- end }}
 
-{{- if .Values.restore.enabled }}
-  {{- if not .Values.archive.url }}
-    {{- fail "restore.enabled needs archive.url" }}
-  {{- else if not $state.online }}
-    {{- fail "restore.enabled needs `helm install`: without access to Kubernetes, the chart cannot restore only once" }}
-  {{- else if and $state.fresh (or $state.founded (gt (int $state.claims) 1)) }}
-    {{- fail (printf "the claims data-%s-* hold an earlier cluster: delete them, or restore under another release name" $name) }}
-  {{- else if and (not $state.fresh) (ne (get $state.members "restored") (toJson .Values.restore)) }}
-    {{- fail "an upgrade cannot restore: install a new release, or set restore.enabled=false" }}
-  {{- end }}
-{{- else if and $state.fresh (or .Values.restore.to .Values.restore.history) }}
-  {{- fail "restore.to and restore.history need restore.enabled" }}
-{{- end }}
-
-{{- if $state.founded }}
-  {{- $recorded := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-size")).data | default dict }}
-  {{- $url := $state.members.firstPeer | default $recorded.firstPeer }}
-  {{- if and $url (ne (toString $url) (include "cairn.url" (list . 0 2380))) }}
-    {{- fail (printf "the members have URLs such as %s: TLS cannot be turned on or off, and clusterDomain cannot change" $url) }}
-  {{- end }}
-  {{- if and .Release.IsInstall $recorded.size .Values.replicas (ne (int $recorded.size) (int .Values.replicas)) }}
-    {{- fail (printf "the claims data-%s-* hold a cluster: install with replicas=%s, and resize afterwards" $name $recorded.size) }}
+{{- with .Values.restore }}
+  {{- if and .enabled (not (or .from $.Values.archive.url)) }}
+    {{- fail "restore.enabled needs archive.url or restore.from" }}
+  {{- else if and .existingClaim (not (regexMatch "^(file://)?/restore(/|$)" (toString .from))) }}
+    {{- fail "restore.existingClaim is mounted at /restore, so restore.from must begin with /restore or file:///restore" }}
+  {{- else if and (hasPrefix "/" (toString .from)) (or .to .history .keySecret) }}
+    {{- fail "restore.to, restore.history and restore.keySecret need an archive's URL in restore.from" }}
   {{- end }}
 {{- end }}
-{{- if and $state.hasStatefulSet $state.members (ne (get $state.members "storage") (toJson .Values.storage)) }}
-  {{- fail (printf "a StatefulSet's storage cannot change: run `kubectl delete statefulset %s --cascade=orphan` first; existing claims stay as they are" $name) }}
+{{- $bundles := list (.Values.tls.caBundle).configMap (.Values.tls.caBundle).secret | compact }}
+{{- if or (gt (len $bundles) 1) (and $bundles (has .Values.tls.mode (list "generated" "none"))) }}
+  {{- fail "tls.caBundle takes one ConfigMap or one Secret, and needs tls.mode=secrets or cert-manager" }}
+{{- end }}
+{{- range .Values.extraClientUrls }}
+  {{- if not (hasPrefix (print (include "cairn.scheme" $) ":") .) }}
+    {{- fail (printf "extraClientUrls must begin with %s://" (include "cairn.scheme" $)) }}
+  {{- end }}
+{{- end }}
+{{- if not (include "cairn.unlessFalse" (.Values.readinessProbe).enabled) }}
+  {{- fail "readinessProbe cannot be turned off: a rolling upgrade would not wait for each member" }}
+{{- end }}
+{{- if and (eq (int .Values.replicas) 2) (not (include "cairn.persistent" .)) }}
+  {{- fail "without persistence, two members lose their quorum for good at a restart: choose 1 or 3 replicas" }}
 {{- end }}

@@ -1,19 +1,22 @@
 {{- $state := include "cairn.state" . | fromYaml }}
-{{- $restored := .Values.restore.enabled | default false | ternary (toJson .Values.restore) (get $state.members "restored") }}
 {{- /* A founding needs every listed member to be empty, so the list covers every claim that may hold data. */}}
 {{- $members := list }}
 {{- range max 1 .Values.replicas $state.claims | min 15 | int | until }}
   {{- $members = append $members (printf "%s-%d=%s" (include "cairn.name" $) . (include "cairn.url" (list $ . 2380))) }}
 {{- end }}
-# Apart from the pod template, so that a resize restarts no pod.
+# Apart from the pod template, so that a resize restarts no pod. Like the claims, it outlives an uninstall.
 apiVersion: v1
 kind: ConfigMap
-{{ include "cairn.metadata" (list . "-members") }}
+{{ include "cairn.metadata" (list . "-members" (and $state.online (dict "helm.sh/resource-policy" "keep"))) }}
 data:
   members: {{ join "," $members | quote }}
-  state: {{ if or .Values.founded $state.founded $restored (not .Values.replicas) }}existing{{ else }}new{{ end }}
+  state: {{ if or .Values.founded (and $state.founded (include "cairn.foundsOnce" .)) (not .Values.replicas) }}existing{{ else }}new{{ end }}
+  size: {{ .Values.replicas | default $state.size | quote }}
+  foundBefore: {{ quote $state.foundBefore }}
   # For the next upgrade's checks.
   founded: {{ quote $state.founded }}
-  restored: {{ quote $restored }}
+  stopped: {{ empty .Values.replicas | quote }}
+  restored: {{ include "cairn.restored" . | default (get $state.members "restored") | quote }}
   firstPeer: {{ include "cairn.url" (list . 0 2380) }}
-  storage: {{ toJson .Values.storage | quote }}
+  template: {{ include "cairn.templateChecksum" . | quote }}
+  persistent: {{ include "cairn.persistent" . | default "false" | quote }}

@@ -1,11 +1,10 @@
 {{- if .Values.monitoring.enabled }}
 {{- /* Each release has its own job and rules, so that two releases do not raise each other's alerts. */}}
-{{- $job := printf "cairn/%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := printf "cairn/%s/%s" .Release.Namespace (or .Values.nameOverride .Values.fullnameOverride | empty | ternary .Release.Name (include "cairn.name" .)) }}
 {{- $rules := .Files.Get "files/prometheus-alerts.yml" | replace `job=~"cairn.*"` (printf "job=%q" $job) | fromYaml }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-{{ include "cairn.metadata" (list . "") }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "cairn.metadata" (list . "" dict .Values.monitoring.labels) }}
 spec:
   selector:
     matchLabels:
@@ -18,9 +17,8 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "cairn.metadata" (list . "") }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "cairn.metadata" (list . "" dict .Values.monitoring.labels) }}
 spec:
   groups:
-    {{- required "files/prometheus-alerts.yml must be a link to the alert rules" $rules.groups | toYaml | nindent 4 }}
+    {{- toYaml $rules.groups | nindent 4 }}
 {{- end }}

@@ -14,9 +14,7 @@
 ---
 apiVersion: v1
 kind: Secret
-{{ include "cairn.metadata" (list $ (trimPrefix $name $secret)) }}
-  annotations:
-    helm.sh/resource-policy: keep
+{{ include "cairn.metadata" (list $ (trimPrefix $name $secret) (dict "helm.sh/resource-policy" "keep")) }}
 type: kubernetes.io/tls
 immutable: true
 data:
@@ -27,7 +25,7 @@ data:
   {{- $ca := get $authorities .ca }}
   {{- $data := (lookup "v1" "Secret" $.Release.Namespace .secret).data }}
   {{- if not $data }}
-    {{- $pair := genSignedCert .cn (has "localhost" .hosts | ternary (list "127.0.0.1") list) .hosts 3650 $ca }}
+    {{- $pair := genSignedCert .cn (has "localhost" .hosts | ternary (list "127.0.0.1") list | concat (.addresses | default list)) .hosts 3650 $ca }}
     {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
   {{- else if ne (get $data "ca.crt") (b64enc $ca.Cert) }}
     {{- fail (printf "the Secret %s-%s-ca is missing or did not sign %s: put it back from `helm get manifest`" $name .ca .secret) }}

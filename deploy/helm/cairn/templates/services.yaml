@@ -1,6 +1,8 @@
+{{- $service := .Values.service | default dict }}
+{{- $type := $service.type | default "ClusterIP" }}
 apiVersion: v1
 kind: Service
-{{ include "cairn.metadata" (list . "-peers") }}
+{{ include "cairn.metadata" (list . "-peers" ($service.headless).annotations) }}
 spec:
   clusterIP: None
   # Members must resolve each other to become ready.
@@ -8,14 +10,26 @@ spec:
   selector:
     {{- include "cairn.memberLabels" . | nindent 4 }}
   ports:
+    - {name: client, port: 2379}
     - {name: peer, port: 2380}
     - {name: metrics, port: 2381}
 ---
 apiVersion: v1
 kind: Service
-{{ include "cairn.metadata" (list . "") }}
+{{ include "cairn.metadata" (list . "" $service.annotations $service.labels) }}
 spec:
+  type: {{ $type }}
+  {{- range $key, $value := pick $service "clusterIP" "externalIPs" "externalTrafficPolicy" "loadBalancerClass" "loadBalancerIP" "loadBalancerSourceRanges" }}
+  {{- if $value }}
+  {{ $key }}: {{ toJson $value }}
+  {{- end }}
+  {{- end }}
   selector:
     {{- include "cairn.memberLabels" . | nindent 4 }}
   ports:
-    - {name: client, port: 2379}
+    - name: client
+      port: {{ include "cairn.servicePort" . }}
+      targetPort: 2379
+      {{- with and (ne $type "ClusterIP") ($service.nodePorts).client }}
+      nodePort: {{ . }}
+      {{- end }}

@@ -1,0 +1,54 @@
+{{- /* These hooks run no pod, and none is rendered for a first install or by `helm template`. */}}
+{{- $state := include "cairn.state" . | fromYaml }}
+{{- if ne $state.founded $state.recorded }}
+---
+# A hook, so that a rollback does not take it back. It is cleared once the claims of an uninstalled cluster are deleted.
+apiVersion: v1
+kind: ConfigMap
+{{ include "cairn.metadata" (list . "-founded" (dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-weight" "-1")) }}
+{{- if $state.founded }}
+data:
+  state: existing
+{{- end }}
+{{- end }}
+
+{{- /*
+A StatefulSet replaces no second pod until the first is ready, and none becomes ready alone. To apply corrected values, helm deletes
+the objects that have the names of these hooks, and then the hooks themselves. The upgrade creates them again.
+*/}}
+{{- if include "cairn.startsAgain" . }}
+{{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+{{ include "cairn.metadata" (list . "" (set $hook "helm.sh/hook-weight" "-3")) }}
+spec:
+  serviceName: {{ include "cairn.name" . }}-peers
+  replicas: 0
+  selector:
+    matchLabels:
+      {{- include "cairn.jobLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "cairn.jobLabels" . | nindent 8 }}
+    spec:
+      {{- include "cairn.pod" . | nindent 6 }}
+      containers:
+        - name: none
+          {{- include "cairn.container" . | nindent 10 }}
+          resources: {{ toJson .Values.hooks.resources }}
+{{- if include "cairn.storageChanges" . }}
+{{- range $state.unbound }}
+---
+# This claim has never had a volume. No volume has the hook's class.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ . }}
+  namespace: {{ quote $.Release.Namespace }}
+  annotations: {{ set $hook "helm.sh/hook-weight" "-2" | toJson }}
+spec: {{ set (include "cairn.claimSpec" $ | fromYaml) "storageClassName" "cairn.invalid" | toJson }}
+{{- end }}
+{{- end }}
+{{- end }}

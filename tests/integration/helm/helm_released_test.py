@@ -1,0 +1,71 @@
+"""A release of the chart and the programs of 0.4.0 upgrades with its old values."""
+
+import os
+import pathlib
+import sys
+
+import chart_fixture
+import suite
+from chart_fixture import TORTURE
+from deploy_tools import CHART, HELMS, released_chart
+from gitops import sync
+from package_test import run
+from recorded_load import RecordedLoad
+
+
+class ReleasedTest(chart_fixture.ChartTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.released = released_chart(cls.directory)
+        cls.runner.images["localhost/cairn:0.4.0"] = pathlib.Path(os.environ["RELEASED_CAIRNCTL"]).parent
+
+    def assert_released(self, expected):
+        for ordinal in self.members():
+            self.assertEqual("0.4.0" in self.execute(ordinal, "cairnd", "--version"), expected)
+
+    def test_under_load_and_back_and_forth(self):
+        # The default rule of 0.4.0 puts three members on the two nodes without a taint.
+        self.runner.set_nodes("a", "b", "control")
+        self.kubectl("taint", "node", "control", "control:NoSchedule")
+        values = "--set=auth.rootPassword=secret,tls.extraNames={store.example},storage.size=1.5Gi,global.storageClass=ignored"
+        self.helm("install", "cairn", self.released, values, "--wait")
+        self.assert_released(True)
+        with RecordedLoad(self.members, self.root_files()) as load:
+            self.settle(load, 3)
+            for step, is_released in ((["upgrade", "cairn", CHART, "--reuse-values"], False), (["rollback", "cairn", "1"], True),
+                                      (["upgrade", "cairn", CHART, values], False)):
+                self.helm(*step, "--wait")
+                self.settle(load, 3)
+                self.assert_released(is_released)
+            self.resize(5)
+            self.settle(load, 5)
+        load.read_everywhere()
+        print(run(TORTURE, "check", load.save(self.directory / "history.jsonl")))
+        self.ctl("check", "--cluster", "--user=root:secret")
+        self.assertEqual([pod.log.read_text() for pod in self.pods() if pod.restarts], [])
+
+    def test_the_new_chart_runs_and_resizes_a_pinned_image(self):
+        self.program = HELMS[-1]
+        self.helm("install", "cairn", self.released, "--set=replicas=1,image.tag=0.4.0,auth.rootPassword=secret")
+        self.upgrade("--wait")
+        self.resize(3)
+        self.assert_released(True)
+
+    def test_in_argo_cds_order_the_record_of_the_founding_still_holds(self):
+        self.kubectl("create", "secret", "generic", "join", "--from-literal=secret=" + "j" * 32)
+        values = "--set=tls.mode=none,joinSecret=join"
+        self.assertEqual(sync(self, values, replicas=1, chart=self.released), "")
+        self.ctl("put", "k", "v")
+        self.assertEqual(sync(self, values, replicas=1), "")
+        self.assert_released(False)
+        self.assertEqual(self.ctl("get", "k"), "k\nv\n")
+        self.lose_volumes(0)
+        self.assert_waiting(0)
+
+
+if __name__ == "__main__":
+    if "RELEASED_CAIRNCTL" not in os.environ:
+        print("skipped: needs RELEASED_CAIRNCTL, with the cairnd of 0.4.0 beside it")
+        sys.exit(suite.SKIPPED)
+    chart_fixture.main()
