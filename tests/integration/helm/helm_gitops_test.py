@@ -77,6 +77,17 @@ class GitOpsTest(chart_fixture.ChartTest):
         self.lose_volumes(0)
         self.assert_waiting(0)
 
+    def test_a_rendered_chart_remembers_a_stopped_size_and_restores_over_no_data(self):
+        self.kubectl("create", "secret", "generic", "join", "--from-literal=secret=" + "j" * 32)
+        values = "--set=tls.mode=none,joinSecret=join,hooks.timeoutSeconds=2"
+        for replicas in (3, 0):
+            self.assertEqual(sync(self, values, replicas=replicas), "")
+            self.wait_for_members(replicas)
+        self.assertIn("cannot resize from 3 to 1", sync(self, values, replicas=1))
+        self.kubectl("delete", "statefulset/cairn", "configmap/cairn-members")
+        apply(self, render(self, values, "--set=restore.enabled=true,restore.from=/x,foundBefore=2999-01-01T00:00:00Z"))
+        self.wait(lambda: "data that is not from this restore" in self.logs(), "the refusal")
+
     def test_kubectl_apply_gives_the_same_cluster_and_keeps_its_ca(self):
         values = "--set=auth.rootPassword=secret,networkPolicy.enabled=true"
         apply(self, render(self, values))

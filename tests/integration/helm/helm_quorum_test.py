@@ -48,6 +48,13 @@ class QuorumTest(chart_fixture.ChartTest):
         self.wait_for_members(3)
         self.assertIs(self.members()[0], first)
 
+    def test_voters_without_pods_leave_before_a_restart(self):
+        self.install("--set=replicas=5", "--wait")
+        self.upgrade("--set=replicas=3", "--no-hooks")
+        self.wait(lambda: len(self.get("pods")["items"]) == 3, "two pods to end")
+        self.upgrade("--set=image.tag=next")
+        self.assertIn("declared size: 3; voters: cairn-0, cairn-1, cairn-2\n", self.ctl("cluster", "resize"))
+
     def test_one_node_takes_all_members_unless_that_is_forbidden_and_doctor_warns(self):
         self.install("--set=podAntiAffinityPreset=hard")
         self.wait_until_unschedulable()

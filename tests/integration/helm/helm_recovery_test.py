@@ -75,6 +75,7 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.delete_claims()
         self.install(ARCHIVE, "--set=restore.enabled=true,restore.to=$(PATH)")
         self.wait(lambda: "$(PATH)" in self.logs(), "the error")
+        self.upgrade("--set=restore.enabled=false", error="would start empty")
         self.upgrade(*restore, "--wait")
         self.assert_value("archived")
 

@@ -40,6 +40,10 @@ class ReleasedTest(chart_fixture.ChartTest):
                 self.assert_released(is_released)
             self.resize(5)
             self.settle(load, 5)
+            self.assertEqual(self.get("configmap", "cairn-size")["data"]["size"], "5")
+            for replicas in (0, 5):
+                self.resize(replicas)
+            self.settle(load, 5)
         load.read_everywhere()
         print(run(TORTURE, "check", load.save(self.directory / "history.jsonl")))
         self.ctl("check", "--cluster", "--user=root:secret")

@@ -107,6 +107,7 @@ read_password() { [ ! -e "/etc/cairn/$1/password" ] || tr -d '\r\n' <"/etc/cairn
 
 # Argo CD runs this Job before a first install too.
 [ -n "$RECORDED_MEMBERS" ] || exit 0
+[ "$RECORDED_SIZE" != 0 ] || RECORDED_SIZE=
 recorded=${RECORDED_SIZE:-${HOOK_SIZE:-$(echo "$RECORDED_MEMBERS" | tr , '\n' | wc -l)}}
 # `kubectl scale` may have added pods.
 pods=$recorded
@@ -128,7 +129,11 @@ if [ -n "$TEMPLATE" ] && [ "$TEMPLATE" != "$RECORDED_TEMPLATE" ] && [ "$staying"
 fi
 if [ "$REPLICAS" -lt "$pods" ]; then
   shrink
-elif log_in && [ "$size" -lt "$REPLICAS" ]; then
+elif ! log_in; then
+  echo "The cluster does not respond, so its membership stays as it is."
+elif [ "$size" -gt "$REPLICAS" ] || echo "$voters" | without_pod; then
+  shrink # Pods were removed without this Job.
+elif [ "$size" -lt "$REPLICAS" ]; then
   # New pods raise the size themselves, but not those of release 0.4.0, nor those that a failed shrink has left waiting.
   membership "$REPLICAS" --timeout 10s || true
 fi

@@ -1,13 +1,7 @@
 {{- define "cairn.placement" -}}
 {{- $state := include "cairn.state" . | fromYaml }}
 {{- $selector := dict "matchLabels" (include "cairn.memberLabels" . | fromYaml) }}
-{{- $preset := .Values.podAntiAffinityPreset | default "" }}
-{{- /* Members that the soft rule has put on one node might not find another. */}}
-{{- range dig "template" "spec" "topologySpreadConstraints" list $state.set }}
-  {{- if and $state.stacked (eq .whenUnsatisfiable "DoNotSchedule") (eq (toString .nodeTaintsPolicy) "Honor") }}
-    {{- $preset = $preset | default "soft" }}
-  {{- end }}
-{{- end }}
+{{- $preset := .Values.podAntiAffinityPreset | default ($state.keepsSoft | ternary "soft" "") }}
 {{- $affinity := deepCopy (.Values.affinity | default dict) }}
 {{- if eq $preset "hard" }}
   {{- $key := "requiredDuringSchedulingIgnoredDuringExecution" }}
@@ -108,6 +102,7 @@ readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 2, time
   {{- if .enabled }}
     {{- $_ := merge $variables (dict
       "ETCD_RESTORE_FROM" (.from | default $.Values.archive.url)
+      "RESTORED" (include "cairn.restored" $)
       "ETCD_RESTORE_TO" .to
       "ETCD_RESTORE_HISTORY" .history
       "ETCD_RESTORE_KEY_FILE" (and $volumes.restore "/etc/cairn/restore/key")) }}
@@ -137,7 +132,7 @@ readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 2, time
 {{- end }}
 {{- range $volume, $secret := $secrets }}
 {{- if $secret }}
-{{ $volume }}: {secret: {secretName: {{ quote $secret }}}}
+{{ $volume }}: {secret: {secretName: {{ quote $secret }}{{ if eq $volume "restore" }}, optional: true{{ end }}}}
 {{- end }}
 {{- end }}
 {{- end }}

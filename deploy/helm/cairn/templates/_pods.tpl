@@ -19,8 +19,7 @@ command:
 {{- define "cairn.podSecurityContext" -}}
 {{- $state := include "cairn.state" . | fromYaml }}
 {{- $mode := (((.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" }}
-{{- $hasRun := and $state.founded (dig "template" "spec" "securityContext" "runAsUser" "" $state.set) }}
-{{- $adapts := and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not $hasRun) }}
+{{- $adapts := and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not $state.keepsIds) }}
 {{- $context := dict }}
 {{- range $key, $value := .Values.podSecurityContext }}
   {{- $assigned := and (has $key (list "runAsUser" "runAsGroup" "fsGroup")) (or (eq $mode "force") (and $adapts (eq (toString $value) "10001"))) }}

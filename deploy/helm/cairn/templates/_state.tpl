@@ -4,7 +4,8 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   set          the StatefulSet's spec
   size         the last number of replicas above 0
   pods, ready  how many member pods there are, and how many of them are ready
-  stacked      two pods share a node
+  keepsSoft    release 0.4.0 has placed the pods, and they are not known to find a node each
+  keepsIds     the members have run with fixed user IDs
   claims       one more than the highest ordinal whose claim may hold data
   unbound      the names of the other claims
   etcdClaim    a claim of that name that another chart made
@@ -84,7 +85,8 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   "size" (max $members.size $set.replicas)
   "pods" $pods
   "ready" $ready
-  "stacked" (ne (len $nodes) (len (uniq $nodes)))
+  "keepsSoft" (and (not (empty $members)) (ne (get $members "keepsSoft") "false") (lt (len (uniq $nodes)) (max 3 $members.size .Values.replicas | int)))
+  "keepsIds" (and (not (empty $members)) (not (empty $founded)) (ne (get $members "fixedIds") "false"))
   "claims" $claims
   "unbound" $unbound
   "etcdClaim" $etcdClaim

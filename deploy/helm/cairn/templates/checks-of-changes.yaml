@@ -27,11 +27,13 @@
 {{- if not .Values.restore.enabled }}
   {{- if and $state.leftover (not .Values.founded) (or .Values.restore.from .Values.restore.to .Values.restore.history) }}
     {{- fail "restore.from, restore.to and restore.history need restore.enabled" }}
+  {{- else if and $restored $state.founding $state.set.replicas }}
+    {{- fail "the restore is not known to have succeeded, and without it the cluster would start empty: keep the restore's values until a pod is ready" }}
   {{- end }}
 {{- else if not (or $state.online .Values.foundBefore .Values.founded) }}
   {{- fail (printf "a rendered chart restores only once if it has a deadline: set foundBefore, for example to %s" (include "cairn.timestamp" (dateModify "24h" now))) }}
 {{- else if and $state.claims (not $state.set) (not $state.pods) }}
-  {{- fail (printf "the claims data-%s-* hold an earlier cluster: delete them, or restore under another release name" $name) }}
+  {{- fail (printf "the claims data-%s-* hold an earlier cluster: set restore.enabled=false to continue with its data. To restore, choose another release name, or delete the claims" $name) }}
 {{- else if and (ne $restored (include "cairn.restored" .)) (or $hasData (and $state.claims (not $restored))) }}
   {{- fail "an upgrade cannot restore: install a new release, or set restore.enabled=false" }}
 {{- end }}

@@ -41,7 +41,6 @@ template:
           {{- range list "members" "size" "stopped" "template" "restored" }}
           - {name: RECORDED_{{ upper . }}, valueFrom: {configMapKeyRef: {name: {{ $name }}-members, key: {{ . }}, optional: true}}}
           {{- end }}
-          # Where a hook of release 0.4.0 recorded it.
           - {name: HOOK_SIZE, valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: size, optional: true}}}
     {{- if $volumes }}
         volumeMounts:
