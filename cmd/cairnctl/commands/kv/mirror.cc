@@ -12,8 +12,18 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::int64_t kPage = 1000;
+constexpr milliseconds kProgressInterval{1000};
 // Well below the server's request limit of 1.5 MiB. A single key may exceed it.
 constexpr std::size_t kMaxBatchBytes = 512 * 1024;
+
+// Empty while no endpoint responds.
+std::optional<bool> IsCairn(kv::client::Client& client, const kv::client::CallOptions& call) {
+  for (const std::size_t endpoint : client.endpoints().Order()) {
+    const absl::Status status = client.maintenance().Version(endpoint, call).status();
+    if (status.ok() || absl::IsUnimplemented(status)) return status.ok();
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -52,13 +62,21 @@ absl::Status Mirror::CopyChanges(std::int64_t from, OnReport on_report) {
   options.range_end = span.end;
   options.start_revision = from;
   options.first_open_timeout = options_.call.timeout;
+  options.progress_notify = true;
+  // A quiet watch must keep up with the revision, or it cannot resume after a compaction. Some releases of
+  // etcd respond to such a request ahead of their events, which a resumed watch would then skip.
+  std::optional<bool> source_is_cairn;
   const std::unique_ptr<kv::client::Watcher> watcher = source_.Watch(std::move(options));
   while (true) {
     CAIRN_RETURN_IF_ERROR(Report(on_report));
     const auto left = std::chrono::ceil<milliseconds>(next_report_ - std::chrono::steady_clock::now());
     const absl::StatusOr<pb::WatchResponse> response =
-        watcher->Next(std::max<milliseconds>(milliseconds(0), left));
-    if (absl::IsDeadlineExceeded(response.status())) continue;
+        watcher->Next(std::clamp<milliseconds>(left, milliseconds(0), kProgressInterval));
+    if (absl::IsDeadlineExceeded(response.status())) {
+      if (!source_is_cairn) source_is_cairn = IsCairn(source_, options_.call);
+      if (source_is_cairn.value_or(false)) watcher->RequestProgress();
+      continue;
+    }
     if (!response.ok()) return response.status();
     CAIRN_RETURN_IF_ERROR(CopyEvents(*response));
   }
