@@ -15,6 +15,7 @@ cairn_proto_library(cairn_proto_history MESSAGES cairn/history.proto DEPS cairn_
 cairn_proto_library(cairn_proto_follow MESSAGES cairn/follow.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_command MESSAGES cairn/command.proto)
+cairn_proto_library(cairn_proto_quota_state MESSAGES cairn/quota_state.proto)
 cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_archive MESSAGES cairn/archive.proto)
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)

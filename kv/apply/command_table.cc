@@ -30,6 +30,8 @@ constexpr CommandRules RowOf(CommandKind kind) {
     case kUpdateMember:          return {ApplyUpdateMember,          kOrdinary, kRoot,      1, kIgnored,     kApplied};
     // The first one raises the cluster version itself.
     case kDeclareSize:           return {ApplyDeclareSize,           kOrdinary, kRoot,      1, kIgnored,     kApplied};
+    case kChangeQuota:           return {ApplyChangeQuota,           kOrdinary, kRoot,      5, kIgnored,     kRejected};
+    case kCorrectQuotaUsage:     return {ApplyCorrectQuotaUsage,     kOrdinary, kMember,    5, kNeedsIntact, kApplied};
     case kLeaseGrant:            return {ApplyLeaseGrant,            kOrdinary, kAnyUser,   1, kNeedsSpace,  kToEtcd};
     case kLeaseRevoke:           return {ApplyLeaseRevoke,           kOrdinary, kPermitted, 1, kNeedsIntact, kToEtcd};
     // Renewals are batched across users, so the API authorises them.

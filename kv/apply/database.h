@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@
 #include "kv/model/revision.h"
 #include "kv/store/digest.h"
 #include "kv/store/options.h"
+#include "kv/store/quota/quota_ledger.h"
 #include "kv/store/reader.h"
 #include "raft/replica/ports.h"
 
@@ -99,6 +101,10 @@ class KvDatabase {
   // Thread-safe; never waits.
   [[nodiscard]] virtual std::shared_ptr<const Alarms> alarms() const = 0;
   [[nodiscard]] virtual std::shared_ptr<const auth::State> auth() const = 0;
+  [[nodiscard]] virtual std::shared_ptr<const QuotaTable> quotas() const = 0;
+  // See kv/store/quota/recount.h.
+  virtual absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
+      absl::FunctionRef<bool(const PrefixQuota&)> selects, const std::stop_token& stop) = 0;
   [[nodiscard]] virtual ClusterVersion cluster_version() const = 0;
   [[nodiscard]] virtual FollowState follow() const = 0;
   [[nodiscard]] virtual const std::atomic<FollowPhase>& follow_phase()

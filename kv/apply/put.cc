@@ -1,6 +1,7 @@
 #include <optional>
 #include <utility>
 
+#include "kv/apply/quota.h"
 #include "kv/apply/request.h"
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
@@ -106,6 +107,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   }
   CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPutAgainstState(context.writer, *put));
   if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
+  QuotaCheck quotas(context.writer);
+  CAIRN_RETURN_IF_ERROR(quotas.Add(*put));
+  if (quotas.exceeded()) return RejectedResult(context, errors::NoSpace());
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecutePut(context, *put, out));
   return FinishResult(context, std::move(out));

@@ -79,6 +79,8 @@ CommandHandler ApplyTxn;
 CommandHandler ApplyCompact;
 CommandHandler ApplyPublishMember;
 CommandHandler ApplyDeclareSize;
+CommandHandler ApplyChangeQuota;
+CommandHandler ApplyCorrectQuotaUsage;
 CommandHandler ApplyUpdateMember;
 CommandHandler ApplyLeaseGrant;
 CommandHandler ApplyLeaseRevoke;

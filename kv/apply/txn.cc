@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
+#include "kv/apply/quota.h"
 #include "kv/apply/request.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
@@ -61,8 +62,8 @@ absl::StatusOr<Path> ChoosePath(const Writer& writer, const TxnRequest& request)
   return path;
 }
 
-absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnRequest& request,
-                                    const Path& path) {
+absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnRequest& request, const Path& path,
+                                    QuotaCheck& quotas) {
   const Writer& writer = context.writer;
   auto nested = path.nested.begin();
   for (const RequestOp& op : Branch(request, path)) {
@@ -74,8 +75,9 @@ absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnReques
           CheckReadable(Revision{op.request_range().revision()}, writer.revision(), writer.compacted());
     } else if (op.has_request_put()) {
       CAIRN_ASSIGN_OR_RETURN(rejection, CheckPutAgainstState(writer, FieldsOf(op.request_put())));
+      CAIRN_RETURN_IF_ERROR(quotas.Add(FieldsOf(op.request_put())));
     } else if (op.has_request_txn()) {
-      CAIRN_ASSIGN_OR_RETURN(rejection, CheckPath(context, op.request_txn(), *nested++));
+      CAIRN_ASSIGN_OR_RETURN(rejection, CheckPath(context, op.request_txn(), *nested++, quotas));
     }
     if (!rejection.status.ok()) return rejection;
   }
@@ -160,7 +162,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
     return RejectedResult(context, errors::NoSpace());
   }
   CAIRN_ASSIGN_OR_RETURN(const Path path, ChoosePath(context.writer, request));
-  CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPath(context, request, path));
+  QuotaCheck quotas(context.writer);
+  CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPath(context, request, path, quotas));
+  if (quotas.exceeded() && !IgnoresQuotas(context, body)) rejection.status.Update(errors::NoSpace());
   if (!rejection.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
     return RejectedResult(context, std::move(rejection.status));
   }

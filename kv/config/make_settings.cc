@@ -87,6 +87,7 @@ absl::Status ApplyHttpFlags(const FlagValues& flags, Settings& settings) {
   };
   settings.http_hosts = list("host-whitelist");
   settings.http_origins = list("cors");
+  settings.quota_metrics = flags.Switch("quota-metrics");
   settings.gateway = flags.Switch("enable-grpc-gateway", true);
   return absl::OkStatus();
 }

@@ -145,6 +145,7 @@ struct Settings {
 
   TraceOptions trace;
   bool pprof = false;
+  bool quota_metrics = false;
 
   LogSettings log;
   std::vector<std::string> warnings;  // To be logged at start.

@@ -11,6 +11,7 @@ inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Assumed if a membe
 inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
 inline constexpr ClusterVersion kClusterVersionWithFollow = 3;  // Only for a cluster that follows etcd.
 inline constexpr ClusterVersion kClusterVersionWithSize = 4;    // Only for a self-managed cluster.
-inline constexpr ClusterVersion kSupportedClusterVersion = 4;
+inline constexpr ClusterVersion kClusterVersionWithQuotas = 5;  // Only once a prefix has had a quota.
+inline constexpr ClusterVersion kSupportedClusterVersion = 5;
 
 }  // namespace cairn::kv

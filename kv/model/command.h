@@ -21,6 +21,8 @@ enum class CommandKind : std::uint8_t {
   kPublishMember = 5,           // cairn.kv.v1.PublishMember: name, client URLs, incarnation
   kUpdateMember = 6,            // etcdserverpb.MemberUpdateRequest: peer URLs
   kDeclareSize = 7,             // cairn.kv.v1.DeclareSize. The first one sets cluster version 4.
+  kChangeQuota = 8,             // cairn.kv.v1.ChangeQuota
+  kCorrectQuotaUsage = 9,       // cairn.kv.v1.CorrectQuotaUsage
   kLeaseGrant = 16,             // etcdserverpb.LeaseGrantRequest, with the final ID and TTL
   kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
   kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases

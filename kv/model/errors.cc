@@ -114,4 +114,6 @@ absl::Status WouldBlock() {
   return absl::AbortedError("the read looks at more keys than it may: ask for a part of the range");
 }
 
+absl::Status QuotaNotFound() { return absl::NotFoundError("etcdserver: that prefix has no quota"); }
+
 }  // namespace cairn::kv::errors

@@ -67,4 +67,6 @@ absl::Status FollowConflict();  // The state has changed since the command was m
 // caller may retry on a thread that can block. Distinct from every other read error.
 absl::Status WouldBlock();
 
+absl::Status QuotaNotFound();
+
 }  // namespace cairn::kv::errors

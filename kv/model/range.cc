@@ -13,4 +13,10 @@ KeyRange KeyRange::FromRequest(std::string_view key, std::string_view range_end)
   return {.begin = std::string(key), .end = std::string(range_end)};
 }
 
+KeyRange KeyRange::FromPrefix(const std::string& prefix) {
+  std::string end = prefix.substr(0, prefix.find_last_not_of('\xff') + 1);
+  if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
+  return {.begin = prefix.empty() ? std::string(1, '\0') : prefix, .end = end, .unbounded = end.empty()};
+}
+
 }  // namespace cairn::kv

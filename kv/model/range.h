@@ -13,6 +13,7 @@ struct KeyRange {
 
   // etcd's convention: an empty range_end means the single key, one zero byte means "from key on".
   static KeyRange FromRequest(std::string_view key, std::string_view range_end);
+  static KeyRange FromPrefix(const std::string& prefix);
 
   [[nodiscard]] bool Contains(std::string_view key) const { return key >= begin && (unbounded || key < end); }
   [[nodiscard]] bool Overlaps(const KeyRange& other) const {

@@ -235,6 +235,7 @@ absl::Status Member::MakeParts() {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
   parts_.push_back(std::move(root_password));
   parts_.push_back(archive_.MakePart(context));
+  parts_.push_back(MakeQuotas(context));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));
   return absl::OkStatus();
@@ -340,6 +341,7 @@ absl::Status Member::StartServers() {
   options.add_details = [this](auto& details) {
     DescribeStorage(storage_, details);
     DescribePlatform(details);
+    details.set_clients_open_peer_port(auth_.clients_pass_as_peers() && database().auth()->enabled);
     for (const auto& part : parts_) part->Describe(details);
   };
   options.add_metrics = [this](api::MetricFamilies& out) {

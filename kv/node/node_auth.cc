@@ -1,17 +1,48 @@
 #include "kv/node/node_auth.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
+
+#include <set>
+
 #include "kv/auth/change.h"
 #include "kv/model/command.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/files.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
+namespace {
+
+// The base64 text of each certificate in a port's CA file.
+std::set<std::string> AuthoritiesOf(const std::optional<tls::Policy>& policy) {
+  std::set<std::string> found;
+  if (!policy || policy->ca_file.empty()) return found;
+  std::string pem = files::ReadAll(policy->ca_file).value_or("");
+  std::erase_if(pem, absl::ascii_isspace);
+  const std::vector<std::string> parts = absl::StrSplit(pem, "-----");
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    if (parts[i - 1] == "BEGINCERTIFICATE") found.insert(parts[i]);
+  }
+  return found;
+}
+
+bool ClientsPassAsPeers(const Settings& settings) {
+  const std::optional<tls::Policy>& peer = settings.peer_tls;
+  if (!peer || !peer->allowed_common_names.empty() || !peer->allowed_hosts.empty()) return false;
+  const std::set<std::string> of_clients = AuthoritiesOf(settings.client_tls);
+  return std::ranges::any_of(AuthoritiesOf(peer),
+                             [&](const std::string& each) { return of_clients.contains(each); });
+}
+
+}  // namespace
 
 absl::Status NodeAuth::Open(const Settings& settings) {
   options_ = settings.auth;
   peers_are_verified_ = settings.peer_tls && !settings.peer_tls->ca_file.empty() &&
                         std::ranges::all_of(settings.listen_peer_urls, &Url::tls);
+  clients_pass_as_peers_ = ClientsPassAsPeers(settings);
   std::optional<auth::JwtSigner> jwt;
   if (options_.jwt) {
     absl::StatusOr<auth::JwtSigner> opened = auth::JwtSigner::Open(*options_.jwt);
@@ -58,6 +89,10 @@ void NodeAuth::Step(const KvDatabase& database) {
     LogWarning(
         "the peer port requires no certificate, so any host that reaches it can bypass authentication: set "
         "--peer-trusted-ca-file and https:// peer URLs");
+  } else if (enabled && clients_pass_as_peers_) {
+    LogWarning(
+        "clients and peers share a CA, so a client's certificate opens the peer port and can bypass "
+        "authentication: set --peer-cert-allowed-cn, or give the peers their own CA");
   }
 }
 

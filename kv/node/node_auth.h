@@ -20,6 +20,8 @@ class NodeAuth {
   void IgnoreLoginsUpTo(raft::EntryId last) { replayed_ = last; }
   [[nodiscard]] LoginListener login_listener();
   [[nodiscard]] api::AuthDependencies Dependencies(KvDatabase& database) const;
+  // Whether, at the start, the peer port admitted the clients' certificates. Any thread.
+  [[nodiscard]] bool clients_pass_as_peers() const { return clients_pass_as_peers_; }
   // Logs changes of the cluster version, and of whether auth is enabled.
   void Step(const KvDatabase& database);
   // An earlier release imported permissions with an empty key, which allow nothing in etcd and everything
@@ -29,6 +31,7 @@ class NodeAuth {
  private:
   AuthOptions options_;
   bool peers_are_verified_ = false;
+  bool clients_pass_as_peers_ = false;
   std::unique_ptr<auth::Tokens> tokens_;
   std::unique_ptr<api::AuditLog> audit_log_;
   raft::EntryId replayed_;

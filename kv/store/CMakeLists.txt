@@ -16,6 +16,7 @@ cairn_library(cairn_store
           schema/schema.cc schema/session_rows.cc directory/incoming_files.cc directory/snapshot_transfer.cc store.cc directory/store_check.cc
           directory/store_directory.cc store_reader.cc schema/stored_responses.cc tiny_sizes.cc view.cc worker.cc background_priority.cc writer.cc
           stamps/read_stamps.cc stamps/resolve_time.cc stamps/stamp_clock.cc stamps/stamp_rows.cc
-  DEPS cairn_response_memory cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command ${CAIRN_ROCKSDB}
+          quota/quota_ledger.cc quota/quota_rows.cc quota/recount.cc
+  DEPS cairn_response_memory cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command cairn_proto_quota_state ${CAIRN_ROCKSDB}
        absl::btree absl::synchronization
   PCH grpc)

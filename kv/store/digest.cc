@@ -46,7 +46,7 @@ std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
                                                 parts.members,
                                                 parts.alarms,
                                                 parts.cluster_version,
-                                                parts.auth};
+                                                parts.auth + parts.quotas};
   // At the first cluster version the digest must equal that of binaries without the last two.
   const std::size_t count = parts.cluster_version == kFirstClusterVersion ? 7 : numbers.size();
   return Checksum({reinterpret_cast<const char*>(numbers.data()), count * sizeof(numbers[0])});

@@ -68,6 +68,7 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
+  CAIRN_RETURN_IF_ERROR(generation->quotas_.Load(generation->kv(), generation->current()));
   CAIRN_RETURN_IF_ERROR(generation->LoadDigest());
   return generation;
 }
@@ -256,7 +257,8 @@ DigestParts Generation::digest_parts() const {
           .alarms = Checksum(schema::EncodeAlarms(*alarms())),
           .compacted = compacted(),
           .cluster_version = cluster_version(),
-          .auth = schema::HashOfAuth(*auth())};
+          .auth = schema::HashOfAuth(*auth()),
+          .quotas = quotas_.hash()};
 }
 
 schema::State Generation::state() const {

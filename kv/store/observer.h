@@ -5,6 +5,7 @@
 
 #include "kv/auth/state.h"
 #include "kv/model/cluster_version.h"
+#include "kv/model/prefix_quota.h"
 #include "kv/model/revision.h"
 
 namespace cairn::kv {
@@ -24,6 +25,8 @@ class StoreObserver {
   // Called by the applier before the change is written. A TTL of 0 ends the lease.
   virtual void OnLease(const Writer& writer, LeaseId id, std::int64_t ttl_seconds) = 0;
   virtual void OnAuth(const Writer& writer, const auth::State& after) = 0;
+  virtual void OnQuota(const Writer& writer, std::string_view prefix,
+                       const PrefixQuota* after) = 0;  // Or null.
   virtual void OnClusterVersion(const Writer& writer, ClusterVersion version) = 0;
 
   // Called by the compactor before it removes any history below `target`.

@@ -211,11 +211,12 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const
   generation_->index().Insert(key, version, previous);
   if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
   Payload record = Retain(head, checksum);
-  const std::string_view retained_key = DecodeKeyValue(record.bytes())->key;
+  const KeyValueView retained = *DecodeKeyValue(record.bytes());
+  generation_->quotas().Charge(retained, info.deletion, previous.has_value());
   Event event{.id = version.id,
               .deletion = info.deletion,
               .record = std::move(record),
-              .key = retained_key,
+              .key = retained.key,
               .previous = IdOf(previous)};
   pending_.push_back(event);
   CollectEvent(std::move(event));
@@ -264,6 +265,7 @@ void Writer::SetCompacted(Revision compacted) {
   CAIRN_ASSERT(compacted > compacted_, "compacted {} after {}", compacted, compacted_);
   compacted_ = compacted;
   compacted_changed_ = true;
+  if (!Sabotaged("quota-compacts-unstored-changes")) generation_->quotas().StoreWithNextBatch();
   digest_parts_.compacted = compacted;
   batch_->Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(compacted));
 }
@@ -296,6 +298,18 @@ void Writer::SetAuth(auth::State state) {
   if (!Sabotaged("digest-leaves-out-auth")) digest_parts_.auth += difference;
   auth_ = std::make_shared<const auth::State>(std::move(state));
   auth_changed_ = true;
+}
+
+void Writer::SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
+  CAIRN_ASSERT(cluster_version() >= kClusterVersionWithQuotas && !open_, "cluster version {}",
+               cluster_version());
+  const PrefixQuota& quota = generation_->quotas().Set(prefix, max_bytes, max_keys, state_, *batch_);
+  if (StoreObserver* observer = generation_->options().observer) observer->OnQuota(*this, prefix, &quota);
+}
+
+void Writer::RemoveQuota(std::string_view prefix) {
+  if (StoreObserver* observer = generation_->options().observer) observer->OnQuota(*this, prefix, nullptr);
+  generation_->quotas().Remove(prefix, *batch_);
 }
 
 void Writer::SetFollow(FollowState state) {
@@ -356,12 +370,15 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
   state_.time = time;
   state_.live_keys += std::exchange(live_keys_added_, 0);
   state_.sum += std::exchange(sum_added_, 0);
+  generation_->quotas().EndEntry();
+  digest_parts_.quotas = quotas().hash();
   digests_.push_back(DigestOf(state_, digest_parts_));
   unsplittable_ = false;
 }
 
 absl::Status Writer::WriteBatchOut() {
   generation_->responses().PutInto(*batch_);
+  generation_->quotas().MaybeStore(state_.revision, *batch_);
   if (std::exchange(stamps_changed_, false))
     batch_->Put(Family::kStamps, schema::kOpenStampRow, schema::EncodeStampRow(generation_->open_stamps()));
   schema::State stored = state_;

@@ -110,6 +110,14 @@ class Writer {
   void RaiseClusterVersion(ClusterVersion version);
   void SetAuth(auth::State state);  // REQUIRES: kClusterVersionWithAuth.
 
+  // --- Quotas. The writer only counts. These changes REQUIRE an entry that changes no key. ---
+
+  [[nodiscard]] const QuotaLedger& quotas() const { return generation_->quotas(); }
+  // REQUIRES: kClusterVersionWithQuotas, and no other quota overlaps.
+  void SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
+  void RemoveQuota(std::string_view prefix);  // REQUIRES: it exists.
+  void CorrectQuota(const QuotaCorrection& correction) { generation_->quotas().Correct(correction, state_); }
+
   // --- Following etcd ---
 
   [[nodiscard]] const FollowState& follow() const { return follow_; }

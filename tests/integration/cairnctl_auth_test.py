@@ -96,7 +96,7 @@ class LoginTest(unittest.TestCase):
         self.assertIn("is healthy", self.server.out("endpoint", "health", "--cluster", ALICE))
         versions = json.loads(self.server.out("endpoint", "status", "--versions", "-w", "json", ALICE))[0]["Versions"]
         self.assertRegex(versions["server"], r"^\d+\.\d+")
-        self.assertEqual((versions["cluster_version"], versions["supported_cluster_version"]), (2, 4))
+        self.assertEqual((versions["cluster_version"], versions["supported_cluster_version"]), (2, 5))
 
     def test_failures_name_their_cause(self):
         for command in ("get app/k", "put app/k w", "watch app/k", "lock app/l true", "lease keep-alive 1", "endpoint status"):

@@ -84,7 +84,7 @@ class Login(unittest.TestCase):
         self.assertIn("root user does not exist", outcome(rpc.AuthEnable))
         follower.kill()
         self.assertRegex(outcome(rpc.RoleAdd, name="r"), "^FAILED_PRECONDITION .* needs cluster version 2.* does not respond")
-        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 4))
+        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 5))
         follower.start()
         self.cluster.wait_ready()
         root = enable(leader)

@@ -21,10 +21,11 @@ def dashboard_queries():
 
 class MonitoringTest(unittest.TestCase):
     def test_names_exist(self):
-        # TLS, a low disk and an alarm, since some metrics have no series otherwise.
-        with TlsCluster(extra=[f"--disk-low-bytes={1 << 50}"]) as cluster:
+        # TLS, a low disk, an alarm and a quota, since some metrics have no series otherwise.
+        with TlsCluster(extra=[f"--disk-low-bytes={1 << 50}", "--quota-metrics"]) as cluster:
             node = cluster.nodes[0]
             Rpc(node.client, files=client_files(cluster)).Alarm(action="ACTIVATE", alarm="NOSPACE")
+            Rpc(node.client, files=client_files(cluster)).SetQuota(prefix=b"a/", limit_bytes=1)
 
             def scrape():
                 return http_get(node.client, "/metrics", context=node.context)[1]

@@ -36,6 +36,8 @@ CASES = [
     ("DiskLow", {"cairn_disk_low": ("1", "1x30 stale")}),
     ("PutsRejected", {"cairn_growth_refused": ("1", "0")}),
     ("StoreNearlyFull", {"etcd_mvcc_db_total_size_in_bytes": ("81", "79"), "etcd_server_quota_backend_bytes": ("100",) * 2}),
+    ("PrefixNearlyFull", {"cairn_quota_used_bytes": ("80", "79"), "cairn_quota_limit_bytes": ("100",) * 2}),
+    ("PrefixNearlyFull", {"cairn_quota_used_keys": ("80",) * 2, "cairn_quota_limit_keys": ("100", "0")}),
     ("Alarm", {"etcd_debugging_server_alarms": ("1", "1x30 stale")}),
     ("DataCorrupt", {"cairn_data_damaged": ("1", "0")}),
     ("RepeatedRepairs", {"cairn_repair_backoff": ("1", "0")}),

@@ -211,9 +211,13 @@ class StatusPageTest(unittest.TestCase):
         self.submit(below="")
         self.expect("#sizes-note", "Total: 4 keys")
         self.expect("#sizes .bytes", ["app/large/", name])
+        for prefix in (name, "app/"):
+            rpc.SetQuota(prefix=prefix.encode(), limit_bytes=1 << 30)
+        self.expect("#quotas .bytes", ["app/", name])
         add_user(enable(self.cluster.nodes[0]), "app")
         self.submit(user="app", password=password("app"))
         self.expect("#load-note", "needs the root role")
+        self.expect("#quotas .bytes", ["app/"])
         self.assertNotIn("onerror", self.browser.page_source)
         self.submit(below="")
         self.expect("#sizes-note", "permission denied")

@@ -116,6 +116,13 @@ class UpgradeTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
 
+    def test_no_quota_is_set_beside_the_release(self):
+        with Cluster(RELEASED) as cluster:
+            node = cluster.nodes[0]
+            self.replace_binary(cluster, node, cairnd_from_environment(), needs_snapshot=False)
+            self.assertIn("upgrade it", run(node, "quota", "set", "a/", "--bytes=1", code=1))
+            self.replace_binary(cluster, node, RELEASED, needs_snapshot=False)
+
     def test_doctor_names_each_release(self):
         def releases(node):
             done = subprocess.run([CAIRNCTL, "doctor", "--endpoints", node.client, "-w", "json"], capture_output=True, timeout=60)

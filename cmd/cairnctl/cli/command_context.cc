@@ -159,7 +159,9 @@ std::string AdviceForRejection(std::string_view message) {
       {"duplicate key given in txn request", "a transaction may put or delete a key once per branch"},
       {"too many operations in txn request", "split the transaction; 128 operations are the usual limit"},
       {"request is too large", "a value may have about 1.5 MiB: store it in parts"},
-      {"database space exceeded", "delete or compact, then disarm the alarm"},
+      {"database space exceeded",
+       "delete or compact, then disarm the alarm; without an alarm, see `cairnctl quota list` and `cairnctl "
+       "doctor`"},
       {"election: not leader", "campaign again: another candidate leads, or the lease has expired"},
       {"bad leader transferee", "name a voting member: see `cairnctl member list`"},
       {"not leader", "name the leader's endpoint: see `cairnctl endpoint status --cluster`"},

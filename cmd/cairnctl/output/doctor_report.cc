@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "cmd/cairnctl/output/quota_report.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
@@ -29,6 +30,7 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
                         kv::EscapeUnprintable(report.member().name()),
                         kv::EscapeUnprintable(kv::diagnosis::ReleaseOf(report)));
   }
+  if (!cluster.quotas().empty()) text += "\n" + QuotaText(cluster.quotas());
   for (const auto& finding : cluster.merged_findings()) {
     text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
                         text.empty() ? "" : "\n", absl::AsciiStrToUpper(finding.severity()), finding.check(),
@@ -61,6 +63,7 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
          {"advice", finding.advice()},
          {"command", finding.command()}});
   }
+  if (!cluster.quotas().empty()) json["quotas"] = QuotaJson(cluster.quotas());
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 

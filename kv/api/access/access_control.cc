@@ -119,7 +119,7 @@ std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view
 }
 
 void AccessControl::Record(const AccessRule& rule, const Caller& caller, std::string_view address,
-                           const absl::Status& result, std::string_view request) {
+                           const absl::Status& result, std::string_view request, std::string_view key) {
   const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
                                        result == auth::UserHasNoPassword());
   if (denied) ++denials_;
@@ -130,7 +130,8 @@ void AccessControl::Record(const AccessRule& rule, const Caller& caller, std::st
                            .address = address,
                            .request = request,
                            .result = result,
-                           .denied = denied});
+                           .denied = denied,
+                           .key = key});
 }
 
 }  // namespace cairn::kv::api

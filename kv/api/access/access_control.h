@@ -77,7 +77,7 @@ class AccessControl {
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
   // Counts a denial and writes an audit record if due.
   void Record(const AccessRule& rule, const Caller& caller, std::string_view address,
-              const absl::Status& result, std::string_view request = {});
+              const absl::Status& result, std::string_view request = {}, std::string_view key = {});
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
   // The denials of LeaseKeepAlive for a missing or expired token.
   [[nodiscard]] std::uint64_t unauthenticated_renewals() const { return unauthenticated_renewals_; }

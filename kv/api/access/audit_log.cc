@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
+#include "kv/model/text.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
@@ -19,6 +20,7 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr std::size_t kMaxDescriptionBytes = 8 << 10;
+constexpr std::size_t kMaxAuditedKeyBytes = 128;
 
 UniqueFd OpenForAppend(const std::string& path) {
   return UniqueFd(::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600));
@@ -55,6 +57,7 @@ void AuditLog::Append(const Record& record) {
                {"address", record.address},
                {"result", record.result.ok() ? "ok" : failure}};
   if (!record.result.ok()) json["error"] = MessageOf(record.result);
+  if (!record.key.empty()) json["key"] = EscapeInvalidUtf8(record.key.substr(0, kMaxAuditedKeyBytes));
   if (Json request = Json::parse(record.request, nullptr, false); !request.is_discarded())
     json["request"] = std::move(request);
   const bool queued =

@@ -27,6 +27,7 @@ class AuditLog {
     std::string_view request;  // From DescribeRequest(), or empty.
     absl::Status result;
     bool denied = false;
+    std::string_view key = {};  // The first key of a denied request.
   };
   // Any client can cause denials, which must neither fill the disk nor displace the records of changes.
   static constexpr int kDenialsPerSecond = 100;

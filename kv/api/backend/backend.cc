@@ -10,6 +10,16 @@ MemberPhase Backend::phase() const {
   return deps.follow.phase ? deps.follow.phase() : MemberPhase::kIndependent;
 }
 
+void Backend::CountForQuota(std::string_view key, const absl::Status& result) const {
+  // Other errors can precede the permission check, which would let a tenant add to another's figures.
+  if (key.empty() || (!result.ok() && result != errors::NoSpace())) return;
+  const std::shared_ptr<const QuotaTable> table = deps.prefix_quotas();
+  PrefixQuota* const quota = table->Covering(key);
+  if (quota == nullptr) return;
+  ++quota->requests;
+  if (!result.ok()) ++quota->rejections;
+}
+
 MemberHealth Backend::health() const {
   return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
           .degradation = deps.degradation->cause(),

@@ -63,6 +63,8 @@ struct Backend {
   [[nodiscard]] bool IsUninitialized() const;
 
   [[nodiscard]] MemberHealth health() const;
+  // Counts a KV request for the quota that covers its first key, if there is one.
+  void CountForQuota(std::string_view key, const absl::Status& result) const;
   [[nodiscard]] MemberPhase phase() const;
   // Fails while the cluster loads etcd's data, or follows etcd without this member.
   [[nodiscard]] absl::Status CheckHasKeys() const;

@@ -22,6 +22,7 @@
 #include "kv/model/degradation.h"
 #include "kv/model/follow.h"
 #include "kv/model/member.h"
+#include "kv/model/prefix_quota.h"
 #include "kv/model/revision.h"
 #include "kv/space/quota.h"
 #include "kv/store/digest.h"
@@ -105,6 +106,9 @@ struct ApiDependencies {
   MetricsDependencies metrics = {};
   FollowDependencies follow = {};
   std::shared_ptr<const Degradation> degradation = std::make_shared<Degradation>();
+  std::function<std::shared_ptr<const QuotaTable>()> prefix_quotas = [] {
+    return std::make_shared<QuotaTable>();
+  };
 };
 
 }  // namespace cairn::kv

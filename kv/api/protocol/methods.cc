@@ -121,6 +121,9 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kHistory, .name = "Resolve", .reads = true},
     {.service = services::kHistory, .name = "Changes", .reads = true},
     {.service = services::kSpace, .name = "PrefixSizes", .allowed_on_learner = true, .reads = true},
+    {.service = services::kSpace, .name = "SetQuota"},
+    {.service = services::kSpace, .name = "RemoveQuota"},
+    {.service = services::kSpace, .name = "ListQuotas", .reads = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 

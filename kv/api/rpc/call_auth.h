@@ -38,10 +38,10 @@ class CallAuth {
     return Authorize(std::move(requirement_).value_or(nullptr));
   }
 
-  void Audit(const absl::Status& status) const {
+  void Audit(const absl::Status& status, std::string_view key) const {
     if (decided())
       access().Record(RuleFor(call_.method), caller_, call_.context.connection->address, status,
-                      *audited_request_);
+                      *audited_request_, key);
   }
 
   [[nodiscard]] const Caller& caller() const { return caller_; }

@@ -10,7 +10,8 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr std::size_t kMaxListedKeyBytes = 128;
-constexpr std::uint32_t kKeyOfOperation = 1;  // In RangeRequest, PutRequest and DeleteRangeRequest.
+static_assert(kMaxListedKeyBytes >= kMaxQuotaPrefixBytes);
+constexpr std::uint32_t kKeyOfOperation = 1;  // In each request that names one key or range.
 
 std::string_view FirstBytesField(std::string_view message, std::uint32_t number) {
   for (wire::Reader fields(message); fields.Next();) {
@@ -21,16 +22,21 @@ std::string_view FirstBytesField(std::string_view message, std::uint32_t number)
 
 std::string_view FirstKeyOfTxn(std::string_view txn) {
   using etcdserverpb::TxnRequest;
-  const std::string_view compare = FirstBytesField(txn, TxnRequest::kCompareFieldNumber);
-  if (!compare.empty()) return FirstBytesField(compare, etcdserverpb::Compare::kKeyFieldNumber);
-  wire::Reader op(FirstBytesField(txn, TxnRequest::kSuccessFieldNumber));
-  if (!op.Next() || op.field() >= etcdserverpb::RequestOp::kRequestTxnFieldNumber) return {};
-  return FirstBytesField(op.bytes(), kKeyOfOperation);
+  while (true) {
+    const std::string_view compare = FirstBytesField(txn, TxnRequest::kCompareFieldNumber);
+    if (!compare.empty()) return FirstBytesField(compare, etcdserverpb::Compare::kKeyFieldNumber);
+    const std::string_view success = FirstBytesField(txn, TxnRequest::kSuccessFieldNumber);
+    wire::Reader op(success.empty() ? FirstBytesField(txn, TxnRequest::kFailureFieldNumber) : success);
+    if (!op.Next() || op.type() != wire::Type::kBytes) return {};
+    if (op.field() != etcdserverpb::RequestOp::kRequestTxnFieldNumber)
+      return FirstBytesField(op.bytes(), kKeyOfOperation);
+    txn = op.bytes();
+  }
 }
 
-// Returns a prefix of the first key in an encoded KV request; empty for other methods.
+// Returns a prefix of the first key in an encoded request; empty for methods without keys.
 std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) {
-  if (method.service != services::kKv) return {};
+  if (method.service != services::kKv && method.name != "Changes" && method.name != "PrefixSizes") return {};
   return FirstKeyIn(request, method.name == "Txn").substr(0, kMaxListedKeyBytes);
 }
 
@@ -72,9 +78,9 @@ void CallTelemetry::RecordLoad(const CallAuth& auth, const absl::Status& status,
   if (call_.info().service == services::kDiagnosis) return;  // `top` would list itself.
   if (auth.decided()) connection_->last_user = auth.caller().principal.user;
   const bool rejected = !status.ok() && status.message() == errors::TooManyRequests().message();
-  load_.Add({.user = connection_->last_user,
-             .address = connection_->address,
-             .prefix = usage::PrefixOf(FirstKey())},
+  const std::string_view key = FirstKey();
+  if (auth.decided()) call_.backend.CountForQuota(key, status);
+  load_.Add({.user = connection_->last_user, .address = connection_->address, .prefix = usage::PrefixOf(key)},
             {.requests = 1,
              .rejected = rejected ? 1U : 0U,
              .received_bytes = call_.request_size,

@@ -24,9 +24,9 @@ class CallTelemetry {
   void MarkReadOnlyTxn() { read_only_txn_ = true; }
   void SaveFirstKey();  // Copies the key for the slow log, before the request is freed.
   void RecordEnd(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes) const;
+  [[nodiscard]] std::string_view FirstKey() const;
 
  private:
-  [[nodiscard]] std::string_view FirstKey() const;
   void RecordLoad(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes,
                   trace::Time now) const;
 

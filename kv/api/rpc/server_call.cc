@@ -87,9 +87,9 @@ absl::Status ServerCall::Require(Requirement requirement) {
   return backend().access.Check(caller_, RuleFor(method_).level, requirement_);
 }
 
-void ServerCall::RecordDenial(const absl::Status& status) {
+void ServerCall::RecordDenial(const absl::Status& status, std::string_view key) {
   if (auth::IsDenial(status))
-    backend().access.Record(RuleFor(method_), caller_, context_.connection->address, status);
+    backend().access.Record(RuleFor(method_), caller_, context_.connection->address, status, {}, key);
 }
 
 bool ServerCall::FinishIfDenied() {
@@ -172,7 +172,7 @@ void ServerCall::Finish(const absl::Status& status) {
   CAIRN_ASSERT(!finish_called_, "finished twice");
   finish_called_ = true;
   if (is_stream()) {
-    RecordDenial(status);
+    RecordDenial(status, audited_key_);
     CountEnd(status.code());
     if (load_ && status == errors::TooManyRequests()) load_->Add({.requests = 1, .rejected = 1});
   }

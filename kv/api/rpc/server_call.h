@@ -72,7 +72,8 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   // when the caller no longer meets it.
   absl::Status Require(Requirement requirement);
   // Audits a denial that does not end the stream.
-  void RecordDenial(const absl::Status& status);
+  void RecordDenial(const absl::Status& status, std::string_view key);
+  void SetAuditedKey(std::string_view key) { audited_key_ = key; }  // For a denial that ends it.
 
   [[nodiscard]] Poller& poller() { return poller_; }
   [[nodiscard]] Backend& backend() { return poller_.backend(); }
@@ -124,6 +125,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   std::unique_ptr<StreamDriver> driver_;
   std::chrono::steady_clock::time_point began_;
   Caller caller_;
+  std::string audited_key_;
   SharedLimit::Share stream_share_;
   SharedLimit::Share request_share_;
   std::optional<StreamLoad> load_;  // Set for a stream with a driver.

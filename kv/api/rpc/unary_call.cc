@@ -66,7 +66,7 @@ Task UnaryCall::Run(Handler handler) {
     SetResponse({});
   }
   CAIRN_ASSERT(!response_.empty() || !status.ok(), "a handler returned OK without a response");
-  auth_.Audit(status);
+  auth_.Audit(status, status.ok() ? std::string_view() : telemetry_.FirstKey());
   const std::size_t bytes = SizeOf(response_);
   telemetry_.RecordEnd(auth_, status, bytes);
   if (bytes >= kLargeResponse) server_call_.TrackLargeResponse();

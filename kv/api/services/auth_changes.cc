@@ -5,6 +5,7 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/services/auth_service.h"
 #include "kv/api/services/password_job.h"
+#include "kv/api/services/raise_version.h"
 #include "kv/api/services/results.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
@@ -34,21 +35,6 @@ bool ClusterHasAuth(UnaryCall& call) {
   return call.backend().deps.cluster.version() >= kClusterVersionWithAuth;
 }
 
-Task RaiseVersionForAuth(UnaryCall& call) {
-  const auto ask_members = [](Backend& backend) -> absl::StatusOr<KvResult> {
-    if (backend.deps.cluster.check_support)
-      CAIRN_RETURN_IF_ERROR(backend.deps.cluster.check_support(kClusterVersionWithAuth));
-    return KvResult();
-  };
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().auth_worker, ask_members));
-  v1::RaiseClusterVersion raise;
-  raise.set_version(kClusterVersionWithAuth);
-  const std::string body = raise.SerializeAsString();
-  CAIRN_CO_RETURN_IF_ERROR(
-      co_await call.Propose(CommandKind::kRaiseClusterVersion, body, ProposeAs::kServer));
-  co_return call.CheckCancelled();
-}
-
 // Only the hash of `password` is replicated.
 Task Replicate(UnaryCall& call, AuthChange change, const std::string* password = nullptr) {
   if (password != nullptr) CAIRN_CO_RETURN_IF_ERROR(co_await HashPasswordInto(call, *password, change));
@@ -59,7 +45,7 @@ Task Replicate(UnaryCall& call, AuthChange change, const std::string* password =
     CAIRN_CO_ASSIGN_OR_RETURN(const auth::State after, auth::StateAfter(initial, change));
     if (after.revision == initial.revision)
       co_return call.Respond(call.backend().deps.reader.current_revision(), {});
-    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseVersionForAuth(call));
+    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseClusterVersion(call, kClusterVersionWithAuth));
   }
   const Awaitable applied = call.Propose(CommandKind::kAuthChange, change.SerializeAsString());
   CAIRN_CO_RETURN_IF_ERROR(co_await applied);

@@ -14,6 +14,7 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/sizes/quotas.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
@@ -145,6 +146,7 @@ void WithholdOrigins(diagnosis::Reports& reports) {
     if (!report.details().has_load()) continue;
     usage::WithholdNames(*report.mutable_details()->mutable_load());
     report.mutable_details()->clear_sizes();
+    report.mutable_details()->clear_clients_open_peer_port();
   }
 }
 
@@ -219,11 +221,16 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   }
   *details.mutable_load() = backend_.load.Report(std::chrono::steady_clock::now());
   AddShortages(backend_.limits, *details.mutable_load());
+  *details.mutable_quotas() = DescribeQuotas(backend_);
   if (ask_peers) {
     FetchPeerReports(backend_, peers, client, reports);
     if (IsRoot(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);
   }
   if (!IsRoot(client)) WithholdOrigins(reports);
+  for (auto& report : reports) {
+    if (report.has_details())
+      WithholdOthersQuotas(backend_, client, *report.mutable_details()->mutable_quotas());
+  }
   if (ask_peers) diagnosis::Evaluate(response);
   return response;
 }

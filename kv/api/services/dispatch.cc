@@ -20,6 +20,7 @@
 #include "kv/api/services/migration_service.h"
 #include "kv/api/services/session_service.h"
 #include "kv/api/services/sizes/prefix_sizes.h"
+#include "kv/api/services/sizes/quotas.h"
 #include "kv/api/services/streams/lease_keep_alive.h"
 #include "kv/api/services/streams/range_stream.h"
 #include "kv/api/services/streams/session_pipeline.h"
@@ -65,6 +66,9 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"cairn.v1.History", "Resolve", &ServeResolve},
     {"cairn.v1.History", "Changes", &ServeChanges},
     {"cairn.v1.Space", "PrefixSizes", &ServePrefixSizes},
+    {"cairn.v1.Space", "SetQuota", &ServeSetQuota},
+    {"cairn.v1.Space", "RemoveQuota", &ServeRemoveQuota},
+    {"cairn.v1.Space", "ListQuotas", &ServeListQuotas},
     {"cairn.v1.Migration", "Status", &ServeMigration},
     {"cairn.v1.Migration", "Cutover", &ServeMigration},
     {"cairn.v1.Migration", "Abort", &ServeMigration},

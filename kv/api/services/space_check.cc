@@ -22,12 +22,35 @@ bool MayWrite(const auth::Rights& rights, const etcdserverpb::TxnRequest& txn) {
   return rights.Allows(txn, leases);
 }
 
+bool AllPutsHaveQuotas(const QuotaTable& table, const etcdserverpb::PutRequest& put) {
+  return table.Covering(put.key()) != nullptr;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): CheckTxn() bounds it.
+bool AllPutsHaveQuotas(const QuotaTable& table, const etcdserverpb::TxnRequest& txn) {
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_put() && !AllPutsHaveQuotas(table, op.request_put())) return false;
+      if (op.has_request_txn() && !AllPutsHaveQuotas(table, op.request_txn())) return false;
+    }
+  }
+  return true;
+}
+
 // Asks the quota once: it reserves the cost of a request that fits.
 template <class Request>
 bool ExceedsQuota(const Backend& backend, const Caller& caller, const Request& request, std::uint64_t cost) {
-  if (cost == 0 || backend.deps.quota == nullptr || backend.deps.quota->TryReserve(cost)) return false;
-  const auto permitted = [&request](const auth::Rights& rights) { return MayWrite(rights, request); };
-  return backend.access.Check(caller, AccessLevel::kPermission, permitted).ok();
+  if (cost == 0 || backend.deps.quota == nullptr) return false;
+  const auto is_permitted = [&] {
+    const auto may_write = [&request](const auth::Rights& rights) { return MayWrite(rights, request); };
+    return backend.access.Check(caller, AccessLevel::kPermission, may_write).ok();
+  };
+  // Reserving space for a tenant's rejected writes could raise the alarm. Quota::Step() covers the rest.
+  if (backend.options.quota_bytes > 0) {
+    const std::shared_ptr<const QuotaTable> table = backend.deps.prefix_quotas();
+    if (!table->empty() && (AllPutsHaveQuotas(*table, request) || !is_permitted())) return false;
+  }
+  return !backend.deps.quota->TryReserve(cost) && is_permitted();
 }
 
 void RaiseNoSpace(const Backend& backend) {

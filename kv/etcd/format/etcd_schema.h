@@ -19,6 +19,7 @@ inline constexpr std::string_view kMembersBucket = "members";
 inline constexpr std::string_view kAuthBucket = "auth";
 inline constexpr std::string_view kUsersBucket = "authUsers";
 inline constexpr std::string_view kRolesBucket = "authRoles";
+inline constexpr std::string_view kQuotaBucket = "cairnQuotas";  // etcd ignores it.
 
 inline constexpr std::string_view kConsistentIndexRow = "consistent_index";
 inline constexpr std::string_view kFinishedCompactionRow = "finishedCompactRev";

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "kv/etcd/format/etcd_auth.h"
+#include "kv/store/quota/quota_rows.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
 #include "raft/base/byte_order.h"
@@ -28,6 +29,13 @@ absl::Status ExportMeta(Revision compacted, bolt::Writer& out) {
     CAIRN_RETURN_IF_ERROR(out.Put(kScheduledCompactionRow, revision));
   }
   return out.EndBucket(kMetaBucket);
+}
+
+absl::Status ExportQuotas(OrderedKv& kv, bolt::Writer& out) {
+  CAIRN_ASSIGN_OR_RETURN(const QuotaTable table, schema::ReadQuotaLimits(kv, nullptr));
+  for (const auto& quota : table.all())
+    CAIRN_RETURN_IF_ERROR(out.Put(schema::QuotaRow(quota->prefix), schema::EncodeQuotaLimits(*quota)));
+  return table.empty() ? absl::OkStatus() : out.EndBucket(kQuotaBucket);
 }
 
 }  // namespace
@@ -81,6 +89,7 @@ absl::Status StoreExport::Begin(bolt::Writer& out) {
   changes_->Seek("");
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, schema::ReadAuth(*kv_));
   CAIRN_RETURN_IF_ERROR(WriteAuthBuckets(auth, out));
+  CAIRN_RETURN_IF_ERROR(ExportQuotas(*kv_, out));
   return ExportMeta(compacted_, out);
 }
 

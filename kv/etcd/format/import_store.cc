@@ -60,6 +60,19 @@ class Importer {
     checksum_ += schema::PutAuth({}, auth, *batch_);
   }
 
+  // Only from cairn's own backup: once etcd has run on the file, its log may have writes above the quotas.
+  absl::Status AddQuotas(Snapshot& source) {
+    if (!source.label()) return absl::OkStatus();
+    QuotaTable table;
+    CAIRN_RETURN_IF_ERROR(source.file().Scan(kQuotaBucket, [&](std::string_view row, std::string_view value) {
+      Put(Family::kMeta, row, value);
+      return schema::DecodeQuotaRow(row, value, table) ? absl::OkStatus()
+                                                       : source.InvalidRow(kQuotaBucket, row);
+    }));
+    if (!table.empty()) schema::PutClusterVersion(kClusterVersionWithQuotas, *batch_);
+    return absl::OkStatus();
+  }
+
   // The store's compactor later removes obsolete records below `compacted`.
   absl::StatusOr<recovery::RestoredContents> Finish(Revision revision, Revision compacted) {
     CAIRN_ASSERT(compacted <= revision, "compacted={} revision={}", compacted.value(), revision.value());
@@ -148,6 +161,7 @@ absl::StatusOr<recovery::RestoredContents> ImportStore(Snapshot& source, const s
   Importer importer(std::move(generation));
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(source));
   importer.Add(auth);
+  CAIRN_RETURN_IF_ERROR(importer.AddQuotas(source));
   CAIRN_RETURN_IF_ERROR(source.ScanLeases([&](const LeaseRow& lease) { return importer.Add(lease); }));
   CAIRN_ASSIGN_OR_RETURN(const Revision current, importer.AddChanges(source));
   CAIRN_ASSIGN_OR_RETURN(const Revision raised, RaiseRevision(current, options.revision_bump));

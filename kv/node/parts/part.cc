@@ -1,9 +1,35 @@
 #include "kv/node/parts/part.h"
 
 #include "kv/api/protocol/peer_messages.h"
+#include "kv/apply/kv_result.h"
 #include "kv/integrity/repair/source_search.h"
+#include "raft/replica/awaited_status.h"
 
 namespace cairn::kv::node {
+namespace {
+
+absl::Status AwaitUnlessStopped(const raft::AwaitedStatus& awaited, const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
+    if (const auto status = awaited.WaitFor(std::chrono::milliseconds(100))) return *status;
+  }
+  return absl::CancelledError("the member stops");
+}
+
+}  // namespace
+
+absl::Status PartContext::ProposeAndWait(Payload command, const std::stop_token& stop) const {
+  const raft::AwaitedStatus applied;
+  replica.Propose(std::move(command), [set = applied.Setter()](const auto& result) {
+    set(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
+  });
+  return AwaitUnlessStopped(applied, stop);
+}
+
+absl::Status PartContext::AwaitReadBarrier(const std::stop_token& stop) const {
+  const raft::AwaitedStatus current;
+  replica.ReadBarrier(current.Setter());
+  return AwaitUnlessStopped(current, stop);
+}
 
 api::MemberPhase PartContext::phase() const {
   const FollowPhase phase = database().follow_phase();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <stop_token>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/admin/metric_families.h"
@@ -32,6 +33,9 @@ struct PartContext {
   // Whether the data is intact, and the phase table admits the job.
   [[nodiscard]] bool Runs(api::BackgroundJob job) const;
   [[nodiscard]] bool CanSelfRepair() const;
+  // These two block until the outcome is known, or `stop` is requested.
+  absl::Status ProposeAndWait(Payload command, const std::stop_token& stop) const;
+  absl::Status AwaitReadBarrier(const std::stop_token& stop) const;
 
   const Settings& settings;
   const Resources& resources;

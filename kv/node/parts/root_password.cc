@@ -19,7 +19,6 @@
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
-#include "raft/replica/awaited_status.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -85,9 +84,7 @@ class RootPassword final : public Part {
   }
 
   absl::Status Enable() {
-    const raft::AwaitedStatus current;
-    member_.replica.ReadBarrier(current.Setter());
-    CAIRN_RETURN_IF_ERROR(Await(current));
+    CAIRN_RETURN_IF_ERROR(member_.AwaitReadBarrier(stop_));
     KvDatabase& database = member_.database();
     if (database.auth()->enabled) return absl::OkStatus();
     if (member_.storage.corruption_state().is_corrupt()) return errors::Quarantined();
@@ -133,19 +130,7 @@ class RootPassword final : public Part {
 
   // Without a sender, so that the command is rejected if another member has enabled authentication first.
   absl::Status Propose(CommandKind kind, const google::protobuf::MessageLite& body) const {
-    const raft::AwaitedStatus applied;
-    member_.replica.Propose(EncodeCommand(kind, body.SerializeAsString()),
-                            [set = applied.Setter()](const auto& result) {
-                              set(result.ok() ? static_cast<KvResult&>(**result).status : result.status());
-                            });
-    return Await(applied);
-  }
-
-  absl::Status Await(const raft::AwaitedStatus& awaited) const {
-    while (!stop_.stop_requested()) {
-      if (const std::optional<absl::Status> status = awaited.WaitFor(kPoll)) return *status;
-    }
-    return errors::Stopped();
+    return member_.ProposeAndWait(EncodeCommand(kind, body.SerializeAsString()), stop_);
   }
 
   const PartContext& member_;

@@ -258,6 +258,12 @@ void ChangeSource::OnAuth(const Writer& writer, const auth::State& after) {
   for (pb::Record& record : records) AddToJournal(writer, std::move(record));
 }
 
+void ChangeSource::OnQuota(const Writer& writer, std::string_view prefix, const PrefixQuota* after) {
+  AddToJournal(writer, after == nullptr
+                           ? RowRecord(schema::QuotaRow(prefix), std::nullopt)
+                           : RowRecord(schema::QuotaRow(prefix), schema::EncodeQuotaLimits(*after)));
+}
+
 void ChangeSource::OnClusterVersion(const Writer& writer, ClusterVersion version) {
   AddToJournal(writer, RowRecord(schema::kClusterVersionRow, fmt::to_string(version)));
 }

@@ -59,6 +59,7 @@ class ChangeSource final : public StoreObserver {
   void OnGeneration(const std::shared_ptr<Generation>& generation) override;
   void OnLease(const Writer& writer, LeaseId id, std::int64_t ttl_seconds) override;
   void OnAuth(const Writer& writer, const auth::State& after) override;
+  void OnQuota(const Writer& writer, std::string_view prefix, const PrefixQuota* after) override;
   void OnClusterVersion(const Writer& writer, ClusterVersion version) override;
   void BeforeRemoval(OrderedKv& kv, Revision target) override;
 

@@ -36,8 +36,20 @@ bool InstallLease(const std::string& row, const std::string& value, Writer& writ
   return true;
 }
 
+// The restored cluster counts the usage again.
+bool InstallQuota(const std::string& row, const std::string& value, Writer& writer) {
+  QuotaTable decoded;
+  if (writer.cluster_version() < kClusterVersionWithQuotas || !schema::DecodeQuotaRow(row, value, decoded))
+    return false;
+  const PrefixQuota& quota = *decoded.all().front();
+  if (writer.quotas().table().Overlapping(quota.prefix) != nullptr) return false;
+  writer.SetQuota(quota.prefix, quota.max_bytes, quota.max_keys);
+  return true;
+}
+
 bool InstallRow(const std::string& row, const std::string& value, Writer& writer, auth::State& auth) {
   if (row.starts_with(kLeaseRowPrefix)) return InstallLease(row, value, writer);
+  if (row.starts_with(schema::kQuotaRowPrefix)) return InstallQuota(row, value, writer);
   if (row != schema::kClusterVersionRow) return schema::DecodeAuthRow(row, value, auth);
   ClusterVersion version = 0;
   if (!absl::SimpleAtoi(value, &version) || version > kSupportedClusterVersion) return false;
@@ -63,11 +75,11 @@ absl::StatusOr<Rows> ReadRows(OrderedKv& kv, const KvSnapshot* snapshot) {
   }
   CAIRN_RETURN_IF_ERROR(leases->status());
   const auto meta = kv.NewCursor(Family::kMeta, {}, snapshot);
-  for (meta->Seek(schema::kAuthRowPrefix); meta->Valid() && meta->key().starts_with(schema::kAuthRowPrefix);
-       meta->Next()) {
-    rows.emplace(meta->key(), meta->value());
+  for (const std::string_view kind : {schema::kAuthRowPrefix, schema::kQuotaRowPrefix}) {
+    for (meta->Seek(kind); meta->Valid() && meta->key().starts_with(kind); meta->Next())
+      rows.emplace(meta->key(), meta->value());
+    CAIRN_RETURN_IF_ERROR(meta->status());
   }
-  CAIRN_RETURN_IF_ERROR(meta->status());
   return rows;
 }
 
@@ -91,6 +103,8 @@ absl::Status InstallRows(Rows rows, Writer& writer, absl::FunctionRef<absl::Stat
     writer.RemoveLease(id);
     CAIRN_RETURN_IF_ERROR(end_entry());
   }
+  for (const auto table = writer.quotas().shared(); const auto& quota : table->all())
+    writer.RemoveQuota(quota->prefix);
   auth::State auth;
   for (const auto& [row, value] : rows) {
     if (!InstallRow(row, value, writer, auth)) {

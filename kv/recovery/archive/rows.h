@@ -10,7 +10,7 @@
 #include "kv/recovery/archive/format.h"
 #include "kv/store/writer.h"
 
-// The state that changes without a revision: leases, users, roles and the cluster version.
+// The state that changes without a revision: leases, users, roles, quotas and the cluster version.
 namespace cairn::kv::recovery::archive {
 
 using Rows = std::map<std::string, std::string>;

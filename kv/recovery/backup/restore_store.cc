@@ -31,12 +31,13 @@ absl::Status CopyFiles(BackupReader& backup, IncomingStore& incoming) {
 
 // Deletes the `meta` rows that describe the old cluster, such as alarms and former members.
 absl::Status DeleteClusterRows(OrderedKv& kv, WriteBatch& batch) {
-  constexpr std::array<std::string_view, 5> kKeptRows = {schema::kStateRow, schema::kFormatRow,
+  constexpr std::array<std::string_view, 6> kKeptRows = {schema::kStateRow,     schema::kFormatRow,
                                                          schema::kCompactedRow, schema::kCompactionRow,
-                                                         schema::kWatermarkRow};
+                                                         schema::kWatermarkRow, schema::kQuotaUsageRow};
   const auto cursor = kv.NewCursor(Family::kMeta, {.lower = "", .upper = std::nullopt});
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-    if (cursor->key() == schema::kClusterVersionRow || cursor->key().starts_with(schema::kAuthRowPrefix))
+    if (cursor->key() == schema::kClusterVersionRow || cursor->key().starts_with(schema::kAuthRowPrefix) ||
+        cursor->key().starts_with(schema::kQuotaRowPrefix))
       continue;
     if (std::ranges::find(kKeptRows, cursor->key()) == kKeptRows.end()) {
       batch.Delete(Family::kMeta, cursor->key());

@@ -35,6 +35,11 @@ bool LacksCommittedEntries(const Reports& all);
 
 cairn::v1::LoadReport ClusterLoad(const Reports& all);
 
+using Quotas = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
+// The usage on the member that has applied the most, with the requests of all.
+Quotas ClusterQuotas(const Reports& all);
+void CheckQuotas(const Quotas& quotas, const Commands& commands, Findings& out);
+
 // Returns a finding for the alarm `type`, with its members and evidence filled in.
 Finding RaisedAlarm(const Reports& all, const std::string& type);
 

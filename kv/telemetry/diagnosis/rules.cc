@@ -115,6 +115,7 @@ void CheckLoginQuorum(const ClientView& client, Findings& out) {
 void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
   const Reports& all = cluster.members();
   const Commands commands(all, client.flags);
+  *cluster.mutable_quotas() = ClusterQuotas(all);
   Findings findings;
   if (all.empty()) {
     CheckLoginQuorum(client, findings);
@@ -126,6 +127,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckReplaceable(all, commands, findings);
     for (const MemberReport& member : all) CheckProgress(all, member, commands, findings);
     CheckSpace(all, commands, findings);
+    CheckQuotas(cluster.quotas(), commands, findings);
     CheckStorage(all, commands, findings);
     CheckArchive(all, commands, findings);
     CheckTls(all, commands, findings);

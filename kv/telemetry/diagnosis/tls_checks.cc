@@ -54,6 +54,20 @@ void CheckListeners(const MemberReport& member, Findings& out) {
                  .command = "cairnctl cert init --help"});
 }
 
+// Only a note without quotas, because many clusters trust all holders of their certificates.
+void CheckPeerAuthority(const MemberReport& member, const Commands& commands, Findings& out) {
+  if (!member.details().clients_open_peer_port()) return;
+  out.push_back({.check = "shared-ca",
+                 .severity = member.details().quotas().empty() ? Severity::kNote : Severity::kWarning,
+                 .members = {DisplayName(member)},
+                 .cause = "A client's certificate opens the peer port of " + DisplayName(member),
+                 .summary = "A client's certificate opens the members' peer ports",
+                 .evidence = "Both ports trust one CA, and the peer port accepts any name, so a client can "
+                             "bypass its permissions.",
+                 .advice = "Set --peer-cert-allowed-cn on every member, or give the peers their own CA.",
+                 .command = commands.Log(member)});
+}
+
 }  // namespace
 
 Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDetails::Certificate& certificate,
@@ -101,6 +115,7 @@ void CheckTls(const Reports& all, const Commands& commands, Findings& out) {
   for (const MemberReport& member : all) {
     CheckCertificates(member, commands, out);
     CheckListeners(member, out);
+    CheckPeerAuthority(member, commands, out);
   }
 }
 

@@ -1,9 +1,12 @@
 #include "cmd/cairnctl/commands/history/undo_writer.h"
 
+#include <google/protobuf/unknown_field_set.h>
+
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/errors.h"
+#include "kv/model/prefix_quota.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -78,8 +81,10 @@ absl::Status UndoWriter::Write() {
 }
 
 absl::Status UndoWriter::Send(const Batch& batch) {
+  pb::TxnRequest request = batch.request;
+  pb::TxnRequest::GetReflection()->MutableUnknownFields(&request)->AddVarint(kv::kIgnoreQuotasField, 1);
   const absl::StatusOr<pb::TxnResponse> response =
-      context_.client().kv().Txn(batch.request, context_.call_options());
+      context_.client().kv().Txn(request, context_.call_options());
   if (!response.ok()) return OnRejected(batch, response.status());
   if (!response->succeeded()) return MarkChangedKeys(batch);
   for (UndoPlan::Step* step : batch.steps) step->state = UndoPlan::State::kWritten;

@@ -138,6 +138,18 @@ groups:
           description: Enlarge the disk or the quota, or delete keys and discard the history.
           runbook: docs/operating/runbook.md#reclaim-space
 
+      # Needs --quota-metrics.
+      - alert: CairnPrefixNearlyFull
+        expr: |
+          max by (job, prefix) (cairn_quota_used_bytes{job=~"cairn.*"} / cairn_quota_limit_bytes) >= 0.8
+            or max by (job, prefix) (cairn_quota_used_keys{job=~"cairn.*"} / (cairn_quota_limit_keys > 0)) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} has used 80 % of its quota."
+          description: Raise the quota, or delete keys and wait for a compaction.
+          runbook: docs/operating/tenants.md#when-a-tenant-is-full
+
       - alert: CairnAlarm
         expr: max by (job, alarm_type, server_id) (etcd_debugging_server_alarms{job=~"cairn.*"}) == 1
         labels: {severity: critical}

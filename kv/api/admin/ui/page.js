@@ -42,6 +42,7 @@ async function refreshStatus() {
   byId("cluster").hidden = false;
   showOverview(response);
   showLoad(response);
+  showQuotas(response);
   await refreshSlowRequests();
 }
 

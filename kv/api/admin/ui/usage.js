@@ -4,6 +4,7 @@ const LOAD_LISTS = {users: "User", clients: "Client", connections: "Connection",
 const LOAD_ROWS_SHOWN = 5;
 const SIZES_SHOWN = 30;
 const SIZES_KEPT = 20000;
+const QUOTAS_SHOWN = 100;
 
 const numberCells = (...texts) => texts.map((text) => make("td", {class: "number"}, text));
 const nameCell = (name) => make("td", {class: "bytes"}, ...(name ? displayBytes(name, KEY_BYTES_SHOWN) : ["–"]));
@@ -25,6 +26,17 @@ function showLoad({load = {}, members = []}) {
   byId("load-note").textContent = load.needs_root ? "Listing users, clients and prefixes needs the root role." :
     `${rows.length ? "The heaviest" : "None"} in the cluster in the last five to ten seconds.` +
     (missing.length ? ` Without ${missing.join(", ")}: unreachable, or an older release.` : "");
+}
+
+function showQuotas({quotas = []}) {
+  const share = (quota) =>
+    Math.max(number(quota.bytes) / number(quota.limit_bytes), number(quota.keys) / (number(quota.limit_keys) || Infinity));
+  const fullest = [...quotas].sort((a, b) => share(b) - share(a)).slice(0, QUOTAS_SHOWN);
+  update(byId("quotas"), fullest.map((quota) => make("tr", {}, nameCell(quota.prefix), ...numberCells(
+    (quota.counting ? "~" : "") + byteSize(number(quota.bytes)), byteSize(number(quota.limit_bytes)), count(number(quota.keys)),
+    quota.limit_keys ? count(number(quota.limit_keys)) : "–", count(number(quota.requests)), count(number(quota.rejections))))));
+  byId("quotas-section").hidden = quotas.length === 0;
+  byId("quotas-note").textContent = `${count(fullest.length)} of ${count(quotas.length)}, the fullest first.`;
 }
 
 // The request of the scan in progress. Replacing it ends that scan.
@@ -67,4 +79,5 @@ function clearUsage() {
   sizeScan = null;
   showSizes([], "");
   showLoad({});
+  showQuotas({});
 }

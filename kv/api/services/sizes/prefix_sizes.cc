@@ -23,18 +23,12 @@ constexpr std::uint64_t kSizesPageKeys = 32 << 10;  // Scanned, whether live or 
 // A page of small tombstones can refer to any amount of replaced values.
 constexpr std::size_t kReplacedPageBytes = 16 << 20;
 
-KeyRange KeysWithPrefix(const std::string& prefix) {
-  std::string end = prefix.substr(0, prefix.find_last_not_of('\xff') + 1);
-  if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
-  return {.begin = prefix.empty() ? std::string(1, '\0') : prefix, .end = end, .unbounded = end.empty()};
-}
-
 class SizesPage {
  public:
   SizesPage(Reader& reader, const PrefixSizesRequest& request)
       : reader_(reader),
         request_(request),
-        range_(KeysWithPrefix(request.prefix())),
+        range_(KeyRange::FromPrefix(request.prefix())),
         depth_(request.depth()) {
     if (depth_ == 0) depth_ = request.prefix().empty() ? usage::kDefaultDepth : 1;
   }
@@ -166,7 +160,7 @@ Task ServePrefixSizes(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<PrefixSizesRequest>());
   if (call.backend().IsUninitialized()) return errors::NoLeader();
   CAIRN_RETURN_IF_ERROR(call.Authorize([request](const auth::Rights& rights) {
-    return rights.Allows(auth::Access::kRead, KeysWithPrefix(request->prefix()));
+    return rights.Allows(auth::Access::kRead, KeyRange::FromPrefix(request->prefix()));
   }));
   const auto read = [request, &call](Backend& backend) -> absl::StatusOr<KvResult> {
     CAIRN_ASSIGN_OR_RETURN(const auto page, ReadPrefixSizes(backend.deps.reader, *request, call.cancelled()));

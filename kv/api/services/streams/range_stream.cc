@@ -58,6 +58,7 @@ class RangeStream final : public StreamDriver, private Completion {
       return call_.Finish(MalformedRequest("RangeRequest"));
     }
     call_.load().SetKey(request_->key());
+    call_.SetAuditedKey(request_->key());
     if (const absl::Status valid = CheckRange(*request_); !valid.ok()) return call_.Finish(valid);
     if (request_->serializable() && !backend.IsUninitialized()) return ReadOnWorker();
     waiting_ = true;
@@ -105,6 +106,7 @@ class RangeStream final : public StreamDriver, private Completion {
     const absl::Status permitted =
         call_.Require([this](const auth::Rights& rights) { return rights.Allows(*request_); });
     if (!permitted.ok()) return call_.Finish(permitted);
+    if (!std::exchange(counted_, true)) call_.backend().CountForQuota(request_->key(), permitted);
     waiting_ = true;
     const auto read = [this] {
       piece_ = ReadPiece();
@@ -176,6 +178,7 @@ class RangeStream final : public StreamDriver, private Completion {
   google::protobuf::Arena arena_;
   RangeRequest* request_ = NewArenaMessage<RangeRequest>(&arena_);
   // Waiting for Raft, the worker or budget. The worker may use the following fields meanwhile.
+  bool counted_ = false;
   bool waiting_ = false;
   std::atomic<bool> abandoned_{false};  // Also at the client's deadline.
   absl::Status wait_status_;

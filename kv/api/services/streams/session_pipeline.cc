@@ -63,7 +63,7 @@ struct Proposed {
   std::size_t result_bytes = 0;
   trace::Time began = {};
   bool traced = false;  // The last command of a message is traced for all.
-  usage::ShortName key = {};
+  std::string key = {};
 };
 
 struct Encoded {
@@ -204,7 +204,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
              .field = encoded->field,
              .began = began,
              .traced = traced,
-             .key = usage::ShortName(FirstKeyIn(encoded->request, op.has_request_txn()))}));
+             .key = std::string(
+                 FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes))}));
     return absl::OkStatus();
   }
 
@@ -226,7 +227,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   }
 
   void CountLoad(const Proposed& command, const Result& result) {
-    call_.load().SetKey(command.key.view());
+    call_.load().SetKey(command.key);
     call_.load().Add({.requests = 1,
                       .received_bytes = command.bytes - kCommandOverheadBytes,
                       .sent_bytes = result.ok() ? SizeOf(static_cast<const KvResult&>(**result).body) : 0,
@@ -270,7 +271,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
-      call_.RecordDenial(result.status);
+      call_.RecordDenial(result.status, front().request.key);
+      call_.backend().CountForQuota(front().request.key, result.status);
       revision = std::max(revision, result.revision);
       responses.Message(kResultsField, EncodeCommandResult(result, front().request.field));
       ReleaseFront();

@@ -147,7 +147,7 @@ class WatchDriver final : public StreamDriver, private Completion {
       reconnecting_ = discard_responses_ = true;
       return status;
     }
-    call_.RecordDenial(status);
+    call_.RecordDenial(status, range.begin);
     return {status.code(),
             fmt::format("rpc error: code = {} desc = {}", kCodeNames[static_cast<std::size_t>(status.code())],
                         MessageOf(status))};

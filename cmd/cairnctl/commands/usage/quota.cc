@@ -1,0 +1,197 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "cairn/diagnosis.grpc.pb.h"
+#include "cairn/usage.grpc.pb.h"
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/quota_report.h"
+#include "cmd/cairnctl/output/table.h"
+#include "kv/client/response_check.h"
+#include "kv/config/byte_size.h"
+#include "kv/model/prefix_quota.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kQuotaSetUsage = {
+    .path = "quota set",
+    .arguments = "<prefix>",
+    .summary = "Limits the bytes and keys below a prefix",
+    .details =
+        "Each version of a key counts its key, its value and 64 bytes, until a compaction removes it.\n"
+        "The first quota needs all members, and rules out a downgrade to 0.4.0. Needs root.",
+    .examples =
+        "cairnctl quota set /shop/ --bytes 2GiB\n"
+        "cairnctl quota set /shop/ --bytes 500MB --keys 100000",
+};
+
+constexpr Usage kQuotaListUsage = {
+    .path = "quota list",
+    .arguments = "",
+    .summary = "Lists the quotas with their usage",
+    .details =
+        "A user sees the quotas whose whole prefix it may read. ~ marks a size that is being counted.\n"
+        "Requests are those of the members that respond, since each has started.",
+    .examples = "cairnctl quota list -w table",
+};
+
+constexpr Usage kQuotaRemoveUsage = {
+    .path = "quota remove",
+    .arguments = "<prefix>",
+    .summary = "Removes the quota of a prefix",
+    .details = "The keys stay. Needs root.",
+    .examples = "cairnctl quota remove /shop/",
+};
+
+template <class Stub, class Request, class Response>
+absl::StatusOr<Response> CallForQuotas(CommandContext& context, kv::client::CallKind kind,
+                                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                    Response*),
+                                       const Request& request) {
+  Response response;
+  const absl::Status status = context.client().caller().CallOnChannel(
+      kind, context.call_options(),
+      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
+        return kv::client::RejectEmpty((Stub(channel).*method)(&call, request, &response), response);
+      });
+  if (absl::IsUnimplemented(status))
+    return absl::UnimplementedError(
+        "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
+  CAIRN_RETURN_IF_ERROR(status);
+  return response;
+}
+
+absl::StatusOr<v1::ListQuotasResponse> ListQuotas(CommandContext& context) {
+  return CallForQuotas(context, kv::client::CallKind::kRead, &v1::Space::Stub::ListQuotas,
+                       v1::ListQuotasRequest());
+}
+
+// Best effort: otherwise they stay those of the member that responded.
+void AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
+  const auto cluster = CallForQuotas(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
+                                     v1::DiagnoseRequest());
+  if (!cluster.ok())
+    return context.Err(
+        fmt::format("Warning: the requests are those of one member: {}\n", MessageOf(cluster.status())));
+  std::map<std::string_view, const v1::QuotaUsage*> sums;
+  for (const v1::QuotaUsage& sum : cluster->quotas()) sums[sum.prefix()] = &sum;
+  for (v1::QuotaUsage& quota : quotas) {
+    const v1::QuotaUsage* const sum = sums[quota.prefix()];
+    if (sum == nullptr) continue;
+    quota.set_requests(sum->requests());
+    quota.set_rejections(sum->rejections());
+  }
+}
+
+int PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& response, const std::string& simple) {
+  const std::string& format = context.options().format;
+  if (format == "protobuf") return context.Out(response.SerializeAsString());
+  if (format == "table") return context.Out(DrawTable(QuotaRows(response.quotas())));
+  if (format == "fields") return context.Out(QuotaFields(response.quotas()));
+  if (format != "json") return context.Out(simple);
+  return context.Out(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}.dump() + "\n");
+}
+
+class QuotaSetCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kQuotaSetUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("bytes", &bytes_, "a size such as 500MB or 2GiB; G, Gi and GiB are powers of 1024")
+        .Add("keys", &keys_, "the most keys, or 0 for no limit; without the flag, an existing limit stays");
+    flags_ = &flags;
+  }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1) return context.Fail(BadArguments("quota set takes one prefix"));
+    const std::uint64_t bytes = kv::ParseByteSize(bytes_).value_or(0);
+    if (bytes == 0 || bytes > INT64_MAX)
+      return context.Fail(BadArguments("--bytes needs a size above 0, such as 500MB or 2GiB"));
+    if (keys_ < 0) return context.Fail(BadArguments("--keys cannot be negative"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    v1::SetQuotaRequest request;
+    request.set_prefix(parsed.arguments[0]);
+    request.set_limit_bytes(static_cast<std::int64_t>(bytes));
+    request.set_limit_keys(keys_);
+    request.set_keep_key_limit(!flags_->IsSet("keys"));
+    const auto set =
+        CallForQuotas(context, kv::client::CallKind::kWrite, &v1::Space::Stub::SetQuota, request);
+    if (!set.ok()) return context.Fail(set.status());
+    absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
+    if (!counted.ok())
+      return context.Fail(Annotate(counted.status(), "the quota was set, but its usage is unknown"));
+    AddRequestsOfAllMembers(context, *counted->mutable_quotas());
+    const v1::QuotaUsage& quota = counted->quotas(0);
+    if (quota.bytes() > quota.limit_bytes() || (quota.limit_keys() > 0 && quota.keys() > quota.limit_keys()))
+      context.Err("Warning: the prefix is already above this quota, so puts are rejected\n");
+    return PrintQuotas(context, *counted, QuotaText(counted->quotas()));
+  }
+
+ private:
+  // Returns that quota alone, after a few seconds also if it is still being counted.
+  static absl::StatusOr<v1::ListQuotasResponse> AwaitCount(CommandContext& context,
+                                                           const std::string& prefix) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+      CAIRN_ASSIGN_OR_RETURN(const v1::ListQuotasResponse all, ListQuotas(context));
+      const auto own = std::ranges::find(all.quotas(), prefix, &v1::QuotaUsage::prefix);
+      if (own == all.quotas().end()) return absl::AbortedError("it has been removed meanwhile");
+      if (own->counting() && std::chrono::steady_clock::now() < deadline) continue;
+      v1::ListQuotasResponse one;
+      *one.mutable_header() = all.header();
+      *one.add_quotas() = *own;
+      return one;
+    }
+  }
+
+  const FlagSet* flags_ = nullptr;
+  std::string bytes_;
+  std::int64_t keys_ = 0;
+};
+
+class QuotaListCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kQuotaListUsage; }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (!parsed.arguments.empty()) return context.Fail(BadArguments("quota list takes no arguments"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    absl::StatusOr<v1::ListQuotasResponse> response = ListQuotas(context);
+    if (!response.ok()) return context.Fail(response.status());
+    if (!response->quotas().empty()) AddRequestsOfAllMembers(context, *response->mutable_quotas());
+    return PrintQuotas(context, *response, QuotaText(response->quotas()));
+  }
+};
+
+class QuotaRemoveCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kQuotaRemoveUsage; }
+
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1) return context.Fail(BadArguments("quota remove takes one prefix"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    v1::RemoveQuotaRequest request;
+    request.set_prefix(parsed.arguments[0]);
+    const auto response =
+        CallForQuotas(context, kv::client::CallKind::kWrite, &v1::Space::Stub::RemoveQuota, request);
+    if (!response.ok()) return context.Fail(response.status());
+    const std::string prefix = kv::PrefixText(request.prefix());
+    if (context.options().format == "protobuf") return context.Out(response->SerializeAsString());
+    if (context.options().format == "json")
+      return context.Out(nlohmann::ordered_json{{"removed", prefix}}.dump() + "\n");
+    return context.Out(fmt::format("Quota of {} removed\n", prefix));
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewQuotaSetCommand() { return std::make_unique<QuotaSetCommand>(); }
+std::unique_ptr<Command> NewQuotaListCommand() { return std::make_unique<QuotaListCommand>(); }
+std::unique_ptr<Command> NewQuotaRemoveCommand() { return std::make_unique<QuotaRemoveCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,66 @@
+#include "cmd/cairnctl/output/quota_report.h"
+
+#include <absl/strings/ascii.h>
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/prefix_quota.h"
+
+namespace cairn::ctl {
+
+Rows QuotaRows(const QuotaList& quotas) {
+  Rows rows{.header = {"bytes", "limit", "used", "keys", "key limit", "requests", "rejected", "prefix"},
+            .rows = {}};
+  for (const v1::QuotaUsage& quota : quotas) {
+    const double share = static_cast<double>(quota.bytes()) / static_cast<double>(quota.limit_bytes());
+    rows.rows.push_back(
+        {(quota.counting() ? "~" : "") + HumanBytes(static_cast<std::uint64_t>(quota.bytes())),
+         HumanBytes(static_cast<std::uint64_t>(quota.limit_bytes())), fmt::format("{:.0f}%", 100 * share),
+         fmt::to_string(quota.keys()), quota.limit_keys() > 0 ? fmt::to_string(quota.limit_keys()) : "-",
+         fmt::to_string(quota.requests()), fmt::to_string(quota.rejections()),
+         kv::PrefixText(quota.prefix())});
+  }
+  return rows;
+}
+
+std::string QuotaText(const QuotaList& quotas) {
+  const auto line = [](const std::vector<std::string>& cells) {
+    std::string text;
+    for (std::size_t i = 0; i + 1 < cells.size(); ++i) text += fmt::format("{:>10} ", cells[i]);
+    return fmt::format("{} {}\n", text, cells.back());
+  };
+  const Rows rows = QuotaRows(quotas);
+  std::string text = absl::AsciiStrToUpper(line(rows.header));
+  for (const auto& row : rows.rows) text += line(row);
+  return text;
+}
+
+nlohmann::ordered_json QuotaJson(const QuotaList& quotas) {
+  auto json = nlohmann::ordered_json::array();
+  for (const v1::QuotaUsage& quota : quotas) {
+    json.push_back({{"prefix", kv::PrefixText(quota.prefix())},
+                    {"bytes", quota.bytes()},
+                    {"limit_bytes", quota.limit_bytes()},
+                    {"keys", quota.keys()},
+                    {"limit_keys", quota.limit_keys()},
+                    {"requests", quota.requests()},
+                    {"rejections", quota.rejections()},
+                    {"counting", quota.counting()}});
+  }
+  return json;
+}
+
+std::string QuotaFields(const QuotaList& quotas) {
+  std::string text;
+  for (const auto& quota : QuotaJson(quotas)) {
+    for (const auto& field : quota.items())
+      text += fmt::format("\"{}\" : {}\n", field.key(), field.value().dump());
+    text += "\n";
+  }
+  return text;
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,19 @@
+#pragma once
+
+#include "cairn/usage.pb.h"
+#include "kv/api/rpc/unary_call.h"
+
+namespace cairn::kv::api {
+
+using QuotaList = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
+
+// This member's figures for all quotas.
+QuotaList DescribeQuotas(const Backend& backend);
+// Leaves the quotas whose whole prefix `client` may read.
+void WithholdOthersQuotas(const Backend& backend, const Principal& client, QuotaList& quotas);
+
+Task ServeSetQuota(UnaryCall& call);
+Task ServeRemoveQuota(UnaryCall& call);
+Task ServeListQuotas(UnaryCall& call);
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,83 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kv/model/revision.h"
+
+// Quotas for key prefixes (docs/adr/0042-prefix-quotas.md). All releases must agree on these constants.
+namespace cairn::kv {
+
+inline constexpr std::size_t kMaxQuotas = 5000;
+inline constexpr std::size_t kMaxQuotaPrefixBytes = 128;
+// A varint field of a TxnRequest by which root exempts it from the quotas. Other servers skip it.
+inline constexpr std::uint32_t kIgnoreQuotasField = 536'870'001;
+
+// What one version of a key counts. A deletion is a version without a value.
+constexpr std::int64_t VersionBytes(std::string_view key, std::string_view value) {
+  return 64 + std::ssize(key) + std::ssize(value);
+}
+
+// The limits and the usage of one prefix. Only the applier changes the replicated fields; any thread reads.
+struct PrefixQuota {
+  static constexpr Revision kNeverCounted{-2};
+
+  explicit PrefixQuota(std::string key_prefix) : prefix(std::move(key_prefix)) {}
+
+  // Whether `bytes` may differ from what a store with this compact revision holds.
+  [[nodiscard]] bool NeedsRecount(Revision compacted) const {
+    const Revision counted = counted_at;
+    return counted < compacted && counted < last_replaced.load();
+  }
+
+  const std::string prefix;
+  std::atomic<std::int64_t> max_bytes = 0;
+  std::atomic<std::int64_t> max_keys = 0;  // 0: no limit.
+  // Before the first recount, these two are only the change since the quota was set.
+  std::atomic<std::int64_t> bytes = 0;
+  std::atomic<std::int64_t> keys = 0;
+  std::atomic<Revision> counted_at = kNeverCounted;      // The compact revision of the last recount.
+  std::atomic<Revision> last_replaced = kFirstRevision;  // No later revision has replaced or deleted a key.
+  std::atomic<std::uint64_t> version = 0;                // The log index of its creation or last recount.
+
+  // This member's own, since it opened its store.
+  std::atomic<std::uint64_t> requests = 0;
+  std::atomic<std::uint64_t> rejections = 0;
+};
+
+// Printable text that differs for any two prefixes, as the labels of metrics must.
+std::string PrefixText(std::string_view prefix);
+
+// InvalidArgument unless a quota may have this prefix and these limits.
+absl::Status CheckQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
+
+// Quotas whose prefixes do not overlap, in key order. A copy shares them. Immutable once published.
+class QuotaTable {
+ public:
+  [[nodiscard]] std::span<const std::shared_ptr<PrefixQuota>> all() const { return quotas_; }
+  [[nodiscard]] bool empty() const { return quotas_.empty(); }
+  // Each returns null if there is none.
+  [[nodiscard]] PrefixQuota* Covering(std::string_view key) const;
+  [[nodiscard]] PrefixQuota* Find(std::string_view prefix) const;
+  [[nodiscard]] PrefixQuota* Overlapping(std::string_view prefix) const;
+
+  PrefixQuota& Add(std::string prefix);  // REQUIRES: !Overlapping(prefix).
+  void Remove(std::string_view prefix);  // REQUIRES: Find(prefix).
+
+ private:
+  [[nodiscard]] std::ptrdiff_t CountUpTo(std::string_view key) const;
+
+  std::vector<std::string> prefixes_;  // Apart, so that a search reads no memory that other threads write.
+  std::vector<std::shared_ptr<PrefixQuota>> quotas_;
+};
+
+}  // namespace cairn::kv

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <string>
+#include <string_view>
+
+#include "kv/model/key_value.h"
+#include "kv/model/prefix_quota.h"
+#include "kv/store/schema/schema.h"
+
+// The rows of `meta` that cluster version 5 adds.
+namespace cairn::kv::schema {
+
+inline constexpr std::string_view kQuotaRowPrefix = "quota/";  // Then the prefix; the value has its limits.
+inline constexpr std::string_view kQuotaUsageRow = "quota-usage";
+
+std::string QuotaRow(std::string_view prefix);
+std::string EncodeQuotaLimits(const PrefixQuota& quota);
+// Adds a quota without usage. False if the row is malformed, or overlaps with another.
+[[nodiscard]] bool DecodeQuotaRow(std::string_view row, std::string_view value, QuotaTable& table);
+std::string EncodeQuotaUsage(const QuotaTable& table, Revision revision);
+
+// `snapshot` may be null for all of these.
+absl::StatusOr<QuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snapshot);
+// With the usage at `revision`, which must be the stored one: that of the usage row, and of the later
+// changes.
+absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot, Revision revision);
+
+// What one change adds to its prefix.
+struct QuotaCharge {
+  static QuotaCharge Of(const KeyValueView& kv, bool deletion, bool replaces);
+  void AddTo(PrefixQuota& quota) const;
+
+  std::int64_t bytes = 0;
+  std::int64_t keys = 0;
+  Revision replaced{0};  // The revision of the change, if it replaces a version.
+};
+
+// Charges the changes after `first` and up to `last`. Fails with Cancelled once `stops` returns true.
+absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision first, Revision last,
+                           const QuotaTable& table, absl::FunctionRef<bool()> stops);
+
+}  // namespace cairn::kv::schema
