@@ -155,7 +155,11 @@ class FlagParser {
         return EnvironmentName(each.name) == variable;
       });
       // Not an error: the variable may belong to etcdctl, a test script or a later version.
-      if (flag == table.end()) {
+      if (variable == "ETCD_ROOT_PASSWORD") {
+        result_.warnings_.emplace_back(
+            "the environment variable ETCD_ROOT_PASSWORD does not enable authentication: use "
+            "ETCD_ROOT_PASSWORD_FILE");
+      } else if (flag == table.end()) {
         result_.warnings_.push_back(fmt::format("the environment variable {} matches no flag", variable));
       } else if (result_.Has(flag->name)) {
         result_.notices_.push_back(

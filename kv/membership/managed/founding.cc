@@ -52,9 +52,10 @@ absl::Status CheckMayFound(const v1::MemberProbe& own, const ProbeRound& round,
         "entry in --initial-cluster and --initial-cluster-state=new. If all data is lost, restore a backup");
   }
   for (const auto& [url, peer] : round) {
-    if (peer.ok() && peer->cluster() != own.cluster())
-      return absl::FailedPreconditionError(
-          url + " has another --initial-cluster or --restore-from, or may not found a cluster");
+    if (!peer.ok() || peer->cluster() == own.cluster()) continue;
+    return absl::FailedPreconditionError(url + (peer->cluster() == 0
+                                                    ? " may not found a cluster; its log says why"
+                                                    : " has another --initial-cluster or --restore-from"));
   }
   // A founder that has begun has listened too, and would elect a leader without this one.
   if (has_begun || listened >= kListenBeforeFounding) return absl::OkStatus();

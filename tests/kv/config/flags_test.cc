@@ -129,6 +129,13 @@ TEST(Flags, UnrelatedVariablesAreIgnored) {
   EXPECT_THAT(flags->warnings(), ElementsAre("the environment variable ETCD_UNKNOWN matches no flag"));
 }
 
+TEST(Flags, BitnamisPasswordVariableNamesItsReplacement) {
+  const auto flags = Parse({}, {{"ETCD_ROOT_PASSWORD", "secret"}});
+
+  ASSERT_TRUE(flags.ok());
+  EXPECT_THAT(flags->warnings(), ElementsAre(HasSubstr("use ETCD_ROOT_PASSWORD_FILE")));
+}
+
 TEST(Flags, AnEmptyVariableCountsAsAbsent) {
   const auto flags =
       Parse({"--name", "line"}, {{"ETCD_SNAPSHOT_COUNT", ""}, {"ETCD_NAME", ""}, {"ETCD_UNKNOWN", ""}});
