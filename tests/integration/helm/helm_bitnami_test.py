@@ -47,7 +47,8 @@ class BitnamiTest(chart_fixture.ChartTest):
 
     def shell(self, word):
         script = self.block(word).replace("deploy/helm/cairn", str(CHART)).replace("registry.example", "localhost")
-        run("bash", "-eo", "pipefail", "-c", f'cd "$0"; PATH=$1:$2:$PATH; {script}', self.directory, PROGRAMS, self.program.parent)
+        run("bash", "-eo", "pipefail", "-c", f'cd "$0"; PATH=$1:$2:$PATH; {script}', self.directory, PROGRAMS,
+            self.program.parent)
 
     def parent(self, *objects):
         return parent_chart(self.directory, {"cairn": {"enabled": False}}, *objects)

@@ -4,6 +4,8 @@ import json
 import time
 
 import chart_fixture
+from cluster import Cluster, cairnd_from_environment
+from ctl import ctl
 from deploy_tools import HELMS
 from pod import now
 
@@ -75,7 +77,6 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.delete_claims()
         self.install(ARCHIVE, "--set=restore.enabled=true,restore.to=$(PATH)")
         self.wait(lambda: "$(PATH)" in self.logs(), "the error")
-        self.upgrade("--set=restore.enabled=false", error="would start empty")
         self.upgrade(*restore, "--wait")
         self.assert_value("archived")
 
@@ -85,6 +86,40 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.helm("rollback", "cairn", "2", "--wait")
         self.assert_value("newer")
         self.assertEqual(sum("restored the cluster's data" in pod.log.read_text() for pod in self.pods()), 1)
+
+    def test_a_repeated_install_neither_starts_empty_nor_passes_off_old_data_as_restored(self):
+        volume = self.make_claim("snapshot")
+        volume.mkdir()
+        restore = "--set=replicas=1,restore.enabled=true,restore.existingClaim=snapshot,restore.from=/restore/db"
+        self.install(restore)
+        self.wait(lambda: "/restore/db" in self.logs(), "the error")
+        self.uninstall()
+        self.install("--set=replicas=1")
+        self.assert_waiting(0)
+        self.uninstall()
+
+        with Cluster(cairnd_from_environment(), 1) as source:
+            ctl(source.nodes[0].client, "put", "k", "v")
+            ctl(source.nodes[0].client, "snapshot", "save", str(volume / "db"))
+        (volume / "db").chmod(0o644)
+        self.install(restore, "--wait")
+        self.assert_value("v", count=1)
+        self.ctl("put", "k", "newer")
+        self.uninstall()
+        self.install(restore)
+        self.wait(lambda: "not from this restore" in self.logs(), "the error")
+        self.upgrade("--set=restore.enabled=false", "--wait")
+        self.assert_value("newer", count=1)
+
+    def test_a_new_cluster_without_a_ready_pod_keeps_its_volume_urls_and_name(self):
+        self.install("--set=replicas=1", "--wait")
+        self.runner.unschedulable = {"cairn-0"}
+        self.kubectl("delete", "pod", "cairn-0")
+        self.upgrade("--set=persistence.enabled=false", error="persistence.enabled cannot change")
+        self.upgrade("--set=tls.mode=none", error="If the cluster has never run, add foundBefore=")
+        self.upgrade("--set=tls.mode=none,foundBefore=2100-01-01T00:00:00Z", "--dry-run=server")
+        self.kubectl("delete", "statefulset", "cairn", "--cascade=orphan")
+        self.upgrade("--set=fullnameOverride=other", error="the cluster is named cairn,")
 
     def wait_until_archived(self):
         restore = ("cairnctl snapshot restore --archive=file:///archive --archive-key-file=/etc/cairn/archive/key "

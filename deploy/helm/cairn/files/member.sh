@@ -15,11 +15,11 @@ if ! cairnd --help | grep -q -e --root-password-file; then
   [ -z "${ETCD_ROOT_PASSWORD_FILE-}" ] || [ "${RECORDED_AUTH-}" = true ] || fail "root's password needs an image of 0.5.0 or later."
   [ -z "${ETCD_RESTORE_FROM-}" ] || [ "$state" = existing ] || fail "a restore needs an image of 0.5.0 or later."
 fi
-# cairnd ignores a restore if it has data, and a rendered chart cannot see that a claim has some.
+# cairnd ignores a restore if it has data, and the chart cannot always see that a claim has some.
 origin=/var/lib/cairn/restored
 if [ ! -e /var/lib/cairn/data/identity ]; then
-  if [ -n "${RESTORED-}" ]; then printf %s "$RESTORED" >"$origin" && sync "$origin" /var/lib/cairn; else rm -f "$origin"; fi
-elif [ -n "${RESTORED-}" ] && [ "$state" = new ] && [ "$(cat "$origin" 2>/dev/null)" != "$RESTORED" ]; then
+  if [ -n "${RESTORED-}" ]; then printf %s "$RESTORED${INSTALLED-}" >"$origin" && sync "$origin" /var/lib/cairn; else rm -f "$origin"; fi
+elif [ -n "${RESTORED-}" ] && [ "$state" = new ] && [ "$(cat "$origin" 2>/dev/null)" != "$RESTORED${INSTALLED-}" ]; then
   fail "this volume has data that is not from this restore. Set restore.enabled=false to continue with it, or restore onto new claims."
 fi
 request=/var/lib/cairn/force-new-cluster

@@ -92,6 +92,9 @@ readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 2, time
 - {name: ETCD_FOUND_BEFORE, valueFrom: {configMapKeyRef: {name: {{ $name }}-members, key: foundBefore, optional: true}}}
 - {name: RECORDED_STATE, valueFrom: {configMapKeyRef: {name: {{ $name }}-founded, key: state, optional: true}}}
 {{- end }}
+{{- if .Values.restore.enabled }}
+- {name: INSTALLED, valueFrom: {configMapKeyRef: {name: {{ $name }}-members, key: installed, optional: true}}}
+{{- end }}
 - {name: RECORDED_AUTH, valueFrom: {configMapKeyRef: {name: {{ $name }}-founded, key: auth, optional: true}}}
 # For `kubectl exec`.
 - {name: CAIRNCTL_ENDPOINTS, value: "{{ include "cairn.self" . }}:2379"}

@@ -3,17 +3,21 @@
 {{- $state := include "cairn.state" . | fromYaml }}
 {{- $replicas := int .Values.replicas }}
 {{- $size := int $state.size }}
-{{- $hasData := or $state.founded (and $state.claims (not (and $state.founding $state.set.replicas))) }}
+{{- /* A new cluster without a ready pod may have run. A changed foundBefore is the operator's statement that it has not. */}}
+{{- $neverRan := and $state.founding .Values.foundBefore (ne .Values.foundBefore (get $state.members "foundBefore")) }}
+{{- $hasData := or $state.founded (and $state.claims (not $neverRan)) }}
+{{- $unless := $state.founded | ternary "" (print ". If the cluster has never run, add foundBefore=" (include "cairn.timestamp" (dateModify "2h" now))) }}
 
 {{- with $state.etcdClaim }}
   {{- fail (printf "the claim %s is etcd's: choose another name, and see docs/from-etcd/bitnami.md" .) }}
 {{- end }}
-{{- if and .Release.IsUpgrade (not $state.set) }}
-  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-    {{- $labels := .spec.selector.matchLabels | default dict }}
+{{- if and .Release.IsUpgrade (not $state.set) (not (lookup "v1" "Service" .Release.Namespace (print $name "-peers"))) }}
+  {{- /* The Service, because an expansion deletes the StatefulSet. */}}
+  {{- range (lookup "v1" "Service" .Release.Namespace "").items }}
+    {{- $labels := .spec.selector | default dict }}
     {{- $chart := dig "annotations" "cairn/chart" (eq (get $labels "app.kubernetes.io/name") "cairn" | ternary $.Chart.Name "") .metadata }}
-    {{- if and (eq $chart $.Chart.Name) (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
-      {{- fail (printf "the cluster is named %s, and under the name %s it would start empty: keep nameOverride and fullnameOverride" .metadata.name $name) }}
+    {{- if and (hasSuffix "-peers" .metadata.name) (eq $chart $.Chart.Name) (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
+      {{- fail (printf "the cluster is named %s, and under the name %s it would start empty: keep nameOverride and fullnameOverride" (trimSuffix "-peers" .metadata.name) $name) }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -27,25 +31,25 @@
 {{- if not .Values.restore.enabled }}
   {{- if and $state.leftover (not .Values.founded) (or .Values.restore.from .Values.restore.to .Values.restore.history) }}
     {{- fail "restore.from, restore.to and restore.history need restore.enabled" }}
-  {{- else if and $restored $state.founding $state.set.replicas }}
-    {{- fail "the restore is not known to have succeeded, and without it the cluster would start empty: keep the restore's values until a pod is ready" }}
   {{- end }}
 {{- else if not (or $state.online .Values.foundBefore .Values.founded) }}
   {{- fail (printf "a rendered chart restores only once if it has a deadline: set foundBefore, for example to %s" (include "cairn.timestamp" (dateModify "24h" now))) }}
+{{- else if and $restored $state.founding }}
+  {{- /* The earlier restore may have failed. If it has left data, the pods refuse this one. */}}
 {{- else if and $state.claims (not $state.set) (not $state.pods) }}
-  {{- fail (printf "the claims data-%s-* hold an earlier cluster: set restore.enabled=false to continue with its data. To restore, choose another release name, or delete the claims" $name) }}
-{{- else if and (ne $restored (include "cairn.restored" .)) (or $hasData (and $state.claims (not $restored))) }}
+  {{- fail (printf "the claims data-%s-* may hold an earlier cluster. To restore, choose another release name, or delete the claims. To continue with their data, set restore.enabled=false" $name) }}
+{{- else if and (ne $restored (include "cairn.restored" .)) (or $state.founded $state.claims) }}
   {{- fail "an upgrade cannot restore: install a new release, or set restore.enabled=false" }}
 {{- end }}
 
 {{- if $hasData }}
   {{- with $state.members.firstPeer }}
     {{- if ne . (include "cairn.url" (list $ 0 2380)) }}
-      {{- fail (printf "the members have URLs such as %s: TLS cannot be turned on or off, and clusterDomain cannot change" .) }}
+      {{- fail (printf "the members have URLs such as %s: TLS cannot be turned on or off, and clusterDomain cannot change%s" . $unless) }}
     {{- end }}
   {{- end }}
   {{- if ne (ne (get $state.members "persistent") "false") (not (empty (include "cairn.persistent" .))) }}
-    {{- fail "persistence.enabled cannot change: restore a snapshot into a new release" }}
+    {{- fail (print "persistence.enabled cannot change: restore a snapshot into a new release" $unless) }}
   {{- end }}
   {{- if and (not $state.set) (not $state.pods) $size $replicas (ne $size $replicas) }}
     {{- fail (printf "the claims data-%s-* hold a cluster: install with replicas=%d, and resize afterwards" $name $size) }}

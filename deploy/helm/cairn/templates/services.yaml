@@ -2,7 +2,7 @@
 {{- $type := $service.type | default "ClusterIP" }}
 apiVersion: v1
 kind: Service
-{{ include "cairn.metadata" (list . "-peers" ($service.headless).annotations) }}
+{{ include "cairn.metadata" (list . "-peers" (merge (dict "cairn/chart" .Chart.Name) (($service.headless).annotations | default dict))) }}
 spec:
   clusterIP: None
   # Members must resolve each other to become ready.

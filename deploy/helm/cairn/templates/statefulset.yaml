@@ -1,6 +1,6 @@
 apiVersion: apps/v1
 kind: StatefulSet
-{{ include "cairn.metadata" (list . "" (dict "cairn/chart" .Chart.Name)) }}
+{{ include "cairn.metadata" (list . "") }}
 spec:
   serviceName: {{ include "cairn.name" . }}-peers
   replicas: {{ .Values.replicas }}
