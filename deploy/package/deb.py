@@ -26,11 +26,20 @@ def pack(name: str, release: Release, root: pathlib.Path, *options: str) -> path
     return next(root.parent.glob(f"{name}_*.deb"))
 
 
+def library_dependencies(release: Release, root: pathlib.Path) -> str:
+    """CPack's own call of dpkg-shlibdeps cannot look into a sysroot."""
+    write(root.parent / "debian/control", "")
+    sysroot = [f"-S{release.target.sysroot}"] if release.target.sysroot else []
+    return run("env", "-C", root.parent, f"DEB_HOST_ARCH={release.target.architecture}", "dpkg-shlibdeps", "-O", *sysroot,
+               *(root / "usr/bin").iterdir()).strip().removeprefix("shlibs:Depends=")
+
+
 def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
     root = work / "deb-root"
     shutil.copytree(prefix, root / "usr", symlinks=True)
     write(root / "etc/default/cairnd", (DEBIAN / "cairn/cairnd.default").read_text(encoding="utf-8"))
-    return pack("cairn", release, root)
+    return pack("cairn", release, root, "-D", f"CPACK_DEBIAN_PACKAGE_ARCHITECTURE={release.target.architecture}",
+                "-D", f"CPACK_DEBIAN_PACKAGE_DEPENDS=adduser, {library_dependencies(release, root)}")
 
 
 def build_etcd(release: Release, work: pathlib.Path) -> pathlib.Path:

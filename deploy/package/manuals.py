@@ -3,7 +3,8 @@
 import pathlib
 import re
 
-from system import PackageError, run
+from system import PackageError
+from target import Target
 
 SUMMARIES = {
     "cairnd": "replicated key-value store with the etcd v3 API",
@@ -13,15 +14,15 @@ SUMMARIES = {
 }
 
 
-def help_pages(program: pathlib.Path) -> dict[str, str]:
+def help_pages(target: Target, program: pathlib.Path) -> dict[str, str]:
     """By subcommand; "" is the program itself."""
-    top = run(program, "--help")
+    top = target.run(program, "--help")
     listing = top.split("COMMANDS:")[-1].split("OPTIONS:")[0]
     pattern = r"^\t(\S.*?)  " if program.name == "cairnctl" else r"^  ([a-z][a-z-]*) "
     commands = [] if program.name == "cairnd" else re.findall(pattern, listing, re.MULTILINE)
     if not commands and program.name != "cairnd":
         raise PackageError(f"no commands in the help of {program.name}: has its format changed?")
-    return {"": top} | {name: run(program, *name.split(), "--help").split("\nGLOBAL OPTIONS:")[0] for name in commands}
+    return {"": top} | {name: target.run(program, *name.split(), "--help").split("\nGLOBAL OPTIONS:")[0] for name in commands}
 
 
 def escaped(text: str) -> str:
@@ -66,9 +67,9 @@ def man_page(name: str, pages: dict[str, str], version: str, date: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def completion(program: pathlib.Path, pages: dict[str, str]) -> str:
+def completion(target: Target, program: pathlib.Path, pages: dict[str, str]) -> str:
     if program.name == "cairnctl":
-        return run(program, "completion", "bash")
+        return target.run(program, "completion", "bash")
     flags = {command: " ".join(re.findall(r"^ {1,8}(?:-\w, *)?(--[\w-]+)", text, re.MULTILINE)) or "--help"
              for command, text in pages.items()}
     verbs = list(filter(None, pages))

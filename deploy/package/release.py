@@ -8,7 +8,8 @@ import shutil
 import linked
 import manuals
 import sbom
-from system import ROOT, link, run, write
+from system import ROOT, PackageError, link, run, write
+from target import Target
 
 DOCUMENTS = "share/doc/cairn"
 ETCD_NAMES = {"etcd": "cairnd", "etcdctl": "cairnctl", "etcdutl": "cairnctl"}
@@ -16,6 +17,7 @@ ETCD_NAMES = {"etcd": "cairnd", "etcdctl": "cairnctl", "etcdutl": "cairnctl"}
 
 @dataclasses.dataclass
 class Release:
+    target: Target
     programs: list[pathlib.Path]
     components: list[linked.Component]
     version: str
@@ -23,10 +25,13 @@ class Release:
     pgo: bool
 
 
-def describe(pgo: bool) -> Release:
-    programs = [(ROOT / "build" / ("pgo" if pgo and name == "cairnd" else "release") / "bin" / name).resolve()
+def describe(target: Target, pgo: bool) -> Release:
+    programs = [(ROOT / "build" / ("pgo" if pgo and name == "cairnd" else target.preset) / "bin" / name).resolve()
                 for name in manuals.SUMMARIES]
-    version = run(programs[0], "--version").split()[1]
+    for program in programs:
+        if not program.exists():
+            raise PackageError(f"{program} is missing; leave out --no-build")
+    version = target.run(programs[0], "--version").split()[1]
     date = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
     if (ROOT / ".git").exists():
         seconds, commit = run("git", "-C", ROOT, "log", "-1", "--no-show-signature", "--format=%ct %h").split()
@@ -35,7 +40,7 @@ def describe(pgo: bool) -> Release:
         version += f"+git{date:%Y%m%d%H%M%S}.{commit}"
         if run("git", "-C", ROOT, "status", "--porcelain", "--untracked-files=no"):
             version += ".dirty"
-    return Release(programs, linked.components(programs), version, date, pgo)
+    return Release(target, programs, linked.components(target, programs), version, date, pgo)
 
 
 def copy_manual(prefix: pathlib.Path) -> None:
@@ -52,11 +57,11 @@ def stage(release: Release, prefix: pathlib.Path) -> None:
     for program in release.programs:
         # cairnd reads its own symbol table to name the functions in a profile.
         level = "--strip-debug" if program.name == "cairnd" else "--strip-all"
-        run("strip", level, "--remove-section=.comment", "-o", prefix / "bin" / program.name, program)
-        pages = manuals.help_pages(program)
+        run(release.target.tool("strip"), level, "--remove-section=.comment", "-o", prefix / "bin" / program.name, program)
+        pages = manuals.help_pages(release.target, program)
         write(prefix / f"share/man/man1/{program.name}.1.gz",
               manuals.man_page(program.name, pages, release.version.split("+")[0], f"{release.date:%Y-%m-%d}"))
-        write(prefix / "share/bash-completion/completions" / program.name, manuals.completion(program, pages))
+        write(prefix / "share/bash-completion/completions" / program.name, manuals.completion(release.target, program, pages))
     # Not in bin/, where they would hide or overwrite an installed etcd.
     for name, target in ETCD_NAMES.items():
         link(prefix / "libexec/cairn" / name, f"../../bin/{target}")

@@ -1,23 +1,23 @@
 """The tarball. It runs from any directory, and carries the libraries whose sonames differ between distributions."""
 
 import pathlib
-import platform
 import re
 import shutil
 
 import linked
 from release import DOCUMENTS, Release
 from system import ROOT, run, write
+from target import Target
 
 # Part of a base system, with stable sonames. The host's copies get its security updates.
 HOST_LIBRARIES = {"libc", "libm", "libresolv", "libstdc++", "libgcc_s", "libssl", "libcrypto", "libcrypt", "libsystemd",
                   "libz", "libzstd", "liblz4", "liblzma"}
 
 
-def bundle_libraries(programs: list[pathlib.Path], directory: pathlib.Path) -> set[str]:
+def bundle_libraries(target: Target, programs: list[pathlib.Path], directory: pathlib.Path) -> set[str]:
     """Returns the sonames that are left to the host."""
     directory.mkdir()
-    paths = {name: path for program in programs for name, path in linked.loaded_libraries(program).items()}
+    paths = {name: path for program in programs for name, path in target.loaded_libraries(program).items()}
     from_host, pending = set(), list(programs)
     while pending:
         for name in linked.needed_libraries(pending.pop()):
@@ -29,9 +29,9 @@ def bundle_libraries(programs: list[pathlib.Path], directory: pathlib.Path) -> s
     return from_host
 
 
-def requirements(sonames: set[str], elves: list[pathlib.Path]) -> str:
+def requirements(target: Target, sonames: set[str], elves: list[pathlib.Path]) -> str:
     """A line for each library, with the newest symbol versions that are needed of it."""
-    headers = run("objdump", "--private-headers", *elves)
+    headers = run(target.tool("objdump"), "--private-headers", *elves)
     text = ""
     for soname in sorted(sonames):
         needs = "".join(re.findall(rf"required from {re.escape(soname)}:\n((?:    .*\n)+)", headers))
@@ -42,10 +42,10 @@ def requirements(sonames: set[str], elves: list[pathlib.Path]) -> str:
 
 
 def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
-    root = work / f"cairn-{release.version}-linux-{platform.machine()}"
+    root = work / f"cairn-{release.version}-linux-{release.target.machine}"
     shutil.copytree(prefix, root, symlinks=True)
     programs = sorted((root / "bin").iterdir())
-    from_host = bundle_libraries(programs, root / "lib/cairn")
+    from_host = bundle_libraries(release.target, programs, root / "lib/cairn")
     for program in programs:
         # RPATH, unlike RUNPATH, also applies to the libraries' own dependencies.
         run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/cairn", program)
@@ -59,7 +59,7 @@ def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib
           "The systemd units expect them in /usr/local. libexec/cairn has the programs under etcd's names.\n"
           "The manual begins at docs/README.md, beside this file.\n\n"
           "The host must provide these shared libraries, with at least these symbol versions:\n\n"
-          + requirements(from_host, [*programs, *(root / "lib/cairn").iterdir()]))
+          + requirements(release.target, from_host, [*programs, *(root / "lib/cairn").iterdir()]))
     archive = work / f"{root.name}.tar.gz"
     run("tar", "-C", work, "--sort=name", "--owner=0", "--group=0", "--numeric-owner", f"--mtime={release.date.isoformat()}",
         "-czf", archive, root.name)

@@ -5,13 +5,14 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tarfile
 import tempfile
 import unittest
 
 import podman
 import suite
 from cluster import wait_for
-from deploy_tools import TOOLS, bootstrap, can_unshare, package
+from deploy_tools import CHART, HELMS, TOOLS, bootstrap, can_unshare, package
 from package_test import ROOT, run
 
 PROGRAMS = ("cairnd", "cairnctl", "cairn-bench", "cairn-torture")
@@ -37,7 +38,8 @@ class PublishTest(unittest.TestCase):
         results, out = (pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) for _ in range(2))
         for path in (results / "cairn_3.deb", out / "cairn_1.deb", out / "cairn_2.deb", out / "notes", out / "SHA256SUMS.sig"):
             path.touch()
-        (out / "SHA256SUMS").write_text("0  cairn_2.deb\n0  notes\n")
+        (out / "cairn-2.tgz").touch()
+        (out / "SHA256SUMS").write_text("0  cairn_2.deb\n0  cairn-2.tgz\n0  notes\n")
         run("env", "-C", ROOT / "deploy/package", "/usr/bin/python3", "-Bc",
             "import main, pathlib, sys; main.publish(*map(pathlib.Path, sys.argv[1:]))", results, out)
         self.assertEqual({path.name for path in out.iterdir()}, {"SHA256SUMS", "cairn_1.deb", "cairn_3.deb", "notes"})
@@ -65,11 +67,26 @@ class DistTest(unittest.TestCase):
         self.assertFalse(passes_after("sha256sum cairn* > SHA256SUMS"))
 
     def test_bad_options_are_rejected(self):
-        for flags, message in ((["--out", self.dist], "is not empty"),
+        for flags, message in ((["--out", self.dist], "is not empty"), (["--arch", "aarch64"], "arm64, not 'aarch64'"),
                                (["--out", self.work / "new", "--key", self.work / "key.pub"], "takes an SSH private key")):
             result = subprocess.run([ROOT / "dev", "package", "--quick", "--no-build", *flags], capture_output=True, text=True)
             self.assertEqual(result.returncode, 1)
             self.assertIn(message, result.stderr)
+
+    @unittest.skipUnless(HELMS, "HELM_BIN has no helm")
+    def test_the_chart_is_what_helm_packs(self):
+        def contents(archive):
+            with tarfile.open(archive) as tar:  # Helm reformats Chart.yaml.
+                return {each.name: tar.extractfile(each).read() for each in tar
+                        if each.isfile() and each.name not in ("cairn/Chart.yaml", "cairn/.helmignore")}
+
+        (chart,) = self.dist.glob("*.tgz")
+        self.assertIn(f"  {chart.name}\n", (self.dist / "SHA256SUMS").read_text())
+        for helm in HELMS:
+            run(helm, "package", CHART, "--destination", self.work)
+            self.assertEqual(contents(chart), contents(self.work / chart.name))
+            self.assertEqual(run(helm, "show", "chart", chart), run(helm, "show", "chart", CHART))
+            self.assertIn("kind: StatefulSet", run(helm, "template", "db", chart))
 
     def test_sbom_and_notices_name_what_is_linked(self):
         components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}
