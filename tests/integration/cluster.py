@@ -15,7 +15,7 @@ import subprocess
 import tempfile
 import time
 
-START_SECONDS = 30
+START_SECONDS = int(os.environ.get("CAIRN_TEST_START_SECONDS", 30))  # Emulated members need longer.
 PRCTL = ctypes.CDLL(None).prctl
 PR_SET_PDEATHSIG = 1  # prctl(2).
 
