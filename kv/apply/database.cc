@@ -82,6 +82,9 @@ class StoreDatabase final : public KvDatabase {
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) override {
     store_->WhenCompacted(revision, std::move(done));
   }
+  [[nodiscard]] Revision removed_revision() const override {
+    return store_->generation()->compactor().done();
+  }
   absl::Status Defragment() override { return store_->Defragment(); }
   void CancelWaiters(absl::Status error) override { store_->CancelWaiters(error); }
   [[nodiscard]] std::vector<std::string> Tables() const override {

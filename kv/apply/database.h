@@ -129,6 +129,8 @@ class KvDatabase {
   // has, else from the background thread. Passes an error if background work fails, the database is destroyed
   // or CancelWaiters() is called. `done` must not block. Thread-safe.
   virtual void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
+  // The revision up to which it has done so. Thread-safe.
+  [[nodiscard]] virtual Revision removed_revision() const = 0;
 
   // Rewrites the store to reclaim the disk space of deleted and compacted keys. Blocks until it is done or
   // CancelWaiters() is called; reads and writes continue. Thread-safe.

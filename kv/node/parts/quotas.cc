@@ -29,10 +29,11 @@ class Quotas final : public Part {
     if (table->empty() || running_ || Clock::now() < next_urgent_ || !member_.replica.status().is_leader() ||
         !member_.Runs(api::BackgroundJob::kSpaceChecks))
       return absl::OkStatus();
-    const Revision compacted = member_.database().reader().compacted_revision();
+    // An earlier recount would return space that is still in use, and its snapshot would keep that on disk.
+    const Revision removed = member_.database().removed_revision();
     const auto is_due = [&](bool urgent) {
       return std::ranges::any_of(table->all(), [&](const auto& quota) {
-        return quota->NeedsRecount(compacted) && IsUrgent(*quota) == urgent;
+        return quota->NeedsRecount(removed) && IsUrgent(*quota) == urgent;
       });
     };
     const bool all = Clock::now() >= next_of_all_ && is_due(false);

@@ -14,6 +14,8 @@
 namespace cairn::kv {
 namespace {
 
+constexpr std::size_t kMinReclaimBytes = 512 << 10;
+constexpr std::size_t kRunsPerReclaim = 4096;
 constexpr std::size_t kMaxWindowBytes = 12 << 20;
 
 // Work relative to the scan of a small record, with what RocksDB does later.
@@ -178,6 +180,9 @@ absl::Status RemovalWindow::DeleteRowsOf(RevisionId id, const schema::Change& ch
 }
 
 absl::Status RemovalWindow::DeleteRecords() {
+  // The share bounds how much the engine rewrites for each byte that was written.
+  large_share_ = large_share_ || (scanned_bytes_ >= kMinReclaimBytes &&
+                                  scanned_bytes_ >= (kv_.bytes_on_disk() + kv_.unflushed_bytes()) / 8);
   std::optional<RevisionId> id = dead_.LowerBound(next_record_);
   for (; id && !StepIsFull(); id = dead_.LowerBound(next_record_)) CAIRN_RETURN_IF_ERROR(DeleteRun(*id));
   if (!id) Enter(Phase::kFinished);
@@ -197,7 +202,9 @@ absl::Status RemovalWindow::DeleteRun(RevisionId first) {
   next_record_ = After(run.back());
   step_items_ += run.size();
   step_work_ += run.size() * work_each;
-  if (run.size() < options_.compaction_run) {
+  // Only a range deletion makes the engine reclaim space soon, and it takes the other deletions along.
+  const bool reclaims = large_share_ && runs_++ % kRunsPerReclaim == 0;
+  if (run.size() < options_.compaction_run && !reclaims) {
     CountDeletion(run.size() * kAscendingDeletionWork);
     for (const RevisionId id : run) batch_->Delete(Family::kRevisions, schema::RevisionKey(id));
     return WriteIfLarge(kv_, *batch_);
@@ -254,7 +261,7 @@ std::int64_t RemovalWindow::work_per_change() const {
 }
 
 bool RemovalWindow::frees_much_space() const {
-  return ranges_ > 0 && scanned_bytes_ >= options_.compaction_step_bytes;
+  return ranges_ > 0 && (large_share_ || scanned_bytes_ >= options_.compaction_step_bytes);
 }
 
 }  // namespace cairn::kv

@@ -87,6 +87,8 @@ class RemovalWindow {
   std::size_t scanned_bytes_ = 0;
   std::size_t deletion_work_ = 0;
   std::size_t ranges_ = 0;  // Range deletions written.
+  std::size_t runs_ = 0;
+  bool large_share_ = false;  // The window covers much of the store.
 
   std::string next_row_;      // Of the sweep.
   RevisionId next_record_{};  // Of the phases after it.
