@@ -108,6 +108,11 @@ std::string LargestPrefixEvidence(const Reports& all) {
   const cairn::v1::SizeReport& sizes = member.details().sizes();
   const std::uint64_t total = usage::BytesOf(sizes.total());
   if (total == 0) return "";
+  if (!sizes.unfinished() && std::cmp_less(total, member.status().dbsize() / 10))
+    return fmt::format(
+        " Keys and their history take only {} bytes. The rest is leases, which `cairnctl lease list` counts, "
+        "or removed data.",
+        total);
   std::vector<std::string> parts;
   for (const cairn::v1::PrefixSize& size : sizes.largest())
     parts.push_back(fmt::format("{} ({} %)", ShellWord(size.prefix()), 100 * usage::BytesOf(size) / total));

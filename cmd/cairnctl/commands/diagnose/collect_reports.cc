@@ -22,12 +22,18 @@ using ClusterView = absl::StatusOr<v1::DiagnoseResponse>;
 constexpr std::chrono::milliseconds kEndpointsTimeout{4500};
 constexpr std::chrono::milliseconds kMissingMembersTimeout{2500};
 constexpr std::chrono::milliseconds kVersionTimeout{500};
+constexpr std::chrono::milliseconds kReportDialTimeout{1000};  // Unless --dial-timeout is above its default.
 
 // The calls to one endpoint, under one deadline.
 class ReportSource {
  public:
-  ReportSource(kv::client::Client& client, std::size_t endpoint, std::chrono::milliseconds timeout)
-      : client_(client), endpoint_(endpoint), deadline_(std::chrono::steady_clock::now() + timeout) {}
+  ReportSource(kv::client::Client& client, std::size_t endpoint, std::chrono::milliseconds timeout,
+               const GlobalOptions& options)
+      : client_(client),
+        endpoint_(endpoint),
+        dial_timeout_(options.dial_timeout > GlobalOptions().dial_timeout ? options.dial_timeout
+                                                                          : kReportDialTimeout),
+        deadline_(std::chrono::steady_clock::now() + timeout + dial_timeout_ - kReportDialTimeout) {}
 
   ClusterView Fetch(const v1::DiagnoseRequest& request) {
     const auto stub = v1::Diagnosis::NewStub(client_.endpoints().channel(endpoint_));
@@ -47,7 +53,7 @@ class ReportSource {
   [[nodiscard]] kv::client::CallOptions Remaining() const {
     const auto left =
         std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
-    return {.timeout = std::max(left, std::chrono::milliseconds(1)), .dial_timeout = std::chrono::seconds(1)};
+    return {.timeout = std::max(left, std::chrono::milliseconds(1)), .dial_timeout = dial_timeout_};
   }
 
   ClusterView FetchFromOlderServer() {
@@ -74,6 +80,7 @@ class ReportSource {
 
   kv::client::Client& client_;
   const std::size_t endpoint_;
+  const std::chrono::milliseconds dial_timeout_;
   const std::chrono::steady_clock::time_point deadline_;
 };
 
@@ -148,7 +155,7 @@ void FetchMissingReports(CommandContext& context, kv::diagnosis::Reports& report
   std::vector<std::optional<v1::VersionResponse>> versions(missing.size());
   std::vector<PresentedCertificate> certificates(missing.size());
   ForEachEndpoint(client, [&](std::size_t i) {
-    views[i] = ReportSource(client, i, kMissingMembersTimeout).Fetch(request);
+    views[i] = ReportSource(client, i, kMissingMembersTimeout, context.options()).Fetch(request);
     if (views[i].ok()) return;
     versions[i] = AnonymousVersion(client.endpoints().channel(i));
     certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
@@ -187,7 +194,7 @@ absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
   std::vector<ClusterView> views(client.endpoints().size());
   std::vector<PresentedCertificate> certificates(views.size());
   ForEachEndpoint(client, [&](std::size_t i) {
-    views[i] = ReportSource(client, i, kEndpointsTimeout).Fetch({});
+    views[i] = ReportSource(client, i, kEndpointsTimeout, context.options()).Fetch({});
     if (!views[i].ok()) certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
     if (views[i].ok() && IsPeerPort(client.endpoints().channel(i))) {
       views[i] = absl::FailedPreconditionError(
