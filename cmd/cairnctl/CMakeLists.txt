@@ -9,7 +9,7 @@ cairn_library(cairnctl_parts
           commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc
           commands/history/history.cc commands/history/key_selection.cc commands/history/known_leases.cc
           commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_warnings.cc
-          commands/history/undo_writer.cc
+          commands/history/undo_quotas.cc commands/history/undo_writer.cc
           commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
           commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc
           commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc commands/member/move_leader.cc

@@ -54,10 +54,14 @@ class Rpc:
     def stream(self, name, metadata=()):
         return Stream(self.channel, name, [*self.metadata, *metadata], self.seconds)
 
+    @staticmethod
+    def encode(name, /, **fields):
+        return MESSAGES.GetPrototype(METHODS[name].input_type)(**fields).SerializeToString()
+
     def start(self, name, /, **fields):
         """A unary call in flight, as a future. Unlike a stream, it needs no thread."""
         method = METHODS[name]
-        request = MESSAGES.GetPrototype(method.input_type)(**fields).SerializeToString()
+        request = self.encode(name, **fields)
         call = self.channel.unary_unary(f"/{method.containing_service.full_name}/{name}")
         return call.future(request, self.seconds, self.metadata, wait_for_ready=True)
 

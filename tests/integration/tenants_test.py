@@ -1,6 +1,7 @@
 """Quotas for prefixes, and what else keeps the tenants of one cluster apart."""
 
 import json
+import random
 
 import grpc
 
@@ -16,6 +17,7 @@ from users import FAST, add_user, enable, login, password
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
 LARGE = bytes(100_000)
+IGNORE_QUOTAS = bytes.fromhex("88c7ffff0f01")  # The field that undo adds to a transaction.
 
 
 def as_user(name):
@@ -62,9 +64,13 @@ class TenantsTest(ArchiveCase):
 
         undo = ("undo", "a/", "--prefix", f"--to={good}", "--yes")
         self.assertEqual(outcome(root.Put, key=b"a/k", value=LARGE), NO_SPACE)
-        self.assertIn("space exceeded", run(first, *undo, as_user("a"), code=1))
-        run(first, *undo, as_user("root"))
+        exempt = Rpc.encode("Txn", success=[{"request_put": {"key": b"a/k", "value": LARGE}}]) + IGNORE_QUOTAS
+        txn = a.channel.unary_unary("/etcdserverpb.KV/Txn")
+        self.assertEqual(outcome(txn, request=exempt, timeout=30, metadata=a.metadata), NO_SPACE)
+        self.assertIn("nothing was written. Root can", run(first, *undo, as_user("a"), code=1))
+        self.assertIn("takes a/ above its quota", self.at(first, " ".join([*undo, as_user("root")])))
         self.assertEqual(a.Range(key=b"a/k").kvs[0].value, LARGE)
+        txn(exempt, 30, login(second, "root").metadata)
         revision = a.DeleteRange(key=b"a/k").header.revision
         self.assertEqual(outcome(a.Put, key=b"a/k"), NO_SPACE)
         root.Compact(revision=revision)
@@ -73,6 +79,28 @@ class TenantsTest(ArchiveCase):
         self.assertIn("permission denied", run(first, "quota", "remove", "a/", as_user("a"), code=1))
         self.assertNotIn("prefix=", http_get(first.client, "/metrics")[1])
         run(first, "check", "--cluster", as_user("root"))
+
+    def test_the_store_shrinks_when_a_tenant_gets_its_space_back(self):
+        (node,) = self.shared(1, f"--quota-backend-bytes={4 << 20}").nodes
+        a, b, root = (login(node, name) for name in ("a", "b", "root"))
+        generator = random.Random(1)
+        for turn in range(6):
+            for step in range(8):
+                a.Put(key=b"a/k", value=generator.randbytes(len(LARGE)))
+                revision = b.Put(key=b"b/%d/%d" % (turn, step)).header.revision
+            root.Compact(revision=revision)
+            quotas(node, as_user("root"))
+            wait_for(lambda: root.Status().dbSize < 2 << 20, "the store to shrink")
+
+    def test_a_tenants_undo_that_cannot_finish_deletes_nothing(self):
+        (node,) = self.shared(1, "--max-txn-ops=2").nodes
+        a = login(node, "a")
+        good = [a.Put(key=b"a/old%d" % n, value=LARGE) for n in range(4)][-1].header.revision
+        a.DeleteRange(key=b"a/", range_end=b"a0")
+        last = [a.Put(key=b"a/new%d" % n, value=LARGE) for n in range(4)][-1].header.revision
+        run(node, "undo", "a/", "--prefix", f"--to={good}", "--yes", as_user("a"), code=1)
+        self.assertEqual(a.Range(key=b"a/").header.revision, last)
+        run(node, "undo", "a/new", "--prefix", f"--to={good}", "--yes", as_user("a"))
 
     def test_the_commands_and_the_metrics(self):
         (node,) = self.enterContext(Cluster(cairnd_from_environment(), 1, ["--quota-metrics"])).nodes

@@ -3,6 +3,7 @@
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <vector>
 
@@ -14,8 +15,12 @@ namespace cairn::ctl {
 Rows QuotaRows(const QuotaList& quotas) {
   Rows rows{.header = {"bytes", "limit", "used", "keys", "key limit", "requests", "rejected", "prefix"},
             .rows = {}};
+  const auto share_of = [](std::int64_t used, std::int64_t limit) {
+    return limit > 0 ? static_cast<double>(used) / static_cast<double>(limit) : 0;
+  };
   for (const v1::QuotaUsage& quota : quotas) {
-    const double share = static_cast<double>(quota.bytes()) / static_cast<double>(quota.limit_bytes());
+    const double share =
+        std::max(share_of(quota.bytes(), quota.limit_bytes()), share_of(quota.keys(), quota.limit_keys()));
     rows.rows.push_back(
         {(quota.counting() ? "~" : "") + HumanBytes(static_cast<std::uint64_t>(quota.bytes())),
          HumanBytes(static_cast<std::uint64_t>(quota.limit_bytes())), fmt::format("{:.0f}%", 100 * share),

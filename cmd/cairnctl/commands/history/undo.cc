@@ -6,6 +6,7 @@
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/history/timeline_command.h"
+#include "cmd/cairnctl/commands/history/undo_quotas.h"
 #include "cmd/cairnctl/commands/history/undo_warnings.h"
 #include "cmd/cairnctl/commands/history/undo_writer.h"
 #include "kv/store/stamps/resolve_time.h"
@@ -133,7 +134,8 @@ class UndoCommand final : public TimelineCommand {
     const v1::ResolveResponse& member = timelines.cluster->present();
     UndoWriter writer(context, plan_,
                       {.operations = member.max_txn_ops(), .bytes = member.max_request_bytes()});
-    absl::Status status = dry_run_ ? absl::OkStatus() : Write(context, points, writer);
+    absl::Status status = CheckUndoFitsQuotas(context, plan_);
+    if (status.ok() && !dry_run_) status = Write(context, points, writer);
     status.Update(ShowResult(writer.written(), timelines.foreign, report));
     context.Err(WarningsAboutReversal(plan_, query.keys, points, writer.written()));
     const std::int64_t left = std::ranges::count_if(plan_.steps, IsLeftWrong);

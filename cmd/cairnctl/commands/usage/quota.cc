@@ -9,9 +9,9 @@
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cairn/usage.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/usage/quota_calls.h"
 #include "cmd/cairnctl/output/quota_report.h"
 #include "cmd/cairnctl/output/table.h"
-#include "kv/client/response_check.h"
 #include "kv/config/byte_size.h"
 #include "kv/model/prefix_quota.h"
 #include "raft/base/status.h"
@@ -48,29 +48,6 @@ constexpr Usage kQuotaRemoveUsage = {
     .details = "The keys stay. Needs root.",
     .examples = "cairnctl quota remove /shop/",
 };
-
-template <class Stub, class Request, class Response>
-absl::StatusOr<Response> CallForQuotas(CommandContext& context, kv::client::CallKind kind,
-                                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
-                                                                    Response*),
-                                       const Request& request) {
-  Response response;
-  const absl::Status status = context.client().caller().CallOnChannel(
-      kind, context.call_options(),
-      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
-        return kv::client::RejectEmpty((Stub(channel).*method)(&call, request, &response), response);
-      });
-  if (absl::IsUnimplemented(status))
-    return absl::UnimplementedError(
-        "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
-  CAIRN_RETURN_IF_ERROR(status);
-  return response;
-}
-
-absl::StatusOr<v1::ListQuotasResponse> ListQuotas(CommandContext& context) {
-  return CallForQuotas(context, kv::client::CallKind::kRead, &v1::Space::Stub::ListQuotas,
-                       v1::ListQuotasRequest());
-}
 
 // Best effort: otherwise they stay those of the member that responded.
 void AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
