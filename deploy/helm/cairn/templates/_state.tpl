@@ -7,7 +7,7 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   keepsSoft    release 0.4.0 has placed the pods, and they are not known to find a node each
   keepsIds     the members have run with fixed user IDs
   claims       one more than the highest ordinal whose claim may hold data
-  unbound      the names of the other claims
+  unbound      the specs of the other claims, by name
   etcdClaim    a claim of that name that another chart made
   leftover     there are only the records of a cluster whose pods and claims are gone
   recorded     the ConfigMap NAME-founded says that the cluster has run
@@ -35,7 +35,7 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
 {{- $set := (lookup "apps/v1" "StatefulSet" $namespace $name).spec | default dict }}
 {{- $list := lookup "v1" "PersistentVolumeClaim" $namespace "" }}
 {{- $claims := 0 }}
-{{- $unbound := list }}
+{{- $unbound := dict }}
 {{- $etcdClaim := "" }}
 {{- range $list.items }}
   {{- if or .metadata.deletionTimestamp (not (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name)) }}
@@ -44,7 +44,7 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   {{- else if or .spec.volumeName .spec.dataSource .spec.dataSourceRef .spec.selector }}
     {{- $claims = splitList "-" .metadata.name | last | atoi | add1 | max $claims }}
   {{- else }}
-    {{- $unbound = append $unbound .metadata.name }}
+    {{- $_ := set $unbound .metadata.name .spec }}
   {{- end }}
 {{- end }}
 

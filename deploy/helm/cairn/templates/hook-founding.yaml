@@ -16,8 +16,8 @@ data:
 A StatefulSet replaces no second pod until the first is ready, and none becomes ready alone. To apply corrected values, helm deletes
 the objects that have the names of these hooks, and then the hooks themselves. The upgrade creates them again.
 */}}
-{{- if include "cairn.startsAgain" . }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
+{{- if include "cairn.startsAgain" . }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -38,17 +38,19 @@ spec:
         - name: none
           {{- include "cairn.container" . | nindent 10 }}
           resources: {{ toJson .Values.hooks.resources }}
-{{- if include "cairn.storageChanges" . }}
-{{- range $state.unbound }}
+{{- end }}
+{{- /* Without a StatefulSet, an earlier upgrade may have failed between these hooks. */}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (print (include "cairn.name" .) "-members") }}
+{{- if and $state.founding $installed (or (include "cairn.storageChanges" .) (not $state.set)) }}
+{{- range $claim, $spec := $state.unbound }}
 ---
-# This claim has never had a volume. No volume has the hook's class.
+# This claim has never had a volume. The hook repeats its spec, because Helm 4 may apply it before the claim is gone.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: {{ . }}
+  name: {{ $claim }}
   namespace: {{ quote $.Release.Namespace }}
   annotations: {{ set $hook "helm.sh/hook-weight" "-2" | toJson }}
-spec: {{ set (include "cairn.claimSpec" $ | fromYaml) "storageClassName" "cairn.invalid" | toJson }}
-{{- end }}
+spec: {{ toJson $spec }}
 {{- end }}
 {{- end }}
