@@ -16,6 +16,8 @@ NOBODY = 65534
 
 
 class DoctorAdviceTest(DoctorCase):
+    quota = 4_000_000
+
     def new_cluster(self, **options):
         self.cluster = Cluster(cairnd_from_environment(), **options)
         self.addCleanup(self.cluster.close)
@@ -24,16 +26,16 @@ class DoctorAdviceTest(DoctorCase):
     def fill_quota(self, key_of):
         nodes = self.new_cluster()
         for node in nodes:
-            settings_file(node).write_text("ETCD_QUOTA_BACKEND_BYTES=4000000\n")
+            settings_file(node).write_text(f"ETCD_QUOTA_BACKEND_BYTES={self.quota}\n")
             start_with_settings(node)
         self.cluster.wait_ready()
         rpc = Rpc(nodes[0].client)
-        wait_for(lambda: "space exceeded" in outcome(rpc.Put, key=key_of(), value=os.urandom(200_000)), "the quota")
+        wait_for(lambda: "space exceeded" in outcome(rpc.Put, key=key_of(), value=os.urandom(self.quota // 20)), "the quota")
         return nodes
 
     def assert_takes_puts(self, nodes):
         for node in nodes:
-            wait_for(lambda: outcome(Rpc(node.client).Put, key=b"k", value=os.urandom(200_000)) == "OK", "a put")
+            wait_for(lambda: outcome(Rpc(node.client).Put, key=b"k", value=os.urandom(self.quota // 20)) == "OK", "a put")
         self.expect(nodes[0], [])
 
     def test_quota_filled_by_current_keys(self):
@@ -45,6 +47,7 @@ class DoctorAdviceTest(DoctorCase):
         self.assert_takes_puts(nodes)
 
     def test_quota_after_keys_were_deleted_and_compacted(self):
+        self.quota = 400_000  # A larger store shrinks without a defragmentation.
         nodes = self.fill_quota(lambda: b"k" + os.urandom(8))
         self.expect(nodes[0], ["alarm", "quota"])
         rpc = Rpc(nodes[0].client)

@@ -63,7 +63,7 @@ class DoctorFaultsTest(DoctorCase):
         enable(first, client_files(self.cluster))
         for node in others:
             node.kill()
-        self.expect(first, ["no-quorum", "member-unreachable"])
+        self.expect(first, ["no-quorum", "member-unreachable", "shared-ca"])
         finding, = self.expect(first, ["no-quorum"], ROOT)
         self.assertIn("client certificate", finding["evidence"])
 
