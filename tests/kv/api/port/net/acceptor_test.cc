@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <deque>
 #include <limits>
 #include <memory>
 #include <string>
@@ -27,11 +26,7 @@ class AcceptorTest : public testing::Test {
     auto bound = Acceptor::Bind({.listen = {{.host = "127.0.0.1", .port = 0}},
                                  .max_half_open = max_half_open,
                                  .half_open_deadline = deadline,
-                                 .max_descriptor = max_descriptor,
-                                 .on_exhausted = [this](const auto& /*reason*/) {
-                                   const absl::MutexLock lock(&mu_);
-                                   ++refused_;
-                                 }});
+                                 .max_descriptor = max_descriptor});
     ASSERT_TRUE(bound.ok()) << bound.status();
     acceptor_ = *std::move(bound);
     port_ = acceptor_->ports().at(0);
@@ -42,12 +37,10 @@ class AcceptorTest : public testing::Test {
   struct Received {
     UniqueFd socket;
     std::string bytes;
-    int accepted_as = 0;
   };
   void Keep(std::vector<Received>& list, const AcceptedConnection& accepted) {
     const absl::MutexLock lock(&mu_);
-    const int descriptor = accepted.socket->descriptor();
-    list.push_back({UniqueFd(::dup(descriptor)), accepted.first_bytes, descriptor});
+    list.push_back({UniqueFd(::dup(accepted.socket->descriptor())), accepted.first_bytes});
   }
   std::string Await(const std::vector<Received>& list, std::size_t count) {
     const absl::MutexLock lock(&mu_);
@@ -59,7 +52,6 @@ class AcceptorTest : public testing::Test {
   absl::Mutex mu_;
   std::vector<Received> http2_;
   std::vector<Received> http1_;
-  std::size_t refused_ = 0;
   std::unique_ptr<Acceptor> acceptor_;
   std::uint16_t port_ = 0;
 };
@@ -148,25 +140,15 @@ TEST_F(AcceptorTest, ReportsTheAddressInUse) {
 
 // Descriptors are given out lowest first, to clients as to the log: those above a number are not for clients.
 TEST_F(AcceptorTest, ConnectionsDoNotTakeTheLastDescriptors) {
-  // Both threads allocate descriptors, so the number of connections that fit is not exact.
-  constexpr int kRoom = 20;
-  const int limit = UniqueFd(::dup(STDERR_FILENO)).get() + kRoom;
-  Start(100, std::chrono::seconds(60), limit);
-  std::deque<RawClient> clients;
-  for (int i = 0; i < kRoom; ++i) {
-    clients.emplace_back(port_).Send("GET /");
-    const absl::MutexLock lock(&mu_);
-    const auto handled = [&] { return http1_.size() + refused_ == static_cast<std::size_t>(i) + 1; };
-    ASSERT_TRUE(mu_.AwaitWithTimeout(absl::Condition(&handled), absl::Seconds(10)));
-  }
-  EXPECT_TRUE(clients.back().AwaitClose());
-  clients.clear();
-  {
-    const absl::MutexLock lock(&mu_);
-    EXPECT_FALSE(http1_.empty());
-    for (const Received& each : http1_) EXPECT_LT(each.accepted_as, limit);
-    http1_.clear();
-  }
+  // Taken before the acceptor's thread starts, so that no descriptor below the limit is free.
+  std::vector<UniqueFd> taken(20);
+  for (UniqueFd& each : taken) each = UniqueFd(::dup(STDERR_FILENO));
+  Start(100, std::chrono::seconds(60), taken.back().get());
+  RawClient refused(port_);
+  refused.Send("GET /refused");
+  EXPECT_TRUE(refused.AwaitClose());
+
+  taken.clear();
   RawClient later(port_);
   later.Send("GET /");
   EXPECT_EQ(Await(http1_, 1), "GET /");
