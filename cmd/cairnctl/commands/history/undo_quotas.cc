@@ -7,7 +7,7 @@
 #include <string>
 
 #include "cairn/diagnosis.grpc.pb.h"
-#include "cmd/cairnctl/commands/usage/quota_calls.h"
+#include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "kv/model/prefix_quota.h"
 #include "raft/base/status.h"
 
@@ -39,8 +39,8 @@ absl::StatusOr<std::map<std::string, v1::QuotaUsage>> QuotasExceededBy(const Und
 absl::StatusOr<bool> IsExemptFromQuotas(CommandContext& context) {
   v1::DiagnoseRequest request;
   request.set_local(true);
-  CAIRN_ASSIGN_OR_RETURN(const auto report, CallForQuotas(context, kv::client::CallKind::kRead,
-                                                          &v1::Diagnosis::Stub::Diagnose, request));
+  CAIRN_ASSIGN_OR_RETURN(const auto report, CallForUsage(context, kv::client::CallKind::kRead,
+                                                         &v1::Diagnosis::Stub::Diagnose, request));
   return std::ranges::none_of(report.members(),
                               [](const auto& each) { return each.details().load().needs_root(); });
 }

@@ -5,8 +5,8 @@
 
 #include "cairn/usage.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/client/response_check.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/usage/size_table.h"
 #include "raft/base/status.h"
@@ -70,17 +70,9 @@ std::string DuProgress(const v1::PrefixSize& total, const v1::ScanPosition& next
 }
 
 absl::Status ScanSizes(CommandContext& context, v1::PrefixSizesRequest request, kv::usage::SizeTable& table) {
-  v1::PrefixSizesResponse page;
-  const auto talk = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
-    return kv::client::RejectEmpty(v1::Space::NewStub(channel)->PrefixSizes(&call, request, &page), page);
-  };
   for (auto shown = std::chrono::steady_clock::now();;) {
-    const absl::Status status =
-        context.client().caller().CallOnChannel(kv::client::CallKind::kRead, context.call_options(), talk);
-    if (absl::IsUnimplemented(status))
-      return absl::UnimplementedError(
-          "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
-    CAIRN_RETURN_IF_ERROR(status);
+    CAIRN_ASSIGN_OR_RETURN(const auto page, CallForUsage(context, kv::client::CallKind::kRead,
+                                                         &v1::Space::Stub::PrefixSizes, request));
     for (const v1::PrefixSize& size : page.sizes()) table.Add(size);
     if (!page.has_next()) return absl::OkStatus();
     *request.mutable_from() = page.next();

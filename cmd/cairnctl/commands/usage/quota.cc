@@ -9,7 +9,7 @@
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cairn/usage.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/usage/quota_calls.h"
+#include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "cmd/cairnctl/output/quota_report.h"
 #include "cmd/cairnctl/output/table.h"
 #include "kv/config/byte_size.h"
@@ -51,8 +51,8 @@ constexpr Usage kQuotaRemoveUsage = {
 
 // Best effort: otherwise they stay those of the member that responded.
 void AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
-  const auto cluster = CallForQuotas(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
-                                     v1::DiagnoseRequest());
+  const auto cluster = CallForUsage(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
+                                    v1::DiagnoseRequest());
   if (!cluster.ok())
     return context.Err(
         fmt::format("Warning: the requests are those of one member: {}\n", MessageOf(cluster.status())));
@@ -96,8 +96,7 @@ class QuotaSetCommand final : public Command {
     request.set_limit_bytes(static_cast<std::int64_t>(bytes));
     request.set_limit_keys(keys_);
     request.set_keep_key_limit(!flags_->IsSet("keys"));
-    const auto set =
-        CallForQuotas(context, kv::client::CallKind::kWrite, &v1::Space::Stub::SetQuota, request);
+    const auto set = CallForUsage(context, kv::client::CallKind::kWrite, &v1::Space::Stub::SetQuota, request);
     if (!set.ok()) return context.Fail(set.status());
     absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
     if (!counted.ok())
@@ -155,7 +154,7 @@ class QuotaRemoveCommand final : public Command {
     v1::RemoveQuotaRequest request;
     request.set_prefix(parsed.arguments[0]);
     const auto response =
-        CallForQuotas(context, kv::client::CallKind::kWrite, &v1::Space::Stub::RemoveQuota, request);
+        CallForUsage(context, kv::client::CallKind::kWrite, &v1::Space::Stub::RemoveQuota, request);
     if (!response.ok()) return context.Fail(response.status());
     const std::string prefix = kv::PrefixText(request.prefix());
     if (context.options().format == "protobuf") return context.Out(response->SerializeAsString());

@@ -12,10 +12,10 @@
 namespace cairn::ctl {
 
 template <class Stub, class Request, class Response>
-absl::StatusOr<Response> CallForQuotas(CommandContext& context, kv::client::CallKind kind,
-                                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
-                                                                    Response*),
-                                       const Request& request) {
+absl::StatusOr<Response> CallForUsage(CommandContext& context, kv::client::CallKind kind,
+                                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                   Response*),
+                                      const Request& request) {
   Response response;
   const absl::Status status = context.client().caller().CallOnChannel(
       kind, context.call_options(),
@@ -30,8 +30,8 @@ absl::StatusOr<Response> CallForQuotas(CommandContext& context, kv::client::Call
 }
 
 inline absl::StatusOr<v1::ListQuotasResponse> ListQuotas(CommandContext& context) {
-  return CallForQuotas(context, kv::client::CallKind::kRead, &v1::Space::Stub::ListQuotas,
-                       v1::ListQuotasRequest());
+  return CallForUsage(context, kv::client::CallKind::kRead, &v1::Space::Stub::ListQuotas,
+                      v1::ListQuotasRequest());
 }
 
 }  // namespace cairn::ctl
