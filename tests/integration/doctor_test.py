@@ -4,6 +4,8 @@ import json
 import os
 import pathlib
 import shutil
+import signal
+import threading
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
@@ -17,6 +19,14 @@ EXPIRED = ("-startdate", "20200101000000Z", "-enddate", "20200102000000Z")
 
 
 class DoctorTest(DoctorCase):
+    def test_a_longer_dial_timeout_waits_for_a_paused_member(self):
+        node, = self.start(nodes=1)
+        node.process.send_signal(signal.SIGSTOP)
+        resume = threading.Timer(3, node.process.send_signal, [signal.SIGCONT])
+        resume.start()
+        self.addCleanup(resume.join)
+        self.assertIn("leader", self.doctor(node, "--dial-timeout=30s").stdout)
+
     def test_healthy_cluster_then_election_churn(self):
         nodes = self.start()
         done = wait_for(lambda: (run := self.doctor(nodes[0])).returncode == 0 and run, "exit code 0", seconds=90)

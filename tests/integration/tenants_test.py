@@ -80,6 +80,25 @@ class TenantsTest(ArchiveCase):
         self.assertNotIn("prefix=", http_get(first.client, "/metrics")[1])
         run(first, "check", "--cluster", as_user("root"))
 
+    def test_denied_writes_reserve_no_space(self):
+        (node,) = self.shared(1, f"--quota-backend-bytes={1 << 20}").nodes
+        a, root = login(node, "a"), login(node, "root")
+        for _ in range(3):
+            self.assertIn("permission denied", outcome(a.Put, key=b"typo", value=bytes((1 << 20) - 50_000)))
+            root.Txn(failure=[{"request_put": {"key": b"k", "value": LARGE}}])
+
+    def test_doctor_blames_no_prefix_for_leases(self):
+        (node,) = self.enterContext(Cluster(cairnd_from_environment(), 1)).nodes
+        rpc = Rpc(node.client)
+        rpc.Put(key=b"b/k")
+        for call in [rpc.start("LeaseGrant", TTL=600) for _ in range(500)]:
+            call.result()
+        self.stop(node)
+        node.extra = ["--quota-backend-bytes=1000"]
+        node.start()
+        wait_for(lambda: Rpc(node.client).Alarm().alarms, "the alarm")
+        wait_for(lambda: "The rest is leases" in self.at(node, "doctor", code=7), "the evidence")
+
     def test_the_store_shrinks_when_a_tenant_gets_its_space_back(self):
         (node,) = self.shared(1, f"--quota-backend-bytes={4 << 20}").nodes
         a, b, root = (login(node, name) for name in ("a", "b", "root"))
@@ -114,6 +133,7 @@ class TenantsTest(ArchiveCase):
         for text, size in (("1.5 GiB", 3 << 29), ("2gi", 2 << 30), ("500MB", 500 * 10 ** 6)):
             (quota,) = json.loads(run(node, "quota", "set", "a/", f"--bytes={text}", "-w", "json"))["quotas"]
             self.assertEqual((quota["limit_bytes"], quota["limit_keys"]), (size, 7))
+        self.assertIn(" 14% ", run(node, "quota", "list"))  # One of seven keys.
         self.assertIn("overlaps with 'a/'", run(node, "quota", "set", "a", "--bytes=1", code=1))
         for prefix in (b'"}\n\x1b', b"\xff", rb"\xff"):
             run(node, "quota", "set", prefix, "--bytes=1")
@@ -158,12 +178,14 @@ class TenantsTest(ArchiveCase):
         b = login(node, "b")
         for call, fields in ((b.Range, {"key": b"a/range"}), (b.Put, {"key": b"a/put\n\xff", "value": b"hidden"}),
                              (b.DeleteRange, {"key": b"a/delete"}), (b.RangeStream, {"key": b"a/stream"}),
-                             (b.Txn, {"success": [{"request_put": {"key": b"a/txn"}}]})):
+                             (b.Txn, {"success": [{"request_put": {"key": b"a/txn"}}]}),
+                             (b.Txn, {"failure": [{"request_txn": {"success": [{"request_put": {"key": b"a/nested"}}]}}]}),
+                             (b.Changes, {"key": b"a/changes"})):
             self.assertRaises(grpc.RpcError, call, **fields)
         self.assertTrue(b.Watch(create_request={"key": b"a/watch"}).canceled)
         wait_for(lambda: "a/watch" in log.read_text(), "the last record")
         self.assertEqual([each.get("key") for each in map(json.loads, log.read_text().splitlines()) if each["user"] == "b"],
-                         ["a/range", "a/put\n\\xff", "a/delete", "a/stream", "a/txn", "a/watch"])
+                         ["a/range", "a/put\n\\xff", "a/delete", "a/stream", "a/txn", "a/nested", "a/changes", "a/watch"])
         self.assertNotIn("hidden", log.read_text())
         self.assertEqual(quotas(node, as_user("a"))["a/"]["requests"], 0)
 
