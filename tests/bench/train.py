@@ -11,6 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
 from cluster import Cluster  # noqa: E402
+from pki import TlsCluster, client_files  # noqa: E402
 
 BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
 # By numbers, not by time: a slow machine is to learn the same.
@@ -25,20 +26,33 @@ LOADS = [
     "get --clients 256 --serializable --total 30000",
     "range --clients 16 --range-size 1000 --total 1000",
 ]
+# The compiler places functions in the order of their first use. Lone writes come first, because they find the CPU's caches cold.
+TLS_LOADS = [
+    "put --lean --clients 3 --channels 3 --rate 500 --total 10000",
+    "kubernetes --lean --nodes 130000 --rate 5000 --compact-every 10 --timeout 120 --total 200000",
+    "kubernetes --compact-every 2 --total 20000",
+]
+
+
+def train(cluster: Cluster, loads: list[str]) -> None:
+    tls = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
+    for load in loads:
+        print(load, flush=True)
+        keys = [] if load.startswith("kubernetes") else ["--key-size", "32"]
+        subprocess.run([str(BENCH), *load.split(), *keys, *tls, "--endpoints", cluster.endpoints, "--warm-up", "0"],
+                       stdout=subprocess.DEVNULL, timeout=600, check=True)
+    for node in cluster.nodes:  # Only a process that ends by itself writes its counts.
+        node.process.terminate()
+        if node.process.wait(timeout=60) != 0:
+            sys.exit(f"{node.name} did not end well")
 
 
 def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    with Cluster(pathlib.Path(sys.argv[1]).resolve()) as cluster:
-        for load in LOADS:
-            print(load, flush=True)
-            subprocess.run([BENCH, *load.split(), "--endpoints", cluster.endpoints, "--key-size", "32", "--warm-up", "0"],
-                           stdout=subprocess.DEVNULL, timeout=600, check=True)
-        for node in cluster.nodes:  # Only a process that ends by itself writes its counts.
-            node.process.terminate()
-            if node.process.wait(timeout=60) != 0:
-                sys.exit(f"{node.name} did not end well")
+    for kind, loads in ((TlsCluster, TLS_LOADS), (Cluster, LOADS)):
+        with kind(binary=pathlib.Path(sys.argv[1]).resolve()) as cluster:
+            train(cluster, loads)
 
 
 if __name__ == "__main__":
