@@ -20,8 +20,10 @@ namespace {
 // split vote.
 constexpr std::uint64_t kHoldTimeouts = 2;
 // Leaving the idle state costs a wake-up, which a sequential client should not pay for each request.
-constexpr std::uint64_t kTicksUntilIdle = 3;
+constexpr std::uint64_t kTicksUntilIdle = 10;
 constexpr int kMaxDeferredTicks = 15;
+// While there are requests. It bounds how late their timeouts are.
+constexpr int kMaxDeferredBusyTicks = 4;
 
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
@@ -139,8 +141,11 @@ void Replica::Tick() {
 }
 
 int Replica::deferrable_ticks() const {
-  if (IsRejecting() || tick_ - busy_tick_ < kTicksUntilIdle) return 0;
-  return std::min(core_.deferrable_ticks(), kMaxDeferredTicks);
+  const bool work_awaits_tick =
+      throttle_.active() || admission_.IsPaused(tick_) || clients_.reads.awaits_retry() || !snapshots_.idle();
+  if (IsRejecting() || work_awaits_tick) return 0;
+  const bool idle = tick_ - busy_tick_ >= kTicksUntilIdle;
+  return std::min(core_.deferrable_ticks(), idle ? kMaxDeferredTicks : kMaxDeferredBusyTicks);
 }
 
 void Replica::SetThrottle() {
@@ -199,6 +204,7 @@ void Replica::OnInstalled(SnapshotMeta meta) {
 void Replica::InstalledAndReset(const SnapshotMeta& meta) {
   backlog_.Reset(meta.last.index);
   log_end_ = meta.last.index;
+  ++log_changes_;
   clock_.Applied(meta.time);
   retention_.Reset(meta.last.index, tick_);
   core_.SnapshotInstalled(meta.last.index);
@@ -430,6 +436,7 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
       peers_.Appended(entry.id.index, *membership);
   }
   if (!entries.empty()) log_end_ = entries.back().id.index;
+  ++log_changes_;
   if (options_.lineage != nullptr) options_.lineage->Appended(entries);
   throttle_.Consume(bytes);
   log_.Write(write, hard_state, std::move(entries), tick_);

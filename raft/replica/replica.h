@@ -67,8 +67,10 @@ class Replica final : public ReplicaEvents {
 
   // Advances time by one core tick.
   void Tick();
-  // As Core::deferrable_ticks(), but 0 unless the replica has been idle for a few ticks.
+  // As Core::deferrable_ticks(), but only a few while there are requests, and 0 if one waits for a tick.
   [[nodiscard]] int deferrable_ticks() const;
+  // Changes whenever the log does, except when its start is released.
+  [[nodiscard]] std::uint64_t log_changes() const { return log_changes_; }
   // Lets cluster time pass without entries (ADR 8). REQUIRES, for true: no member runs an earlier release.
   void AllowIdleTime(bool allow) { allows_idle_time_ = allow; }
 
@@ -160,6 +162,7 @@ class Replica final : public ReplicaEvents {
 
   Index log_end_;  // The last entry that was given to the log.
 
+  std::uint64_t log_changes_ = 0;
   std::uint64_t tick_ = 0;
   std::uint64_t busy_tick_ = 0;  // Of the last turn that had work.
   bool allows_idle_time_ = false;

@@ -22,6 +22,8 @@ class Throttle {
     credit_ = std::min(credit_.value_or(0) + bytes_per_tick_, kBurstTicks * bytes_per_tick_);
   }
 
+  [[nodiscard]] bool active() const { return credit_.has_value(); }
+
   // Combines the limit of `entries` with the current byte credit.
   [[nodiscard]] LogBudget Budget(std::size_t entries) const {
     if (!credit_) return {.entries = entries};

@@ -76,7 +76,7 @@ bool Admission::Admit(const Turn& turn) {
   quiet_.Advance(turn.now);
   parts_.own.BeginTurn(turn.now, quiet_.any() ? kSendDelayWithQuietFlowsMs : kSendDelayMs);
   DeliverRejections(turn.tick);  // First, so that requeued proposals precede the later ones of their flows.
-  if (const std::optional<NodeId> leader = parts_.core.leader(); leader && turn.tick >= paused_until_) {
+  if (const std::optional<NodeId> leader = parts_.core.leader(); leader && !IsPaused(turn.tick)) {
     for (const Priority priority : {Priority::kUrgent, Priority::kOrdinary})
       parts_.core.is_leader() ? QueueOwn(priority) : ForwardTo(*leader, priority);
   }

@@ -45,6 +45,7 @@ class Admission {
   void Rejected(const ForwardRejected& rejected, bool by_our_leader, std::uint64_t tick);
   // Call when the term or the leader has changed. Ends any backoff.
   void NewLeader();
+  [[nodiscard]] bool IsPaused(std::uint64_t tick) const { return tick < paused_until_; }
 
   // Returns whether a message was sent, in which case the caller must flush the peer port.
   [[nodiscard]] bool Admit(const Turn& turn);

@@ -58,6 +58,7 @@ class PendingReads {
 
   [[nodiscard]] std::size_t count() const { return count_; }
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
+  [[nodiscard]] bool awaits_retry() const { return !unconfirmed_.empty(); }
   [[nodiscard]] std::size_t rounds() const { return rounds_.size() + confirmed_.size(); }
 
  private:

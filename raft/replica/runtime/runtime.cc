@@ -90,8 +90,8 @@ struct ReplicaRuntime::State final : TurnRunner {
   void Tick();
   void RunDeferredTicks();
   [[nodiscard]] int DeferrableTicks() const { return stop_by ? 0 : replica->deferrable_ticks(); }
-  // kOnLeaderChange publishes only if the term or leader changed. Other fields may lag by a tick.
-  enum class Publishing : std::uint8_t { kOnLeaderChange, kAlways };
+  // kOnChange publishes only if the term, the leader or the log changed. Other fields may lag by a few ticks.
+  enum class Publishing : std::uint8_t { kOnChange, kAlways };
   void Publish(Publishing when);
   void ReportFailure();
   [[nodiscard]] bool Finished(NodeClock::Time now) const;
@@ -127,6 +127,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   std::optional<NodeClock::Time> stop_by;
   EntryId reported_flush;
   std::optional<NodeId> published_leader;
+  std::uint64_t published_log_changes = 0;
 
   std::thread thread;
   std::atomic<bool> stopped{false};
@@ -151,7 +152,7 @@ void ReplicaRuntime::State::Loop() {
       Tick();
     }
     replica->Run(ToMonotonic(now));
-    Publish(tick ? Publishing::kAlways : Publishing::kOnLeaderChange);
+    Publish(tick ? Publishing::kAlways : Publishing::kOnChange);
     ReportFailure();
     if (Finished(now)) break;
     plan.Defer(tick ? DeferrableTicks() : std::min(plan.deferred(), DeferrableTicks()));
@@ -169,7 +170,7 @@ void ReplicaRuntime::State::MaybeTakeTurn() {
   RunDeferredTicks();
   Deliver(*std::move(batch));
   replica->Run(ToMonotonic(clock->Now()));
-  Publish(Publishing::kOnLeaderChange);
+  Publish(Publishing::kOnChange);
   if (plan.deferred() > 0 && plan.deferred() > DeferrableTicks()) inbox.Add(event::WakeUp{});
   inbox.EndTurn();
 }
@@ -209,9 +210,10 @@ void ReplicaRuntime::State::Tick() {
 
 void ReplicaRuntime::State::Publish(Publishing when) {
   const Core& core = replica->core();
-  if (when == Publishing::kOnLeaderChange && core.term() == published_term.load(std::memory_order_relaxed) &&
-      core.leader() == published_leader)
+  if (when == Publishing::kOnChange && core.term() == published_term.load(std::memory_order_relaxed) &&
+      core.leader() == published_leader && replica->log_changes() == published_log_changes)
     return;
+  published_log_changes = replica->log_changes();
   published_term.store(core.term(), std::memory_order_relaxed);
   published_leader = core.leader();
   published_has_leader.store(published_leader.has_value(), std::memory_order_relaxed);
@@ -345,6 +347,7 @@ GroupStatus ReplicaRuntime::status() const {
     status = state_->published;
   }
   const ReplicaMetrics& metrics = state_->metrics;
+  status.pending_proposals = metrics.proposals_pending.load(std::memory_order_relaxed);
   status.applied = std::max(status.applied, Index{metrics.proposals_applied.load(std::memory_order_relaxed)});
   status.commit = std::max(
       {status.commit, status.applied, Index{metrics.proposals_committed.load(std::memory_order_relaxed)}});

@@ -309,6 +309,15 @@ TEST_F(ReplicaRuntimeTest, ASingleNodeServesAndComesBackWithWhatItAcknowledged) 
   EXPECT_EQ(member(1).machine().Read("k").version, 3U);
 }
 
+TEST_F(ReplicaRuntimeTest, TheStatusHasANewEntryWithoutWaitingForATick) {
+  StartOne();
+  for (int i = 0; i < 20; ++i) {
+    const Index before = member(1).runtime().status().last;
+    ASSERT_TRUE(member(1).Put("k", "v").ok);
+    EXPECT_GT(member(1).runtime().status().last, before);
+  }
+}
+
 // What a runtime of member 1 is made of, beside its state machine.
 struct FirstMember {
   FirstMember() {
