@@ -81,6 +81,7 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     host_.OnRejected(reason_);
     return stream_->Finish(grpc::Status::OK);
   }
+  const bool deferred = dialled() && established() && MaybeDeferRead(*frame, message.Length());
   if (state_ == State::kConnecting) {
     HandleHello(*frame);
   } else {
@@ -89,10 +90,27 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     if (established() && (!frame->messages.empty() || frame->ping || frame->pong))
       link_->Receive(*std::move(frame), message.Length());
   }
-  if (state_ == State::kRejected) return;
+  if (state_ == State::kRejected || deferred) return;
   if (!dialled()) return stream_->Read();
   // When a read starts, gRPC sends a window update in a packet of its own, unless a write has carried it.
   loop_.AfterReplicaTurn([stream = stream_] { stream->Read(); });
+}
+
+bool Exchange::MaybeDeferRead(const Frame& frame, std::size_t bytes) {
+  if (deferral_timer_) {
+    loop_.Cancel(*std::exchange(deferral_timer_, std::nullopt));
+    deferral_.OnWrittenInTime();
+  }
+  if (!deferral_.ShouldDefer(frame, bytes, CompletionLoop::Clock::now())) return false;
+  stream_->DeferRead();
+  deferral_timer_ = loop_.After(ReadDeferral::kTimeout, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    self->deferral_timer_.reset();
+    self->stream_->StartDeferredRead() ? self->deferral_.OnTimeout(CompletionLoop::Clock::now())
+                                       : self->deferral_.OnWrittenInTime();
+  });
+  return true;
 }
 
 void Exchange::HandleHello(const Frame& frame) {

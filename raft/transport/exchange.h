@@ -11,6 +11,7 @@
 #include "raft/transport/frame.h"
 #include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/peer_link.h"
+#include "raft/transport/read_deferral.h"
 
 namespace cairn::raft {
 
@@ -120,6 +121,7 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   // Ends an established stream after a damaged frame.
   void Abort(const absl::Status& why);
   void Write(const Frame& frame, ByteStream::Last last = ByteStream::Last::kNo);
+  [[nodiscard]] bool MaybeDeferRead(const Frame& frame, std::size_t bytes);
   void StartTimer();
 
   const Environment& environment_;
@@ -128,7 +130,9 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   const std::optional<NodeId> peer_;  // The dialled member; empty on the accepting side.
   std::shared_ptr<ByteStream> stream_;
   std::shared_ptr<PeerLink> link_;
-  std::optional<Hello> hello_;                  // The peer's hello.
+  std::optional<Hello> hello_;  // The peer's hello.
+  ReadDeferral deferral_;
+  std::optional<CompletionLoop::Timer> deferral_timer_;
   std::optional<CompletionLoop::Timer> timer_;  // Handshake timeout.
   struct Waiting {
     Frame frame;

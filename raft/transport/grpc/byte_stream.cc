@@ -54,6 +54,12 @@ void ByteStream::Read() {
   StartRead(&incoming_, read_.Arm());
 }
 
+bool ByteStream::StartDeferredRead() {
+  if (!read_deferred_.exchange(false)) return false;
+  Read();
+  return true;
+}
+
 bool ByteStream::ClaimWrite() {
   absl::MutexLock lock(&mu_);
   if (ending_ || writing_) return false;
@@ -66,7 +72,9 @@ void ByteStream::Write(const grpc::ByteBuffer& message, Last last) {
 }
 
 bool ByteStream::WriteInline(const grpc::ByteBuffer& message) {
-  if (!StartInlineWrite(message, write_.Arm())) return false;
+  const bool complete = StartInlineWrite(message, write_.Arm());
+  StartDeferredRead();
+  if (!complete) return false;
   std::shared_ptr<ByteStream> self = write_.Disarm();
   {
     absl::MutexLock lock(&mu_);

@@ -42,6 +42,10 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
 
   // Starts a read; a no-op once the stream is ending. Loop turn only. REQUIRES: no read is in flight.
   void Read();
+  // Like Read(), but the read starts after the next WriteInline() or in StartDeferredRead(). Dialled streams
+  // only.
+  void DeferRead() { read_deferred_.store(true); }
+  bool StartDeferredRead();  // False if none is left to start. Any thread.
 
   // Reserves the next write; after true, the caller must Write(). False while a write is in flight or the
   // stream is ending. Any thread.
@@ -109,6 +113,7 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   Operation finish_{*this, &ByteStream::HandleFinish};
   grpc::ByteBuffer incoming_;
   grpc::Status status_;
+  std::atomic<bool> read_deferred_{false};
 
   absl::Mutex mu_;
   bool opening_ ABSL_GUARDED_BY(mu_) = true;

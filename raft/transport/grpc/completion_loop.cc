@@ -16,6 +16,8 @@ namespace {
 // The replica takes its turn once the queue is empty, or after this many events.
 constexpr int kEventsBeforeTurn = 64;
 
+thread_local const CompletionLoop* t_running_loop = nullptr;
+
 // gRPC tears itself down after its last user, which can take ten seconds if its backup poller is asleep. This
 // reference is never released.
 void KeepGrpcUp() {
@@ -117,7 +119,8 @@ void CompletionLoop::RunTasks() {
 CompletionLoop::Timer CompletionLoop::After(std::chrono::milliseconds delay, Task task) {
   const Timer timer{Clock::now() + delay, ++timers_made_};
   timers_.emplace(timer, std::move(task));
-  if (timer.first < waits_until_) {
+  // The loop's own thread looks at the timers before it waits.
+  if (timer.first < waits_until_ && t_running_loop != this) {
     waits_until_ = timer.first;
     Post([] {});
   }
@@ -207,6 +210,7 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 }
 
 void CompletionLoop::Run() {
+  t_running_loop = this;
   std::optional<InlineExecutor> executor;
   if (kind_ == Kind::kPeerStreams) executor.emplace();
   int events = 0;

@@ -12,6 +12,7 @@ cairn_test(raft_transport_test
     peer_url_test.cc
     random_frame.cc
     raw_call.cc
+    read_deferral_test.cc
     recorder.cc
     handshake_test.cc
     snapshot/snapshot_test.cc
