@@ -98,9 +98,11 @@ absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_byt
   CAIRN_ASSIGN_OR_RETURN(log_disk_, raft::PosixDisk::Open(directory_->log_path()));
   files::Announce(directory_->log_path());
   // DataDirectory::Open() rejects an empty log directory; `must_exist` catches one with only unrelated files.
-  absl::StatusOr<raft::SegmentedLog::Opened> opened = raft::SegmentedLog::Open(
-      *log_disk_,
-      {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new(), .keep_metadata = true});
+  absl::StatusOr<raft::SegmentedLog::Opened> opened =
+      raft::SegmentedLog::Open(*log_disk_, {.segment_bytes = segment_bytes,
+                                            .must_exist = !directory_->is_new(),
+                                            .keep_metadata = true,
+                                            .extra_spare_segments = 5});
   if (absl::IsNotFound(opened.status())) {
     return MarkIdentityLost(absl::FailedPreconditionError(
         fmt::format("{} holds no log ({}): this member has lost its vote and the entries that it "

@@ -76,9 +76,9 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   // After a process crash, the recovered data may exist only in the page cache. Make it durable before
   // building on it: the directory here, the last segment below.
   if (!Sabotaged("log-shows-unsynced-names")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
-  CAIRN_ASSIGN_OR_RETURN(
-      SparePool pool,
-      SparePool::Open(disk, RoundUp(options.segment_bytes, kSegmentHeaderBytes), options.spare_segments));
+  CAIRN_ASSIGN_OR_RETURN(SparePool pool,
+                         SparePool::Open(disk, RoundUp(options.segment_bytes, kSegmentHeaderBytes),
+                                         options.spare_segments, options.extra_spare_segments));
   auto state = std::make_unique<State>(disk, std::move(pool),
                                        options.salt ? *options.salt : Salt{RandomNonZero()}, found.contents);
   if (found.segments.empty()) {
@@ -145,6 +145,13 @@ absl::Status SegmentedLog::PrepareSpares() {
   CAIRN_RETURN_IF_ERROR(MarkSynced());
   return state_->LatchError(state_->pool.PrepareSlice());
 }
+
+absl::Status SegmentedLog::TrimExtraSpares(bool needed) {
+  CAIRN_RETURN_IF_ERROR(state_->failed);
+  return state_->LatchError(state_->pool.TrimExtra(needed));
+}
+
+bool SegmentedLog::has_extra_spares() const { return state_->pool.has_extra(); }
 
 std::uint64_t SegmentedLog::bytes_on_disk() const {
   std::uint64_t bytes = state_->pool.bytes();

@@ -37,6 +37,9 @@ struct LogOptions {
   std::optional<Salt> salt{};
   // Maintains the file of metadata.h, without which a damaged log cannot be repaired.
   bool keep_metadata = false;
+  // Further released segments that are kept until TrimExtraSpares(), if the disk has ample space. A fast log
+  // releases several at once, and deleting and creating them would stall its syncs.
+  int extra_spare_segments = 0;
 };
 
 // The write-ahead log: segments of checksummed batches (docs/formats/raft-log.md). Each Write() is one batch,
@@ -79,6 +82,10 @@ class SegmentedLog {
   // Call when idle. Calls MarkSynced() and zero-fills at most 1 MiB of a spare segment. A disk too full for a
   // spare is not an error.
   absl::Status PrepareSpares();
+
+  // Deletes one extra spare, unless they are `needed` and the disk still has ample space.
+  absl::Status TrimExtraSpares(bool needed);
+  [[nodiscard]] bool has_extra_spares() const;
 
   // Includes spares.
   [[nodiscard]] std::uint64_t bytes_on_disk() const;

@@ -10,8 +10,8 @@
 
 namespace cairn::raft {
 
-absl::StatusOr<SparePool> SparePool::Open(Disk& disk, std::uint64_t segment_bytes, int target) {
-  SparePool pool(disk, segment_bytes, target);
+absl::StatusOr<SparePool> SparePool::Open(Disk& disk, std::uint64_t segment_bytes, int target, int extra) {
+  SparePool pool(disk, segment_bytes, target, extra);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List());
   for (const std::string& name : names) {
     const std::optional<std::uint64_t> number = SpareNumberOf(name);
@@ -55,15 +55,19 @@ absl::StatusOr<std::string> SparePool::Take(std::uint64_t bytes) {
 }
 
 absl::Status SparePool::Recycle(const std::string& name, std::uint64_t bytes) {
-  // A segment is released some time after its successor was taken. Without an extra spare for that interval,
-  // every second file would be deleted and zero-filled again, which delays the log's syncs.
-  const std::size_t most = target_ == 0 ? 0 : target_ + 1;
-  const std::size_t spares = ready_.size() + (unfinished_ == nullptr ? 0 : 1);
-  if (bytes != segment_bytes_ || spares >= most) return disk_->Remove(name);
+  const bool fits = size() < usual_size() || (size() < usual_size() + extra_ && HasSpaceForExtra());
+  if (bytes != segment_bytes_ || !fits) return disk_->Remove(name);
   std::string spare = NewName();
   CAIRN_RETURN_IF_ERROR(disk_->Rename(name, spare));
   ready_.push_back(std::move(spare));
   return absl::OkStatus();
+}
+
+absl::Status SparePool::TrimExtra(bool needed) {
+  if (!has_extra() || ready_.empty() || (needed && HasSpaceForExtra())) return absl::OkStatus();
+  const std::string name = std::move(ready_.back());
+  ready_.pop_back();
+  return disk_->Remove(name);
 }
 
 absl::Status SparePool::PrepareSlice() {

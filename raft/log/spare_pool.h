@@ -19,13 +19,13 @@ class SparePool {
  public:
   // Adopts the spares that have their full size and removes the others. REQUIRES: the directory was synced
   // since its last change, or a power loss could give a spare its old name back after it was overwritten.
-  static absl::StatusOr<SparePool> Open(Disk& disk, std::uint64_t segment_bytes, int target);
+  static absl::StatusOr<SparePool> Open(Disk& disk, std::uint64_t segment_bytes, int target, int extra);
 
   // Removes a file of at least `bytes` from the pool and returns its name. This is on the write path, so if
   // no spare is ready, a file is allocated without zero-filling, which makes its syncs slower.
   absl::StatusOr<std::string> Take(std::uint64_t bytes);
 
-  // Turns `name` into a spare, or deletes it if the pool is above its target or the size is irregular. The
+  // Turns `name` into a spare, or deletes it if the pool is full or the size is irregular. The
   // caller must sync the directory before the next Take().
   absl::Status Recycle(const std::string& name, std::uint64_t bytes);
 
@@ -36,12 +36,17 @@ class SparePool {
   // Prepares one whole spare regardless of the target. For a new log, where no write is waiting yet.
   absl::Status PrepareOne();
 
+  // Deletes one extra spare, unless they are `needed` and the disk has space for them.
+  absl::Status TrimExtra(bool needed);
+  [[nodiscard]] bool has_extra() const { return size() > usual_size(); }
+
   [[nodiscard]] std::uint64_t bytes() const;
 
  private:
   static constexpr std::uint64_t kSliceBytes = 1 << 20;  // Bounds the delay of a log write.
   // For PrepareOne(). Syncing a whole segment at once would stall other users of the disk for about 100 ms.
   static constexpr std::uint64_t kInitialSliceBytes = 4 * kSliceBytes;
+  static constexpr std::uint64_t kFreeBytesForExtra = std::uint64_t{2} << 30;
 
   struct Unfinished {
     std::string name;
@@ -49,8 +54,16 @@ class SparePool {
     std::uint64_t zeroed = 0;
   };
 
-  SparePool(Disk& disk, std::uint64_t segment_bytes, int target)
-      : disk_(&disk), segment_bytes_(segment_bytes), target_(static_cast<std::size_t>(target)) {}
+  SparePool(Disk& disk, std::uint64_t segment_bytes, int target, int extra)
+      : disk_(&disk),
+        segment_bytes_(segment_bytes),
+        target_(static_cast<std::size_t>(target)),
+        extra_(static_cast<std::size_t>(extra)) {}
+  [[nodiscard]] std::size_t size() const { return ready_.size() + (unfinished_ == nullptr ? 0 : 1); }
+  // A segment is released some time after its successor was taken. Without one more spare for that interval,
+  // every second file would be deleted and zero-filled again, which delays the log's syncs.
+  [[nodiscard]] std::size_t usual_size() const { return target_ == 0 ? 0 : target_ + 1; }
+  [[nodiscard]] bool HasSpaceForExtra() const { return disk_->FreeBytes().value_or(0) >= kFreeBytesForExtra; }
   std::string NewName();
   absl::StatusOr<std::unique_ptr<Unfinished>> Create();
   // Zero-fills and syncs the next `bytes` of `unfinished_`, and moves it to `ready_` when complete.
@@ -59,6 +72,7 @@ class SparePool {
   Disk* disk_;
   std::uint64_t segment_bytes_;
   std::size_t target_;
+  std::size_t extra_;
   std::uint64_t next_number_ = 1;
   std::deque<std::string> ready_;  // Each of segment_bytes_.
   std::unique_ptr<Unfinished> unfinished_;

@@ -21,6 +21,9 @@ constexpr std::chrono::milliseconds kIdlePause{20};
 constexpr std::chrono::milliseconds kCommitSyncPause{1200};
 // Under continuous load, one step runs per this many bytes written.
 constexpr std::size_t kPrepareEveryBytes = 1 << 20;
+// One extra spare is deleted after each interval in which fewer bytes were written.
+constexpr std::chrono::seconds kTrimInterval{1};
+constexpr std::size_t kBytesToKeepSpares = 4 << 20;
 
 std::size_t SizeOf(const LogWrite& write) {
   std::size_t size = 0;
@@ -89,8 +92,9 @@ void LogWorker::Loop() {
       log_->MarkSynced().IgnoreError();  // All writes are durable even without the sync marker.
       return;
     }
-    const absl::Status status = wake == Wake::kTasks ? RunTasks(tasks) : RunIdleStep();
+    absl::Status status = wake == Wake::kTasks ? RunTasks(tasks) : RunIdleStep();
     tasks.clear();
+    if (status.ok()) status = MaybeTrimSpares();
     if (!status.ok()) {
       // The disk's contents are unknown after an error, so nothing more may be written or acknowledged.
       failure_ = Annotate(status, "writing the log");
@@ -133,6 +137,16 @@ absl::Status LogWorker::RunIdleStep() {
   idle_work_ = syncs ? IdleWork::kNone : IdleWork::kCommitSync;
   if (log_->bytes_on_disk() > before) idle_work_ = IdleWork::kSteps;  // A spare may be unfinished.
   return syncs ? log_->SyncCommitted() : absl::OkStatus();
+}
+
+absl::Status LogWorker::MaybeTrimSpares() {
+  if (log_->has_extra_spares()) idle_work_ = IdleWork::kSteps;  // An idle log returns here too.
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_trim_) return absl::OkStatus();
+  next_trim_ = now + kTrimInterval;
+  CAIRN_RETURN_IF_ERROR(log_->TrimExtraSpares(std::exchange(written_since_trim_, 0) >= kBytesToKeepSpares));
+  metrics_.log_bytes_on_disk.store(log_->bytes_on_disk(), std::memory_order_relaxed);
+  return absl::OkStatus();
 }
 
 absl::Status LogWorker::Prepare() {
@@ -183,6 +197,7 @@ absl::Status LogWorker::WriteGroup(std::span<const LogWrite> group, std::size_t 
   }
   metrics_.log_bytes_written.fetch_add(bytes, std::memory_order_relaxed);
   events_->OnLogPersisted(group.back().number);
+  written_since_trim_ += bytes;
   written_since_prepared_ += bytes;
   return written_since_prepared_ >= kPrepareEveryBytes ? Prepare() : absl::OkStatus();
 }

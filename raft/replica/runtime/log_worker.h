@@ -58,12 +58,15 @@ class LogWorker final : public LogPort {
   absl::Status WriteGroup(std::span<const LogWrite> group, std::size_t bytes);
   absl::Status Prepare();
   absl::Status RunIdleStep();
+  absl::Status MaybeTrimSpares();
 
   std::unique_ptr<SegmentedLog> log_;  // Writer thread only.
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
   std::thread thread_;
   std::size_t written_since_prepared_ = 0;            // Bytes. Writer thread only.
+  std::size_t written_since_trim_ = 0;                // Bytes. Writer thread only.
+  std::chrono::steady_clock::time_point next_trim_;   // Writer thread only.
   IdleWork idle_work_ = IdleWork::kSteps;             // Writer thread only.
   std::chrono::steady_clock::time_point last_write_;  // Writer thread only.
   EntryId passed_commit_;                             // To the log. Writer thread only.

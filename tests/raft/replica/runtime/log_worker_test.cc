@@ -75,5 +75,23 @@ TEST_F(LogWorkerTest, StoppingSaysThatAnEarlierWriteFailed) {
   EXPECT_FALSE(worker_.Stop().ok());
 }
 
+TEST(LogWorker, AnIdleLogDeletesItsExtraSpares) {
+  constexpr std::uint64_t kSegmentBytes = 8192;
+  SimDisk disk;
+  auto log =
+      SegmentedLog::Open(disk, {.segment_bytes = kSegmentBytes, .extra_spare_segments = 3}).value().log;
+  for (std::uint64_t term = 1; log->bytes_on_disk() < 6 * kSegmentBytes; ++term)
+    ASSERT_TRUE(log->Write(std::vector{Vote(term)}).ok());
+  ASSERT_TRUE(log->ReleaseUpTo(Index{}).ok());
+  ASSERT_EQ(log->bytes_on_disk(), 6 * kSegmentBytes);
+  ReplicaMetrics metrics;
+  Listener listener;
+  LogWorker worker(std::move(log), metrics);
+  worker.Start(listener);
+  for (int i = 0; i < 3000 && metrics.log_bytes_on_disk != 3 * kSegmentBytes; ++i)
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  EXPECT_EQ(metrics.log_bytes_on_disk, 3 * kSegmentBytes);
+}
+
 }  // namespace
 }  // namespace cairn::raft
