@@ -154,6 +154,8 @@ class OrderedKv {
   // Whether the engine's compactions are so far behind that writes will soon stall. Never blocks.
   [[nodiscard]] virtual bool has_compaction_backlog() const { return false; }
   [[nodiscard]] virtual std::uint64_t bytes_on_disk() const = 0;
+  // On disk and in memtables.
+  [[nodiscard]] virtual std::uint64_t total_bytes() const { return bytes_on_disk() + unflushed_bytes(); }
 };
 
 }  // namespace cairn::kv

@@ -167,8 +167,7 @@ std::vector<LeaseId> StoreReader::Leases() const { return generation_()->leases(
 
 Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();
-  const std::uint64_t disk = generation->kv().bytes_on_disk();
-  const std::uint64_t allocated = std::max<std::uint64_t>(disk + generation->kv().unflushed_bytes(), 1);
+  const std::uint64_t allocated = std::max<std::uint64_t>(generation->kv().total_bytes(), 1);
   // `in_use` is an upper bound: it includes garbage that RocksDB has not compacted yet.
   return {.allocated = allocated,
           .in_use = allocated,

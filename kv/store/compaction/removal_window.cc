@@ -181,8 +181,8 @@ absl::Status RemovalWindow::DeleteRowsOf(RevisionId id, const schema::Change& ch
 
 absl::Status RemovalWindow::DeleteRecords() {
   // The share bounds how much the engine rewrites for each byte that was written.
-  large_share_ = large_share_ || (scanned_bytes_ >= kMinReclaimBytes &&
-                                  scanned_bytes_ >= (kv_.bytes_on_disk() + kv_.unflushed_bytes()) / 8);
+  large_share_ =
+      large_share_ || (scanned_bytes_ >= kMinReclaimBytes && scanned_bytes_ >= kv_.total_bytes() / 8);
   std::optional<RevisionId> id = dead_.LowerBound(next_record_);
   for (; id && !StepIsFull(); id = dead_.LowerBound(next_record_)) CAIRN_RETURN_IF_ERROR(DeleteRun(*id));
   if (!id) Enter(Phase::kFinished);

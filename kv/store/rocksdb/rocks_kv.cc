@@ -387,6 +387,15 @@ class RocksKv final : public OrderedKv {
     return sum;
   }
 
+  // unflushed_bytes() includes the memtables that RocksDB has flushed by itself.
+  [[nodiscard]] std::uint64_t total_bytes() const override {
+    const std::uint64_t on_disk = bytes_on_disk();  // First, so that a flush in between is not counted twice.
+    std::uint64_t in_memtables = 0;
+    const bool known =
+        db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &in_memtables);
+    return on_disk + (known ? std::min(in_memtables, unflushed_bytes()) : unflushed_bytes());
+  }
+
  private:
   rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
 

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <random>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -162,6 +163,22 @@ TEST(RocksKv, CompactingAllRemovesWhatAReaderHadKeptInTheLowestLevel) {
   reader.reset();
   ASSERT_TRUE(kv->CompactAll(cancelled).ok());
   for (const std::string& table : kv->Tables()) EXPECT_EQ(std::ranges::count(before, table), 0) << table;
+}
+
+TEST(RocksKv, AMemtableThatWasFlushedForItsSizeCountsOnce) {
+  constexpr std::uint64_t kWritten = 10'000'000;
+  const TempDirectory directory;
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.memtable_bytes = 4 << 20}).value();
+  std::string value(kWritten / 100, '\0');
+  std::ranges::generate(value, [random = std::mt19937(1)]() mutable { return static_cast<char>(random()); });
+  for (int i = 100; i < 200; ++i) {
+    const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+    batch->Put(Family::kRevisions, std::to_string(i), value);
+    ASSERT_TRUE(kv->Write(*batch).ok());
+  }
+  ASSERT_TRUE(Eventually([&kv] { return kv->bytes_on_disk() > kWritten * 6 / 10; }));
+  EXPECT_GE(kv->total_bytes(), kWritten);
+  EXPECT_LT(kv->total_bytes(), kWritten * 12 / 10);
 }
 
 }  // namespace
