@@ -11,6 +11,7 @@ import unittest
 import suite
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from rpc import Rpc
 
 CAIRND = cairnd_from_environment()
 
@@ -33,6 +34,20 @@ class ProgramTest(unittest.TestCase):
             self.assertEqual(result.returncode, 2)
             self.assertIn(wrong.split("=")[0], result.stderr)
             self.assertIn(f"did you mean {right}?", result.stderr)
+
+
+class StatusTest(unittest.TestCase):
+    def test_the_applied_index_covers_an_acknowledged_put(self):
+        with Cluster(CAIRND) as cluster:
+            for node in cluster.nodes:
+                rpc = Rpc(node.client)
+                applied = 0
+                for _ in range(150):
+                    rpc.Put(key=b"k")
+                    status = rpc.Status()
+                    self.assertGreater(status.raftAppliedIndex, applied)
+                    self.assertGreaterEqual(status.raftIndex, status.raftAppliedIndex)
+                    applied = status.raftAppliedIndex
 
 
 class RefusalTest(unittest.TestCase):

@@ -58,9 +58,13 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
   response.set_dbsizequota(ReportedQuota(backend));
   response.set_leader(raft.leader ? raft.leader->value() : 0);
-  response.set_raftindex(raft.commit.value());
+  // The replica learns that an entry is applied only after its response has left.
+  const auto& digest = backend.deps.maintenance.digest;
+  const std::optional<StateDigest> latest = digest ? digest(raft::Index{0}) : std::nullopt;
+  const raft::Index applied = latest ? std::max(raft.applied, latest->index) : raft.applied;
+  response.set_raftindex(std::max(raft.commit, applied).value());
   response.set_raftterm(raft.term.value());
-  response.set_raftappliedindex(raft.applied.value());
+  response.set_raftappliedindex(applied.value());
   response.set_islearner(backend.IsLearner());
   response.mutable_downgradeinfo();
   if (!raft.leader) response.add_errors(std::string(MessageOf(errors::NoLeader())));
