@@ -72,14 +72,17 @@ class FamilyFiles {
   FamilyFiles& operator=(const FamilyFiles&) = delete;
 
   absl::Status Put(std::string_view key, std::string_view value) {
-    if (!remaining_bytes_) CAIRN_RETURN_IF_ERROR(BeginFile(key));
+    if (paths_.empty()) first_row_ = {std::string(key), std::string(value)};
+    if (!remaining_bytes_) CAIRN_RETURN_IF_ERROR(BeginFile());
     CAIRN_RETURN_IF_ERROR(ToStatus(writer_.Put(key, value), "writing a table"));
     *remaining_bytes_ -= std::min(*remaining_bytes_, key.size() + value.size());
     return *remaining_bytes_ == 0 ? EndFile() : absl::OkStatus();
   }
 
+  // REQUIRES: the column family's memtables are flushed.
   absl::StatusOr<rocksdb::IngestExternalFileArg> Close() {
-    if (remaining_bytes_) CAIRN_RETURN_IF_ERROR(EndFile());
+    CAIRN_RETURN_IF_ERROR(EndFile());
+    if (MayHaveTables()) CAIRN_RETURN_IF_ERROR(ForceLevelZero());
     rocksdb::IngestExternalFileArg closed;
     closed.column_family = family_;
     closed.external_files = paths_;
@@ -90,28 +93,27 @@ class FamilyFiles {
     return closed;
   }
 
-  // To choose a file's level, RocksDB seeks its first key in existing tables while holding a lock that all
-  // readers need. This loads those blocks into the cache first.
-  void WarmBlockCache() {
-    for (const std::string& key : first_keys_) {
-      const std::string after = key + '\0';
-      const rocksdb::Slice upper(after);
-      rocksdb::ReadOptions options;
-      options.iterate_upper_bound = &upper;  // Avoids scanning over tombstones.
-      std::unique_ptr<rocksdb::Iterator>(db_.NewIterator(options, family_))->Seek(key);
-    }
+ private:
+  [[nodiscard]] bool MayHaveTables() const {
+    std::uint64_t bytes = 0;
+    return !db_.GetIntProperty(family_, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes) || bytes > 0;
   }
 
- private:
-  absl::Status BeginFile(std::string_view first_key) {
+  // RocksDB chooses a file's level from two lists of tables, which differ while a compaction ends. It may
+  // then abort, or put the file below older rows. Files that overlap each other all go to level 0 instead.
+  absl::Status ForceLevelZero() {
+    CAIRN_RETURN_IF_ERROR(Put(first_row_.first, first_row_.second));
+    return EndFile();
+  }
+
+  absl::Status BeginFile() {
     paths_.push_back(db_.GetName() + "/" + NewBulkName());
-    first_keys_.emplace_back(first_key);
     remaining_bytes_ = std::min<std::size_t>(options_.write_buffer_size, options_.target_file_size_base);
     return ToStatus(writer_.Open(paths_.back()), "beginning a table");
   }
 
   absl::Status EndFile() {
-    remaining_bytes_.reset();
+    if (!std::exchange(remaining_bytes_, std::nullopt)) return absl::OkStatus();
     return ToStatus(writer_.Finish(), "ending a table");
   }
 
@@ -120,7 +122,7 @@ class FamilyFiles {
   const rocksdb::Options options_;
   rocksdb::SstFileWriter writer_;
   std::vector<std::string> paths_;
-  std::vector<std::string> first_keys_;         // One for each path.
+  std::pair<std::string, std::string> first_row_;
   std::optional<std::size_t> remaining_bytes_;  // Space left in the open file; nullopt if none is open.
 };
 
@@ -162,15 +164,14 @@ class RocksBulkWrite final : public BulkWrite {
   }
 
   absl::Status Ingest() {
+    // Ingested files are durable immediately, so earlier writes must be flushed first.
+    CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
     std::vector<rocksdb::IngestExternalFileArg> closed;
     for (auto& [family, files] : files_) {
       CAIRN_ASSIGN_OR_RETURN(closed.emplace_back(), files.Close());
     }
-    // Ingested files are durable immediately, so earlier writes must be flushed first.
-    CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
-    for (auto& [family, files] : files_) files.WarmBlockCache();
     // Without a live snapshot, files of new keys get sequence number 0 and would appear in a snapshot taken
-    // during the ingestion.
+    // during the ingestion. ForceLevelZero() needs it too.
     const rocksdb::ManagedSnapshot keeps_order(&db_);
     return ToStatus(TableKeeper::Ingest(db_, closed), "ingesting tables");
   }

@@ -103,6 +103,12 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     // Written by every session request but read only on opening, so the memtable need not be sorted.
     result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
   }
+  if (family == Family::kIndex || family == Family::kVersions) {
+    // Each ingestion adds a second file of one row.
+    result.level0_file_num_compaction_trigger *= 2;
+    result.level0_slowdown_writes_trigger *= 2;
+    result.level0_stop_writes_trigger *= 2;
+  }
   if (HasTinySizes(options)) ShrinkFamily(options.memtable_bytes, result, table);
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return result;

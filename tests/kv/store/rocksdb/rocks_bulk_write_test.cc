@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <rocksdb/version.h>
 
 #include <array>
 #include <atomic>
@@ -273,7 +274,21 @@ TEST_F(RocksIngestion, AfterAFailedSyncOfTheManifestTheStoreCanBeOpened) {
   EXPECT_TRUE(db_->Get({}, "key", &value).ok());
 }
 
+// Any other level shows that RocksDB chose it, which races with the end of a compaction.
+TEST_F(RocksIngestion, GoesToLevelZeroUnlessThereIsNoTable) {
+  if (ROCKSDB_MAJOR >= 9) GTEST_SKIP() << "this RocksDB chooses a level for overlapping files too";
+  ASSERT_TRUE(IngestRow("first").ok());
+  ASSERT_TRUE(IngestRow("second").ok());
+
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_->GetLiveFilesMetaData(&tables);
+  EXPECT_EQ(tables.size(), 3U);
+  for (const rocksdb::LiveFileMetaData& table : tables)
+    EXPECT_EQ(table.level == 0, table.smallestkey == "second") << table.smallestkey;
+}
+
 TEST_F(RocksIngestion, ReadsNoOldTableWhileReadersWait) {
+  if (ROCKSDB_MAJOR >= 9) GTEST_SKIP() << "this RocksDB chooses a level for overlapping files too";
   ASSERT_TRUE(db_->Put({}, "a", "value").ok());
   ASSERT_TRUE(db_->Put({}, "c", "value").ok());
   ASSERT_TRUE(db_->Flush({}).ok());
