@@ -108,7 +108,8 @@ class MemberRunner {
   const std::string given_log_directory_ = settings_.log_directory;
   StopSignal& stop_;
   const MemberFolder member_folder_{settings_.data_directory};
-  bool placeholder_failed_ = false;
+  std::chrono::steady_clock::time_point folder_retry_at_;
+  std::chrono::milliseconds folder_backoff_ = kStep;
   const Resources resources_ = DetectResources(settings_);
   const std::shared_ptr<const raft::NodeClock> clock_ = ClockFromEnvironment();
   RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
@@ -203,7 +204,8 @@ absl::Status MemberRunner::Serve(Node& node) {
   for (std::chrono::milliseconds wait{0}; !stop_.Wait(wait) && !node.RepairableDamage(); wait = step_time) {
     TrimHeap(resources_.memory_bytes);
     // After a crash, a start script would take the directory for empty.
-    if (settings_.as_etcd && !placeholder_failed_ && member_folder_.WasDeletedAfterSwap())
+    if (settings_.as_etcd && member_folder_.WasDeletedAfterSwap() &&
+        std::chrono::steady_clock::now() >= folder_retry_at_)
       UpdateMemberFolder();
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
@@ -229,9 +231,11 @@ void MemberRunner::UpdateMemberFolder() {
         "'member' was deleted, which keeps cairn's data; to reset this member, empty all of --data-dir");
   absl::Status status = SwapMarker(settings_.data_directory).Renew();
   if (settings_.as_etcd) status.Update(member_folder_.RenewPlaceholder());
-  placeholder_failed_ = !status.ok();
-  if (placeholder_failed_)
-    LogWarning("cannot update the folder 'member'", {{"reason", std::string(MessageOf(status))}});
+  if (status.ok()) return;
+  // The cause may pass: the folder can be moved away during the update.
+  folder_backoff_ = std::min<std::chrono::milliseconds>(2 * folder_backoff_, std::chrono::minutes(1));
+  folder_retry_at_ = std::chrono::steady_clock::now() + folder_backoff_;
+  LogWarning("cannot update the folder 'member'", {{"reason", std::string(MessageOf(status))}});
 }
 
 void MemberRunner::OnFatal(const absl::Status& status) {

@@ -74,6 +74,11 @@ class EtcdScriptsTest(isolated.IsolatedTest):
         self.shell("rm -r d/member d/proxy")
         self.serve(f"{ETCDCTL} get k | grep v")
 
+    def test_the_placeholder_is_written_after_a_failed_attempt(self):
+        self.serve("true", ETCD)
+        self.serve("mkdir d/proxy.new; mv d/member old; until test -s d/member/snap/db; do sleep 0.1; done; "
+                   "mv d/member again; until test -s d/member/snap/db; do sleep 0.1; done")
+
     def swap(self, program):
         """Leaves the directory in `swapped`, and copies of its `member` in `before` and `after`."""
         self.serve(f"{ETCDCTL} put k old", ETCD)
