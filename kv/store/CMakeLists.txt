@@ -12,7 +12,7 @@ cairn_library(cairn_store
           schema/lease_rows.cc schema/members_codec.cc range/range_response.cc range/range_cursor.cc range/range_iterator.cc
           range/range_query.cc range/sorted_runs.cc record_cache.cc record_readahead.cc rocksdb/rocks_bulk_write.cc
           rocksdb/compaction_backlog.cc rocksdb/rocks_deletions.cc rocksdb/rocks_kv.cc rocksdb/rocks_log.cc rocksdb/rocks_options.cc
-          rocksdb/atomic_flush.cc rocksdb/background_errors.cc rocksdb/compaction_priority.cc rocksdb/rocks_directory.cc rocksdb/rocks_purge.cc rocksdb/rocks_status.cc
+          rocksdb/atomic_flush.cc rocksdb/background_errors.cc rocksdb/compaction_pauses.cc rocksdb/rocks_directory.cc rocksdb/rocks_purge.cc rocksdb/rocks_status.cc
           schema/schema.cc schema/session_rows.cc directory/incoming_files.cc directory/snapshot_transfer.cc store.cc directory/store_check.cc
           directory/store_directory.cc store_reader.cc schema/stored_responses.cc tiny_sizes.cc view.cc worker.cc writer.cc
           background/priority.cc background/write_delay.cc

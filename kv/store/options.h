@@ -22,7 +22,9 @@ struct StoreOptions {
   std::size_t record_cache_bytes = 48 << 20;     // In addition to the block cache.
   std::size_t ingest_bytes = 64 << 10;           // Minimum size of a bulk write that bypasses the memtables.
   std::size_t response_journal_bytes = 128 << 10;  // The session journal is drained above this size.
-  int background_jobs = 2;  // Concurrent flushes and compactions. 0 disables compactions.
+  // One flush and two compactions, so that a long one does not block the other families. 0 disables
+  // compactions.
+  int background_jobs = 3;
 
   std::int64_t count_span_keys = 128;       // Keys between two boundaries of a rank table. At least 1.
   std::size_t count_cache_bytes = 8 << 20;  // Rank tables of recently counted ranges.

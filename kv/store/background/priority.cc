@@ -15,7 +15,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr int kNiceIncrement = 6;
+constexpr int kNiceIncrement = 6;  // About a quarter of a request thread's share of a busy core.
 constexpr std::chrono::milliseconds kTargetWriteDelay{20};
 // A report expires, because the applier may be idle or waiting for the paused work.
 constexpr std::chrono::milliseconds kReportLifetime{50};
@@ -37,12 +37,12 @@ std::chrono::nanoseconds CpuTimeOfThisThread() {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-}  // namespace
-
 // On Linux these calls concern one thread. If they fail, the priority stays as it is.
 void UseBackgroundPriority() {
   ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid())) + kNiceIncrement);
 }
+
+}  // namespace
 
 void ReportAppliedWrite(std::chrono::milliseconds proposed) {
   thread_local WriteDelay delay;

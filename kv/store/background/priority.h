@@ -9,10 +9,6 @@
 
 namespace cairn::kv {
 
-// Gives the calling thread about a quarter of a request thread's share of a busy core, for good. Index writes
-// and compactions come in bursts, on all members at once.
-void UseBackgroundPriority();
-
 // Called by the applier after each batch, with the cluster time of its oldest entry.
 void ReportAppliedWrite(std::chrono::milliseconds proposed);
 
@@ -21,7 +17,7 @@ void ReportAppliedWrite(std::chrono::milliseconds proposed);
 // requests take.
 void PauseWhileWritesQueue(absl::FunctionRef<bool()> is_urgent);
 
-// Runs work at the background priority for the thread that created it, which could not raise its own priority
+// Runs work at a lower priority for the thread that created it, which could not raise its own priority
 // again. At most one per thread, on the stack.
 class BackgroundThread {
  public:

@@ -20,10 +20,8 @@ double ShareOfAStall(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
                      absl::SimpleAtoi(text, &files) &&
                      db.GetIntProperty(family, Properties::kEstimatePendingCompactionBytes, &bytes);
   if (!known) return 0;
-  // As by RocksDB's defaults, also for families that stall later.
-  const int stall_files = std::max(20, 5 * options.level0_file_num_compaction_trigger);
   return std::max(
-      static_cast<double>(files) / stall_files,
+      static_cast<double>(files) / options.level0_slowdown_writes_trigger,
       static_cast<double>(bytes) / static_cast<double>(options.soft_pending_compaction_bytes_limit));
 }
 
@@ -32,6 +30,24 @@ double ShareOfAStall(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 void CompactionBacklog::Watch(std::vector<rocksdb::ColumnFamilyHandle*> families) {
   absl::MutexLock lock(&mu_);
   families_ = std::move(families);
+}
+
+void CompactionBacklog::OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) {
+  deferred_bytes_.fetch_add(info.table_properties.data_size, std::memory_order_relaxed);
+  Measure(*db);
+}
+
+void CompactionBacklog::OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& /*info*/) {
+  using Properties = rocksdb::DB::Properties;
+  Measure(*db);
+  std::uint64_t count = 0;
+  // The completed one is still counted.
+  if (db->GetIntProperty(Properties::kNumRunningCompactions, &count) && count > 1) return;
+  absl::MutexLock lock(&mu_);
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    if (db->GetIntProperty(family, Properties::kCompactionPending, &count) && count > 0) return;
+  }
+  deferred_bytes_.store(0, std::memory_order_relaxed);
 }
 
 void CompactionBacklog::Measure(rocksdb::DB& db) {

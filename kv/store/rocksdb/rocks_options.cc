@@ -11,7 +11,7 @@
 
 #include "kv/store/rocksdb/announcing_file_system.h"
 #include "kv/store/rocksdb/background_errors.h"
-#include "kv/store/rocksdb/compaction_priority.h"
+#include "kv/store/rocksdb/compaction_pauses.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_log.h"
 #include "kv/store/tiny_sizes.h"
@@ -99,11 +99,6 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     result.level0_file_num_compaction_trigger *= 2;
     result.level0_slowdown_writes_trigger *= 2;
     result.level0_stop_writes_trigger *= 2;
-  } else {
-    // On busy cores these files can wait minutes for the only compaction thread, while flushes go on.
-    // Even a slowdown blocks FlushAll(), and thus the write-behind and then the applier.
-    result.level0_slowdown_writes_trigger = 80;
-    result.level0_stop_writes_trigger = 100;
   }
   if (HasTinySizes(options)) ShrinkFamily(options.memtable_bytes, result, table);
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -125,7 +120,8 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog, MakeCompactionPriority(hooks.backlog)};
+  result.listeners = {hooks.gate, hooks.backlog,
+                      MakeCompactionPauses([backlog = hooks.backlog] { return !backlog->low(); })};
   if (!Sabotaged("leave-background-errors-to-rocksdb")) {
     result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
     result.max_bgerror_resume_count = 0;

@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <atomic>
 
+#include "kv/store/rocksdb/compaction_pauses.h"
+#include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_kv.h"
+#include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {
@@ -16,13 +19,15 @@ void ReportQueuedWrite() {
   ReportAppliedWrite({});
 }
 
+void ReportQueuedWrites(const std::stop_token& stop) {
+  for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(1)))
+    ReportQueuedWrite();
+}
+
 // How often `work` asks whether it is urgent while writes queue: once for each step of a pause. It is tried
 // again, because a report can expire on a busy machine.
 int UrgencyChecks(absl::FunctionRef<void()> work, bool urgent, bool may_pause = true) {
-  const std::jthread applier([](const std::stop_token& stop) {
-    for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(1)))
-      ReportQueuedWrite();
-  });
+  const std::jthread applier(ReportQueuedWrites);
   int most = 0;
   for (int attempt = 0; attempt < 20 && most < 2; ++attempt) {
     int checks = 0;
@@ -64,6 +69,19 @@ TEST(BackgroundPause, InterruptsACompactionButNoOtherRead) {
   EXPECT_GE(UrgencyChecks(rewrite, /*urgent=*/false), 2);
   const auto read = [&] { EXPECT_NE(kv->Get(Family::kVersions, "row").value(), nullptr); };
   EXPECT_EQ(UrgencyChecks(read, /*urgent=*/false), 0);
+}
+
+TEST(BackgroundPause, InterruptsAnAutomaticCompaction) {
+  const TempDirectory directory;
+  std::atomic<bool> asked = false;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.listeners = {MakeCompactionPauses([&] { return asked.exchange(true); })};
+  OpenedDb opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
+  const std::jthread applier(ReportQueuedWrites);
+  EXPECT_TRUE(Eventually([&] { return db->Put({}, "key", "value").ok() && db->Flush({}).ok() && asked; }));
 }
 
 }  // namespace

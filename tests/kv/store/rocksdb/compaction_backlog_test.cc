@@ -1,6 +1,8 @@
 #include "kv/store/rocksdb/compaction_backlog.h"
 
+#include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <cstdint>
@@ -9,6 +11,7 @@
 
 #include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_options.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -58,6 +61,84 @@ TEST(CompactionBacklog, CountsPendingBytesToo) {
     EXPECT_EQ(backlog.high(), tables == 3) << tables;
     EXPECT_EQ(backlog.low(), tables == 1) << tables;
   }
+}
+
+// A database with the store's options, in which a compaction of the old versions lasts until it is released.
+class LongCompaction : public ::testing::Test {
+ protected:
+  struct Blocker final : rocksdb::EventListener {
+    void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) override {
+      if (info.cf_name != "versions" || began.HasBeenNotified()) return;
+      nice = ::getpriority(PRIO_PROCESS, 0);
+      began.Notify();
+      released.WaitForNotification();
+    }
+
+    int nice = 0;
+    absl::Notification began;
+    absl::Notification released;
+  };
+
+  void SetUp() override {
+    const auto cache = rocksdb::NewLRUCache(1 << 20);
+    rocksdb::Options options(DatabaseOptions({}, hooks_),
+                             FamilyOptions(Family::kRevisions, {}, hooks_, cache));
+    options.listeners.push_back(blocker_);
+    OpenedDb opened = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(options, directory_.path(), &opened).ok());
+    db_ = TakeDb(opened);
+    const auto family = FamilyOptions(Family::kVersions, {}, hooks_, cache);
+    rocksdb::ColumnFamilyHandle* created = nullptr;
+    ASSERT_TRUE(db_->CreateColumnFamily(family, "versions", &created).ok());
+    versions_.reset(created);
+    hooks_.backlog->Watch({db_->DefaultColumnFamily(), created});
+    for (int table = 0; table < family.level0_file_num_compaction_trigger; ++table)
+      WriteTable(created, "key");
+    blocker_->began.WaitForNotification();
+  }
+
+  void TearDown() override {
+    hooks_.backlog->Watch({});
+    if (!blocker_->released.HasBeenNotified()) blocker_->released.Notify();
+  }
+
+  void WriteTable(rocksdb::ColumnFamilyHandle* family, const std::string& key) {
+    ASSERT_TRUE(db_->Put({}, family, key, "value").ok());
+    ASSERT_TRUE(db_->Flush({}, family).ok());
+  }
+
+  // Whether they leave level 0.
+  bool WriteTablesOfRecords() {
+    for (int table = 0; table < 5; ++table) WriteTable(db_->DefaultColumnFamily(), std::to_string(table));
+    return Eventually([&] {
+      std::string tables;
+      std::uint64_t running = 0;
+      return db_->GetProperty("rocksdb.num-files-at-level0", &tables) && std::stoi(tables) < 2 &&
+             db_->GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &running) && running == 1;
+    });
+  }
+
+  const TempDirectory directory_;
+  const RocksHooks hooks_;
+  const std::shared_ptr<Blocker> blocker_ = std::make_shared<Blocker>();
+  std::unique_ptr<rocksdb::DB> db_;
+  std::unique_ptr<rocksdb::ColumnFamilyHandle> versions_;
+};
+
+TEST_F(LongCompaction, DoesNotBlockAnotherFamily) { EXPECT_TRUE(WriteTablesOfRecords()); }
+
+TEST_F(LongCompaction, HasTheNormalPriority) { EXPECT_EQ(blocker_->nice, ::getpriority(PRIO_PROCESS, 0)); }
+
+TEST_F(LongCompaction, MayNotPauseAfterManyWritesUntilNoneIsDue) {
+  EXPECT_TRUE(hooks_.backlog->low());
+  rocksdb::FlushJobInfo flush{};
+  flush.table_properties.data_size = CompactionBacklog::kMaxDeferredBytes;
+  hooks_.backlog->OnFlushCompleted(db_.get(), flush);
+  ASSERT_TRUE(WriteTablesOfRecords());
+  EXPECT_FALSE(hooks_.backlog->low());
+  EXPECT_FALSE(hooks_.backlog->high());
+  blocker_->released.Notify();
+  EXPECT_TRUE(Eventually([&] { return hooks_.backlog->low(); }));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "kv/store/rocksdb/compaction_priority.h"
+#include "kv/store/rocksdb/compaction_pauses.h"
 
 #include <utility>
 
@@ -12,16 +12,12 @@ thread_local bool t_merging = false;
 // Kept from OnCompactionBegin(), because RocksDB 7 does not set the reason of a subcompaction.
 thread_local bool t_automatic = false;
 
-class CompactionPriority final : public rocksdb::EventListener {
+class CompactionPauses final : public rocksdb::EventListener {
  public:
-  explicit CompactionPriority(std::shared_ptr<const CompactionBacklog> backlog)
-      : backlog_(std::move(backlog)) {}
+  explicit CompactionPauses(std::function<bool()> is_urgent) : is_urgent_(std::move(is_urgent)) {}
 
-  // RocksDB's own setting has only the lowest priority, at which other programs could starve a compaction.
   void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) override {
-    // A manual compaction may run on its caller's thread.
     t_automatic = info.compaction_reason != rocksdb::CompactionReason::kManualCompaction;
-    if (t_automatic) UseBackgroundPriority();
   }
 
   void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo& /*info*/) override { t_merging = true; }
@@ -32,18 +28,17 @@ class CompactionPriority final : public rocksdb::EventListener {
   void OnFileReadFinish(const rocksdb::FileOperationInfo& /*info*/) override {
     if (!t_merging) return;
     if (!t_automatic) return BackgroundThread::MaybePause();
-    PauseWhileWritesQueue([this] { return !backlog_->low(); });
+    PauseWhileWritesQueue(is_urgent_);
   }
 
  private:
-  const std::shared_ptr<const CompactionBacklog> backlog_;
+  const std::function<bool()> is_urgent_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::EventListener> MakeCompactionPriority(
-    std::shared_ptr<const CompactionBacklog> backlog) {
-  return std::make_shared<CompactionPriority>(std::move(backlog));
+std::shared_ptr<rocksdb::EventListener> MakeCompactionPauses(std::function<bool()> is_urgent) {
+  return std::make_shared<CompactionPauses>(std::move(is_urgent));
 }
 
 }  // namespace cairn::kv
