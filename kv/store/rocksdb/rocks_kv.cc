@@ -194,6 +194,17 @@ class RocksCursor final : public Cursor {
   std::unique_ptr<rocksdb::Iterator> it_;
 };
 
+// Includes deleted keys. Empty if the family has no tables.
+std::string LastFlushedKey(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  rocksdb::ColumnFamilyMetaData all;
+  db.GetColumnFamilyMetaData(family, &all);
+  std::string last;
+  for (const rocksdb::LevelMetaData& level : all.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files) last = std::max(last, table.largestkey);
+  }
+  return last;
+}
+
 class RocksKv final : public OrderedKv {
  public:
   RocksKv(std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families,
@@ -346,8 +357,14 @@ class RocksKv final : public OrderedKv {
       if (cancelled.load()) return absl::OkStatus();
       // kForceOptimized would stop at the first part that contains only its own output files.
       using enum rocksdb::BottommostLevelCompaction;
-      options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
-      const auto compact = [&] { return db_->CompactRange(options, family, nullptr, nullptr); };
+      const bool is_records = family == Handle(Family::kRevisions);
+      options.bottommost_level_compaction = is_records ? kForce : kSkip;
+      // Without an end, it would also rewrite the records that arrive meanwhile, and might never finish.
+      const std::string last = is_records ? LastFlushedKey(*db_, family) : "";
+      const rocksdb::Slice end(last);
+      const auto compact = [&] {
+        return db_->CompactRange(options, family, nullptr, last.empty() ? nullptr : &end);
+      };
       const rocksdb::Status status =
           Sabotaged("defragment-without-the-flush-gate") ? compact() : hooks_.gate->Guard(fill, compact);
       if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.

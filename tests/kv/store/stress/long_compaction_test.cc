@@ -1,0 +1,148 @@
+// Writes while one compaction does not end.
+#include <absl/synchronization/notification.h>
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+#include <pthread.h>
+
+#include <array>
+#include <atomic>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/tiny_sizes.h"
+#include "tests/kv/store/stress/faulty_disk.h"
+#include "tests/kv/store/stress/seeds.h"
+
+namespace cairn::kv::stress {
+namespace {
+
+class HeldCompaction : public testing::Test {
+ protected:
+  ~HeldCompaction() override { Release(); }
+
+  void HoldTheNext() {
+    disk_.SetPolicy([this](Io io, const std::string& path) {
+      std::array<char, 16> thread{};
+      pthread_getname_np(pthread_self(), thread.data(), thread.size());
+      if (io != Io::kCreate || !path.ends_with(".sst") ||
+          !std::string_view(thread.data()).starts_with("rocksdb:low") || taken_.exchange(true))
+        return 0;
+      held_.Notify();
+      EXPECT_TRUE(released_.WaitForNotificationWithTimeout(absl::Minutes(1))) << "writes are stalled";
+      return 0;
+    });
+  }
+
+  void Release() {
+    if (!released_.HasBeenNotified()) released_.Notify();
+  }
+
+  static std::string Key(std::uint64_t number) { return fmt::format("{:04}", number); }
+
+  FaultyDisk disk_;
+  std::atomic<bool> taken_ = false;
+  absl::Notification held_;
+  absl::Notification released_;
+  std::unique_ptr<OrderedKv> kv_;
+};
+
+TEST_F(HeldCompaction, ADefragmentationLeavesLaterRecordsAlone) {
+  kv_ = OpenRocksKv(disk_.root(), WithTinySizes({}, 1)).value();
+  Rng rng(1);
+  const auto write_tables = [&](std::uint64_t from, std::uint64_t to) {
+    for (; from < to; ++from) {
+      std::string value(1024, ' ');
+      for (char& byte : value) byte = static_cast<char>(rng.Next());
+      const auto batch = kv_->NewBatch();
+      batch->Put(Family::kRevisions, Key(from), value);
+      ASSERT_EQ(kv_->Write(*batch), absl::OkStatus());
+      ASSERT_EQ(kv_->FlushAll(), absl::OkStatus());
+    }
+  };
+  std::atomic<bool> cancelled = false;
+  write_tables(0, 50);
+  ASSERT_EQ(kv_->CompactAll(cancelled), absl::OkStatus());
+  HoldTheNext();
+  std::jthread defragmentation([&] { EXPECT_EQ(kv_->CompactAll(cancelled), absl::OkStatus()); });
+  held_.WaitForNotification();
+  const std::size_t earlier = kv_->Tables().size();
+  write_tables(50, 250);
+  const std::vector<std::string> before = kv_->Tables();
+  Release();
+  defragmentation.join();
+  std::set<std::string> rewritten(before.begin(), before.end());
+  for (const std::string& table : kv_->Tables()) rewritten.erase(table);
+  EXPECT_GT(rewritten.size(), earlier / 2);
+  EXPECT_LE(rewritten.size(), earlier + 40);  // Automatic compactions may rewrite the first levels.
+}
+
+// RocksDB then merges tables within level 0, which 7.8 orders by their sequence numbers.
+class MergesInLevelZero : public HeldCompaction, public testing::WithParamInterface<std::uint64_t> {
+ protected:
+  static constexpr std::uint64_t kKeys = 50;
+
+  // As the store does: versions are ingested, and records are deleted by range.
+  void WriteRound(const std::string& value) {
+    const auto rows = kv_->NewBulkWrite();
+    const auto deletions = kv_->NewBatch();
+    for (std::uint64_t key = 0; key < kKeys; ++key) {
+      if (!rng_.Chance(1, 3)) continue;
+      ASSERT_EQ(rows->Put(family_, Key(key), value), absl::OkStatus());
+      expected_[key] = value;
+    }
+    ASSERT_EQ(rows->Finish(), absl::OkStatus());
+    const std::uint64_t from = rng_.Below(kKeys);
+    const std::uint64_t to = from + rng_.Between(1, 8);
+    for (std::uint64_t key = from; key < to; ++key) {
+      if (ingests_) deletions->Delete(family_, Key(key));
+      expected_.erase(key);
+    }
+    if (!ingests_) deletions->DeleteRange(family_, Key(from), Key(to));
+    ASSERT_EQ(kv_->Write(*deletions), absl::OkStatus());
+    if (ingests_) return;
+    ASSERT_EQ(kv_->FlushAll(), absl::OkStatus());
+  }
+
+  std::map<std::uint64_t, std::string> ReadAll() {
+    std::map<std::uint64_t, std::string> rows;
+    for (std::uint64_t key = 0; key < kKeys; ++key) {
+      if (const auto value = kv_->Get(family_, Key(key)).value()) rows[key] = value->bytes();
+    }
+    return rows;
+  }
+
+  Rng rng_{GetParam()};
+  const bool ingests_ = GetParam() % 2 == 0;
+  const Family family_ = ingests_ ? Family::kVersions : Family::kRevisions;
+  std::map<std::uint64_t, std::string> expected_;
+};
+
+TEST_P(MergesInLevelZero, KeepTheNewestRows) {
+  kv_ = OpenRocksKv(disk_.root(), {.ingest_bytes = ingests_ ? 1U : 1U << 20}).value();
+  HoldTheNext();
+  for (int round = 0; round < 50; ++round) {  // Without merges, writes would stall.
+    WriteRound(std::to_string(round));
+    ASSERT_EQ(ReadAll(), expected_) << round;
+    // The held tables count towards a stall.
+    if (round == 3) held_.WaitForNotification();
+  }
+  ASSERT_EQ(kv_->FlushAll(), absl::OkStatus());
+  Release();
+  kv_.reset();
+  disk_.LosePower();
+  kv_ = OpenRocksKv(disk_.root(), {}).value();
+  EXPECT_EQ(ReadAll(), expected_);
+  std::atomic<bool> cancelled = false;
+  ASSERT_EQ(kv_->CompactAll(cancelled), absl::OkStatus());
+  EXPECT_EQ(ReadAll(), expected_);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seed, MergesInLevelZero, SeedRange(4));
+
+}  // namespace
+}  // namespace cairn::kv::stress
