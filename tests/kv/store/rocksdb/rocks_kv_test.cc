@@ -181,5 +181,22 @@ TEST(RocksKv, AMemtableThatWasFlushedForItsSizeCountsOnce) {
   EXPECT_LT(kv->total_bytes(), kWritten * 12 / 10);
 }
 
+TEST(RocksKv, CompactAllEndsAtTheLastFlushedRecord) {
+  const TempDirectory directory;
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
+  for (const char* key : {"1", "2", "3"}) {
+    ASSERT_TRUE(kv->FlushAll().ok());
+    const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+    batch->Put(Family::kRevisions, key, std::string(4 << 20, 'v'));
+    ASSERT_TRUE(kv->Write(*batch).ok());
+  }
+  const auto has_records = [](const std::string& table) { return std::filesystem::file_size(table) > 8192; };
+  std::atomic<bool> cancelled = false;
+  for (const int tables : {2, 1}) {  // The first call flushes the last record, but does not merge it.
+    ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+    EXPECT_EQ(std::ranges::count_if(kv->Tables(), has_records), tables);
+  }
+}
+
 }  // namespace
 }  // namespace cairn::kv::test

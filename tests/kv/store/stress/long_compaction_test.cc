@@ -1,4 +1,3 @@
-// Writes while one compaction does not end.
 #include <absl/synchronization/notification.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -8,24 +7,24 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
-#include <thread>
-#include <vector>
 
 #include "kv/store/rocksdb/rocks_kv.h"
-#include "kv/store/tiny_sizes.h"
 #include "tests/kv/store/stress/faulty_disk.h"
 #include "tests/kv/store/stress/seeds.h"
 
 namespace cairn::kv::stress {
 namespace {
 
-class HeldCompaction : public testing::Test {
+// While one compaction does not end, RocksDB merges tables within level 0, which 7.8 orders by their sequence
+// numbers.
+class MergesInLevelZero : public testing::TestWithParam<std::uint64_t> {
  protected:
-  ~HeldCompaction() override { Release(); }
+  static constexpr std::uint64_t kKeys = 50;
 
-  void HoldTheNext() {
+  ~MergesInLevelZero() override { Release(); }
+
+  void HoldTheNextCompaction() {
     disk_.SetPolicy([this](Io io, const std::string& path) {
       std::array<char, 16> thread{};
       pthread_getname_np(pthread_self(), thread.data(), thread.size());
@@ -43,48 +42,6 @@ class HeldCompaction : public testing::Test {
   }
 
   static std::string Key(std::uint64_t number) { return fmt::format("{:04}", number); }
-
-  FaultyDisk disk_;
-  std::atomic<bool> taken_ = false;
-  absl::Notification held_;
-  absl::Notification released_;
-  std::unique_ptr<OrderedKv> kv_;
-};
-
-TEST_F(HeldCompaction, ADefragmentationLeavesLaterRecordsAlone) {
-  kv_ = OpenRocksKv(disk_.root(), WithTinySizes({}, 1)).value();
-  Rng rng(1);
-  const auto write_tables = [&](std::uint64_t from, std::uint64_t to) {
-    for (; from < to; ++from) {
-      std::string value(1024, ' ');
-      for (char& byte : value) byte = static_cast<char>(rng.Next());
-      const auto batch = kv_->NewBatch();
-      batch->Put(Family::kRevisions, Key(from), value);
-      ASSERT_EQ(kv_->Write(*batch), absl::OkStatus());
-      ASSERT_EQ(kv_->FlushAll(), absl::OkStatus());
-    }
-  };
-  std::atomic<bool> cancelled = false;
-  write_tables(0, 50);
-  ASSERT_EQ(kv_->CompactAll(cancelled), absl::OkStatus());
-  HoldTheNext();
-  std::jthread defragmentation([&] { EXPECT_EQ(kv_->CompactAll(cancelled), absl::OkStatus()); });
-  held_.WaitForNotification();
-  const std::size_t earlier = kv_->Tables().size();
-  write_tables(50, 250);
-  const std::vector<std::string> before = kv_->Tables();
-  Release();
-  defragmentation.join();
-  std::set<std::string> rewritten(before.begin(), before.end());
-  for (const std::string& table : kv_->Tables()) rewritten.erase(table);
-  EXPECT_GT(rewritten.size(), earlier / 2);
-  EXPECT_LE(rewritten.size(), earlier + 40);  // Automatic compactions may rewrite the first levels.
-}
-
-// RocksDB then merges tables within level 0, which 7.8 orders by their sequence numbers.
-class MergesInLevelZero : public HeldCompaction, public testing::WithParamInterface<std::uint64_t> {
- protected:
-  static constexpr std::uint64_t kKeys = 50;
 
   // As the store does: versions are ingested, and records are deleted by range.
   void WriteRound(const std::string& value) {
@@ -120,11 +77,16 @@ class MergesInLevelZero : public HeldCompaction, public testing::WithParamInterf
   const bool ingests_ = GetParam() % 2 == 0;
   const Family family_ = ingests_ ? Family::kVersions : Family::kRevisions;
   std::map<std::uint64_t, std::string> expected_;
+  FaultyDisk disk_;
+  std::atomic<bool> taken_ = false;
+  absl::Notification held_;
+  absl::Notification released_;
+  std::unique_ptr<OrderedKv> kv_;
 };
 
 TEST_P(MergesInLevelZero, KeepTheNewestRows) {
   kv_ = OpenRocksKv(disk_.root(), {.ingest_bytes = ingests_ ? 1U : 1U << 20}).value();
-  HoldTheNext();
+  HoldTheNextCompaction();
   for (int round = 0; round < 50; ++round) {  // Without merges, writes would stall.
     WriteRound(std::to_string(round));
     ASSERT_EQ(ReadAll(), expected_) << round;
