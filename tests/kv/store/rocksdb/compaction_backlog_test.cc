@@ -63,6 +63,28 @@ TEST(CompactionBacklog, CountsPendingBytesToo) {
   }
 }
 
+TEST(CompactionBacklog, FlushedBytesCountWhileACompactionIsPending) {
+  const TempDirectory directory;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.disable_auto_compactions = true;
+  options.level0_file_num_compaction_trigger = 1;
+  OpenedDb opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
+  CompactionBacklog backlog;
+  backlog.Watch({db->DefaultColumnFamily()});
+  ASSERT_TRUE(db->Put({}, "key", "value").ok());
+  ASSERT_TRUE(db->Flush({}).ok());
+  rocksdb::FlushJobInfo flush{};
+  flush.table_properties.data_size = CompactionBacklog::kMaxDeferredBytes / 2;
+  for (const bool low : {true, false}) {
+    backlog.OnFlushCompleted(db.get(), flush);
+    backlog.OnCompactionCompleted(db.get(), {});
+    EXPECT_EQ(backlog.low(), low);
+  }
+}
+
 // A database with the store's options, in which a compaction of the old versions lasts until it is released.
 class LongCompaction : public ::testing::Test {
  protected:
