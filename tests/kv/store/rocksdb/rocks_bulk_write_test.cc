@@ -232,6 +232,7 @@ class RocksIngestion : public testing::Test {
     rocksdb::Options options;
     options.create_if_missing = true;
     options.env = env_.get();
+    options.disable_auto_compactions = true;  // They would read and move the tables that the tests observe.
     OpenedDb opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(options, directory_.path(), &opened);
     ASSERT_TRUE(status.ok()) << status.ToString();
