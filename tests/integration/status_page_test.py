@@ -1,81 +1,18 @@
-"""The status page in Chromium. Skipped without Debian's chromium-driver and python3-selenium."""
+"""The page's status, usage and login in Chromium."""
 
-import os
+import http.client
 import shutil
 import subprocess
 import unittest
 
 import suite
+from browser import MARKUP, PageTest, start_browser
 from cluster import Cluster, cairnd_from_environment, wait_for
 from pki import TlsCluster, client_files
-from rpc import Rpc
 from users import FAST, add_user, enable, password
 
-try:
-    from selenium import webdriver
-    from selenium.webdriver.chrome.service import Service
-except ImportError:
-    webdriver = None
 
-MARKUP = "</script><img src=x onerror=document.title=1>"
-
-
-def start_browser(home=None):
-    """`home` has the client certificates."""
-    options = webdriver.ChromeOptions()
-    options.accept_insecure_certs = True  # It does not know the tests' CA.
-    for flag in ("headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
-                 "disable-component-update", "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 *(["no-sandbox"] if os.geteuid() == 0 else [])):
-        options.add_argument(f"--{flag}")
-    choose_any = {"https://127.0.0.1:*,*": {"setting": {"filters": [{}]}}}
-    options.add_experimental_option("prefs", {"profile.content_settings.exceptions.auto_select_certificate": choose_any})
-    environment = {**os.environ, "HOME": str(home)} if home else None
-    return webdriver.Chrome(service=Service(shutil.which("chromedriver"), env=environment), options=options)
-
-
-@unittest.skipUnless(webdriver and shutil.which("chromedriver"), "needs chromium-driver and python3-selenium")
-class StatusPageTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.browser = start_browser()
-        cls.addClassCleanup(cls.browser.quit)
-
-    def open(self, cluster):
-        self.cluster = self.enterContext(cluster)
-        node = cluster.nodes[0]
-        self.origin = f"{node.scheme}://{node.client}/"
-        self.browser.get(self.origin + "ui")
-        return Rpc(node.client, files=client_files(cluster))
-
-    def tearDown(self):
-        requested = self.browser.execute_script("return performance.getEntriesByType('resource').map((each) => each.name)")
-        self.assertEqual([url for url in requested if not url.startswith(self.origin)], [])
-        self.assertEqual([line for line in self.browser.get_log("browser") if line["source"] in ("javascript", "security")], [])
-
-    def texts(self, selector):
-        return self.browser.execute_script("return [...document.querySelectorAll(arguments[0])]"
-                                           ".filter((each) => each.checkVisibility()).map((each) => each.textContent)", selector)
-
-    def expect(self, selector, wanted):
-        """`wanted` is the list of all texts, or a part of one."""
-        def shown():
-            texts = self.texts(selector)
-            return texts == wanted if isinstance(wanted, list) else any(wanted in text for text in texts)
-        wait_for(shown, lambda: f"{wanted} in {selector}, but got {self.texts(selector)}")
-
-    def click(self, selector):
-        self.expect(selector, "")
-        self.browser.execute_script("document.querySelector(arguments[0]).click()", selector)
-
-    def submit(self, **fields):
-        for name, text in fields.items():
-            self.expect(f"#{name}", "")
-            field = self.browser.find_element("id", name)
-            field.clear()
-            field.send_keys(text)
-        field.send_keys("\n")
-
+class StatusPageTest(PageTest):
     def test_status_with_and_without_quorum(self):
         rpc = self.open(Cluster(cairnd_from_environment()))
         self.expect("#members th", ["n1", "n2", "n3"])
@@ -90,8 +27,8 @@ class StatusPageTest(unittest.TestCase):
         self.browser.refresh()
         self.expect("h1", "no quorum")
         self.expect("#members .unreachable", ["unreachable"] * 2)
-        self.submit(prefix="")
-        self.expect("#keys button", ["k"])
+        self.click("#views a", "Keys")
+        self.expect("#keys .bytes", ["k"])
         self.cluster.nodes[0].kill()
         self.expect("#state", ["No data"])
         self.expect("#watch-state", "Stopped")
@@ -110,42 +47,30 @@ class StatusPageTest(unittest.TestCase):
         self.expect("#recovery", f"Revisions 1 to {rpc.Put(key=b'k').header.revision}")
         self.expect("#recovery .error", [])
 
-    def test_keys_and_values_stay_text(self):
-        rpc = self.open(Cluster(cairnd_from_environment(), nodes=1))
-        for text in (MARKUP.encode(), "é\u202e日本".encode(), b"\xff\x00a"):
-            rpc.Put(key=text, value=text)
-        self.submit(prefix="")
-        self.expect("#keys button", [MARKUP, "é\\u{202e}日本", "\\xff\\x00a"])
-        self.click("#keys button")
-        self.expect("#history pre", [MARKUP])
-        rpc.Put(key=MARKUP.encode(), value=b"x" * 1_000_000)
-        self.expect("#changes button", [MARKUP])
-        self.expect("#history pre", "x… 983,616 more bytes")
-        self.assertEqual(self.browser.find_elements("tag name", "img"), [])
-        self.submit(prefix="é")
-        self.expect("#key-count", ["1 to 1 of 1"])
+    def test_other_members_are_offered_with_the_same_address(self):
+        rpc = self.open(Cluster(cairnd_from_environment()))
+        rpc.Put(key=b"app/k", value=b"v")
+        self.go("keys?key=app/k")
+        self.expect(".value", ["v"])
+        self.expect("#failover", [])
+        self.cluster.nodes[0].kill()
+        self.expect("#failover b", ["n2", "n3"])
+        self.click("#failover a", "n3")
+        self.origin = f"http://{self.cluster.nodes[2].client}/"
+        wait_for(lambda: self.browser.current_url == f"{self.origin}ui#keys?key=app/k", "the other member's page")
+        self.expect(".value", ["v"])
 
-    def test_paging_history_and_live_changes(self):
-        rpc = self.open(Cluster(cairnd_from_environment(), nodes=1))
-        revisions = [rpc.Put(key=b"a", value=b"%d" % i).header.revision for i in range(14)]
-        batch = [{"request_put": {"key": b"k%02d" % i}} for i in range(51)]
-        rpc.Txn(success=batch)
-        rpc.Compact(revision=revisions[2])
-        self.submit(prefix="")
-        self.click("#keys button")
-        self.click("#history button")
-        self.expect("#history pre", [str(i) for i in range(13, 1, -1)])
-        self.expect("#history", "compacted")
-        self.click("#next")
-        self.expect("#keys button", ["k49", "k50"])
-        self.click("#previous")
-        self.expect("#key-count", ["1 to 50 of 52"])
-        revision = rpc.DeleteRange(key=b"a").header.revision
-        self.expect("#changes .note", [f"DELETE at {revision}"])
-        self.expect("#history", f"Deleted at revision {revision}")
-        self.expect("#key-count", ["1 to 50 of 51"])
-        wait_for(lambda: [rpc.Txn(success=batch) for _ in range(40)] and "too many" in self.texts("#watch-state")[0], "the limit")
-        wait_for(lambda: self.cluster.nodes[0].metric("etcd_debugging_mvcc_watcher_total") == 0, "the watch to end")
+    def test_only_browsers_are_redirected(self):
+        self.open(Cluster(cairnd_from_environment(), nodes=1))
+        self.assertEqual(self.browser.current_url, f"{self.origin}ui")
+        html, mozilla = {"Accept": "text/html, */*"}, {"User-Agent": "Mozilla/5.0"}
+        for method, path, headers in (("GET", "/", {}), ("GET", "/", html), ("GET", "/", mozilla),
+                                      ("POST", "/", html | mozilla), ("GET", "/other", html | mozilla)):
+            connection = http.client.HTTPConnection(self.cluster.nodes[0].client, timeout=30)
+            self.addCleanup(connection.close)
+            connection.request(method, path, headers=headers)
+            response = connection.getresponse()
+            self.assertEqual((response.status, response.read()), (404, b"404 page not found\n"), (method, path, headers))
 
     def test_login_and_permissions_over_tls(self):
         cluster = TlsCluster(extra=FAST)
@@ -160,15 +85,15 @@ class StatusPageTest(unittest.TestCase):
         self.assertEqual(self.texts("#members th"), [])
         self.submit(user="app", password=password("app"))
         self.expect("#members .follower", ["follower"] * 2)
-        self.submit(prefix="")
-        self.expect("#keys-error", "permission denied")
+        self.click("#views a", "Keys")
+        self.expect("#keys .bytes", ["app/"])
         for node in cluster.nodes[1:]:
             node.kill()
         self.browser.refresh()
         self.expect("h1", "no quorum")
-        self.submit(prefix="app/")
-        self.expect("#keys button", ["app/key"])
-        self.click("#keys button")
+        self.click("#keys .level")
+        self.expect("#keys .bytes", ["key"])
+        self.click("#keys .key")
         self.expect("#history .stamp", "Z, by root")
         self.click("#logout")
         self.expect("h1", ["This member has no leader"])
@@ -193,6 +118,7 @@ class StatusPageTest(unittest.TestCase):
 
     def test_slow_requests(self):
         rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=["--warning-unary-request-duration=1ms", *FAST]))
+        self.go("usage")
         self.expect("#slow-note", "None on this member")
         wait_for(lambda: rpc.Put(key=MARKUP.encode(), value=bytes(1 << 20)) and rpc.SlowRequests().requests, "a slow put")
         self.expect("#slow .bytes", MARKUP)
@@ -204,6 +130,7 @@ class StatusPageTest(unittest.TestCase):
 
     def test_load_and_space(self):
         rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=FAST))
+        self.go("usage")
         name = f"{MARKUP}/"
         wait_for(lambda: rpc.Put(key=name.encode()) and name in self.texts("#load .bytes"), "the prefix")
         for i in range(3):

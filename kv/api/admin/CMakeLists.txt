@@ -1,5 +1,6 @@
 set(page_files common/base.css common/dom.js common/chart.js
-    page.html page.css api.js charts.js overview.js keys.js recovery.js slow.js usage.js page.js)
+    page.html page.css api.js view.js bytes.js address.js permissions.js charts.js overview.js recovery.js slow.js usage.js
+    level.js value.js live_changes.js key_details.js keys.js leases.js locks.js page.js)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ui/)
 list(JOIN page_files "," joined)
 set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)

@@ -75,6 +75,7 @@ HttpResponse HttpRoutes::NotFound() { return {.status = 404, .body = "404 page n
 
 void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond) {
   if (request.method == "OPTIONS") return respond({.body = "", .headers = {}});
+  if (auto redirect = StatusPageRedirect(request)) return respond(*std::move(redirect));
   const std::string& path = request.path;
   const auto livez = NameBelow(path, "/livez/");
   const auto readyz = NameBelow(path, "/readyz/");

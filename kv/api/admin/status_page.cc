@@ -22,4 +22,15 @@ std::optional<HttpResponse> StatusPageFile(std::string_view path) {
   return std::nullopt;
 }
 
+std::optional<HttpResponse> StatusPageRedirect(const HttpRequest& request) {
+  if (request.path != "/" || request.method != "GET") return std::nullopt;
+  // Neither header suffices: Java's HTTP client asks for HTML, and PowerShell calls itself Mozilla.
+  // Browsers send Sec-Fetch-Dest only over TLS or to localhost.
+  if (!request.Header("accept").starts_with("text/html") ||
+      !request.Header("user-agent").starts_with("Mozilla/"))
+    return std::nullopt;
+  return HttpResponse{
+      .status = 302, .body = "", .headers = {{"Location", "/ui"}, {"Cache-Control", "no-store"}}};
+}
+
 }  // namespace cairn::kv::api

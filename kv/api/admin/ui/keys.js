@@ -1,182 +1,127 @@
-// The key browser. Keys stay in base64 except for display. Reads are serializable, so they need no quorum.
+// The key browser: one level of keys, its live changes, and the selected key.
 
-const KEYS_PER_PAGE = 50;
-const VERSIONS_PER_PAGE = 10;
-const CHANGES_SHOWN = 50;
-const KEY_BYTES_SHOWN = 512;
-const VALUE_BYTES_SHOWN = 16384;
-// Above either rate the watch ends: an open page must not become a load on the member.
-const CHANGES_PER_SECOND_MAX = 1000;
-const CHANGED_BYTES_PER_SECOND_MAX = 8 << 20;
+const BREADCRUMBS_SHOWN = 12;
 
-// Nodes for UTF-8 text, or else for its bytes. Invisible characters become escapes, in another colour than the same text typed.
-function displayBytes(base64, limit) {
-  const all = atob(base64 ?? "");
-  const truncated = all.length > limit;
-  let text = all.slice(0, limit);
-  let invisible = /([^ -~]+)/;
-  try {
-    const bytes = Uint8Array.from(text, (byte) => byte.charCodeAt(0));
-    text = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true}).decode(bytes, {stream: truncated});
-    invisible = /((?![\n\t])[\p{Cc}\p{Cf}])/u;
-  } catch {
-    // It is binary.
+/** @param {Bytes} prefix */
+function breadcrumbs(prefix) {
+  /** @type {Element[]} */
+  const links = [];
+  for (let level = prefix; level;) {
+    const above = links.length + 1 < BREADCRUMBS_SHOWN ? levelAbove(level) : "";
+    links.unshift(link({view: "keys", prefix: level}, {class: "bytes"}, displayBytes(level.slice(above.length))));
+    level = above;
   }
-  const escape = (character) => {
-    const digits = character.codePointAt(0).toString(16).padStart(2, "0");
-    return digits.length === 2 ? `\\x${digits}` : `\\u{${digits}}`;
-  };
-  const nodes = text.split(invisible).map((part, i) => i % 2 ? make("span", {class: "escape"}, [...part].map(escape).join("")) : part);
-  return truncated ? [...nodes, make("span", {class: "escape"}, `… ${count(all.length - limit)} more bytes`)] : nodes;
+  return [link({view: "keys"}, {}, "All keys"), ...links];
 }
 
-function prefixRange(prefix) {
-  const bytes = [...new TextEncoder().encode(prefix)];
-  const encode = (list) => btoa(String.fromCharCode(...list));
-  if (bytes.length === 0) return {key: encode([0]), range_end: encode([0])};
-  return {key: encode(bytes), range_end: encode([...bytes.slice(0, -1), bytes.at(-1) + 1])};  // UTF-8 has no 0xff.
+/** @param {Entry} entry @param {Address} address */
+function entryItem({name, keys, kv}, {prefix = "", from, key}) {
+  const target = kv ? {view: "keys", prefix, from, key: name} : {view: "keys", prefix: name};
+  const attributes = {"class": kv ? "key" : "level", "data-id": btoa(name), "aria-current": kv && name === key && "true"};
+  const summary = kv ? `${kv.lease ? "leased, " : ""}version ${count(number(kv.version))}` : countOf(keys, "key");
+  return make("li", {}, link(target, attributes, bytesLabel(name.slice(levelOf(prefix).length) || name), make("span", {class: "note"}, summary)));
 }
 
-const note = (text) => make("p", {class: "note"}, text);
-const readRange = (request) => call("kv/range", {...request, serializable: true});
-
-function keyItem(key, label, selected) {
-  const attributes = {class: "key bytes", "data-key": key, "aria-pressed": selected && "true"};
-  return make("li", {}, make("button", attributes, ...displayBytes(key, KEY_BYTES_SHOWN)), make("span", {class: "note"}, label));
-}
-
-// When and by whom `key` was changed at `revision`.
-async function stampNote(key, revision) {
-  const request = {key, first_revision: revision, last_revision: revision, keys_only: true, serializable: true};
-  const {changes, error} = await call("cairn/history/changes", request).catch((failure) => ({error: failure.message}));
-  if (error && !/compacted/.test(error)) return note(error);
-  const {unix_ms, user, lease_expiry} = changes?.[0] ?? {};
-  return make("p", {class: "note stamp"}, unix_ms ? timeText(unix_ms) : "Time unknown", lease_expiry ? ", by lease expiry" : "",
-    ...(user ? [", by ", ...displayBytes(user, KEY_BYTES_SHOWN)] : []));
-}
-
-// Appends the versions at `revision` and before, back to the key's creation. Revision 0 is the current one.
-async function appendVersions(list, key, revision) {
-  try {
-    for (let i = 0; i < VERSIONS_PER_PAGE; i++) {
-      const kv = (await readRange({key, revision: String(revision)})).kvs?.[0];
-      if (!kv) return list.append(note("The key does not exist."));
-      list.append(note(`Version ${kv.version}, revision ${kv.mod_revision}${kv.lease ? `, lease ${hexId(kv.lease)}` : ""}`),
-        await stampNote(key, kv.mod_revision), make("pre", {class: "bytes"}, ...displayBytes(kv.value, VALUE_BYTES_SHOWN)));
-      if (kv.version === "1") return;
-      revision = BigInt(kv.mod_revision) - 1n;
-    }
-    const older = list.appendChild(make("button", {}, "Older versions"));
-    older.onclick = () => {
-      older.remove();
-      appendVersions(list, key, revision);
-    };
-  } catch (error) {
-    list.append(note(/compacted/.test(error.message) ? "Older versions were compacted." : error.message));
-  }
-}
-
-// The keys with one prefix. After close() it no longer changes the page.
 class KeyBrowser {
-  #range;
-  #pageStarts;
-  #page = {};
-  #selected = null;
-  #changes = [];
-  #outdated = new Set();  // What the next refresh reads again: "list", "history".
-  #watch = new AbortController();
-  #closed = false;
+  /** @type {Address | null} */
+  #address = null;
+  /** @type {Level | null} */
+  #level = null;
+  /** @type {LiveChanges | null} */
+  #changes = null;
+  /** @type {Map<Bytes, Bytes>} The start of the previous page, by a page's start. A range cannot be read backwards cheaply. */
+  #previousPages = new Map();
 
-  constructor(prefix) {
-    this.#range = prefixRange(prefix);
-    this.#pageStarts = [this.#range.key];
-  }
+  /**
+   * Keeps what the new address has in common with the last.
+   * @param {Address} address @param {AbortSignal} signal
+   */
+  open(address, signal) {
+    const {prefix = "", from = "", key} = address;
+    const last = this.#address;
+    if (prefix !== (last?.prefix ?? "")) this.close();
+    if (from !== (last?.from ?? "")) this.#level = null;
+    if (key !== last?.key) clearKeyDetails();
+    this.#address = address;
+    const changes = this.#changes ??= new LiveChanges(prefix);
+    byId("browser").classList.toggle("has-key", Boolean(key));
+    update(byId("breadcrumbs"), breadcrumbs(prefix));
+    if (this.#level) this.#showLevel(this.#level, address);
+    else setText("key-count", "Loading…");
 
-  async open() {
-    byId("history").replaceChildren(note("Select a key."));
-    if (!await this.#list(this.#pageStarts)) return;
-    byId("browser").hidden = false;
-    byId("watch-state").textContent = "Watching.";
-    const reason = await this.#follow(BigInt(this.#page.header.revision) + 1n).catch((error) => error.message);
-    this.#watch.abort();
-    if (!this.#closed) byId("watch-state").textContent = `Stopped: ${reason}. List again to resume.`;
+    let opening = true;
+    keepRefreshing(async () => {
+      const isNewPage = !this.#level;
+      if (!this.#level || changes.mayHaveChangedSince(this.#level.revision)) this.#level = await readLevel(prefix, from, signal);
+      this.#showLevel(this.#level, address);
+      if (isNewPage) byId("keys").scrollTop = 0;
+      if (opening) this.#restoreFocus(key ?? (isNewPage ? last?.prefix : last?.key) ?? "");
+      opening = false;
+      changes.start(this.#level.revision);
+      changes.show();
+    }, {milliseconds: 1000, errorId: "keys-error", signal});
+
+    if (!key) return;
+    const details = new KeyDetails(address, key, signal);
+    keepRefreshing(() => details.refresh(changes), {milliseconds: 1000, errorId: "key-error", signal});
   }
 
   close() {
-    this.#closed = true;
-    this.#watch.abort();
-    byId("browser").hidden = true;
-    for (const id of ["keys", "history", "changes", "keys-error"]) byId(id).replaceChildren();
+    this.#changes?.stop();
+    this.#address = this.#level = this.#changes = null;
+    this.#previousPages.clear();
+    for (const id of ["breadcrumbs", "keys", "key-count", "key-pages", "changes"]) byId(id).replaceChildren();
+    clearKeyDetails();
   }
 
-  next() {
-    this.#list([...this.#pageStarts, btoa(atob(this.#page.kvs.at(-1).key) + "\0")]);
+  /** @param {Level} level @param {Address} address */
+  #showLevel({entries, next, total}, address) {
+    const {prefix = "", from = ""} = address;
+    if (next) this.#previousPages.set(next, from);
+    setText("key-count", total ? countOf(total, "key") : "No keys");
+    update(byId("keys"), entries.map((entry) => entryItem(entry, address)));
+    update(byId("key-pages"), pageLinks({view: "keys", prefix, from}, {previous: this.#previousPages.get(from), next}));
   }
 
-  previous() {
-    this.#list(this.#pageStarts.slice(0, -1));
+  /**
+   * Following a link may remove or hide it. The keyboard then continues at the entry `name`, or at the first.
+   * @param {Bytes} name
+   */
+  #restoreFocus(name) {
+    if (document.activeElement !== document.body && document.activeElement?.getClientRects().length) return;
+    const list = byId("keys");
+    const entry = controlWithId(list, btoa(name)) ?? (this.#address?.key ? null : list.querySelector("a"));
+    (entry?.offsetParent ? entry : byId("key-name")).focus();
   }
+}
 
-  async select(key) {
-    this.#selected = key;
-    this.#show();
-    const list = make("div", {}, make("p", {class: "bytes"}, ...displayBytes(key, VALUE_BYTES_SHOWN)));
-    const last = this.#changes.find(({kv}) => kv.key === key);
-    if (last?.type === "DELETE") {
-      list.append(note(`Deleted at revision ${last.kv.mod_revision}`), await stampNote(key, last.kv.mod_revision));
-    }
-    await appendVersions(list, key, last?.type === "DELETE" ? BigInt(last.kv.mod_revision) - 1n : 0n);
-    if (this.#closed || this.#selected !== key) return;
-    byId("history").replaceChildren(list);
-    byId("history").scrollTop = 0;
-  }
-
-  async refresh() {
-    if (this.#outdated.delete("list")) await this.#list(this.#pageStarts);
-    // Not while older versions are being read.
-    if (byId("history").scrollTop === 0 && this.#outdated.delete("history")) await this.select(this.#selected);
-  }
-
-  async #list(pageStarts) {
-    const shown = this.#pageStarts;
-    const page = await readRange({...this.#range, key: pageStarts.at(-1), limit: KEYS_PER_PAGE, keys_only: true}).catch((error) => ({error}));
-    if (this.#closed || shown !== this.#pageStarts) return false;
-    byId("keys-error").textContent = page.error?.message ?? "";
-    if (page.error) return false;
-    this.#page = page;
-    this.#pageStarts = pageStarts;
-    this.#show();
+/**
+ * The arrow keys, Home and End in the browser's lists, and between them and the search field.
+ * @param {KeyboardEvent} event @returns {boolean} Whether the key had a meaning.
+ */
+function moveInKeyBrowser({key, target}) {
+  if (!(target instanceof HTMLElement)) return false;
+  /** @param {Element | null | undefined} item */
+  const linkIn = (item) => item?.querySelector("a");
+  const item = target.closest("#browser li");
+  const inLevel = item?.parentElement === byId("keys");
+  if (key === "ArrowLeft" && (target === document.body || target.closest("#browser"))) {
+    const {prefix = "", from, key: selected} = parseAddress(location.hash);
+    location.hash = formatAddress(selected && !inLevel ? {view: "keys", prefix, from} : {view: "keys", prefix: levelAbove(prefix)});
     return true;
   }
-
-  #show() {
-    if (this.#closed) return;
-    const kvs = this.#page.kvs ?? [];
-    const skipped = (this.#pageStarts.length - 1) * KEYS_PER_PAGE;
-    byId("key-count").textContent =
-      kvs.length ? `${count(skipped + 1)} to ${count(skipped + kvs.length)} of ${count(skipped + number(this.#page.count))}` : "No keys";
-    byId("previous").disabled = skipped === 0;
-    byId("next").disabled = !this.#page.more;
-    update(byId("keys"), kvs.map((kv) => keyItem(kv.key, `version ${kv.version}`, kv.key === this.#selected)));
-    update(byId("changes"), this.#changes.map(({type, kv}) => keyItem(kv.key, `${type ?? "PUT"} at ${kv.mod_revision}`, false)));
+  if (key === "ArrowRight" && item) {
+    if (inLevel && target.ariaCurrent) byId("key-name").focus();
+    else target.click();
+    return true;
   }
-
-  // Returns why the watch ended.
-  async #follow(revision) {
-    let second = {end: 0};
-    const request = {create_request: {...this.#range, start_revision: String(revision)}};
-    for await (const {canceled, cancel_reason, events = []} of stream("watch", request, this.#watch.signal)) {
-      if (canceled) return cancel_reason ?? "the history was compacted";
-      if (performance.now() > second.end) second = {end: performance.now() + 1000, changes: 0, bytes: 0};
-      second.changes += events.length;
-      second.bytes += sum(events, ({kv}) => kv.value?.length ?? 0);
-      this.#changes = [...events.slice(-CHANGES_SHOWN).reverse(), ...this.#changes].slice(0, CHANGES_SHOWN);
-      if (events.length) this.#outdated.add("list");
-      if (events.some(({kv}) => kv.key === this.#selected)) this.#outdated.add("history");
-      if (second.changes > CHANGES_PER_SECOND_MAX || second.bytes > CHANGED_BYTES_PER_SECOND_MAX) {
-        return "too many changes under this prefix";
-      }
-    }
-    return "the member closed the stream";
-  }
+  /** @type {Record<string, HTMLElement | null | undefined>} */
+  const destinations = item ? {
+    ArrowDown: linkIn(item.nextElementSibling),
+    ArrowUp: linkIn(item.previousElementSibling) ?? (inLevel ? byId("prefix") : null),
+    Home: linkIn(item.parentElement),
+    End: linkIn(item.parentElement?.lastElementChild),
+  } : {ArrowDown: target.closest("#search, #views") && linkIn(byId("keys"))};
+  destinations[key]?.focus();
+  return Boolean(destinations[key]);
 }

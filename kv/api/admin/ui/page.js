@@ -1,12 +1,66 @@
-// Polling, login and the page's controls.
+// Navigation, login and the polling of the status.
 
-let keyBrowser = null;
+const SEARCH_DELAY_MILLISECONDS = 250;
+
+const keyBrowser = new KeyBrowser();
+let openView = new AbortController();
+let searchTimer = 0;
+/** @type {Date | null} Null until the member has accepted a request of this user. */
 let lastUpdate = null;
+/** @type {MemberReport[]} */
+let otherMembers = [];
+
+function showAddress() {
+  const address = parseAddress(location.hash);
+  const {view, prefix = ""} = address;
+  clearTimeout(searchTimer);
+  openView.abort();
+  openView = new AbortController();
+  const {signal} = openView;
+  if (document.body.dataset.view !== view) scrollTo(0, 0);
+  document.body.dataset.view = view;
+  for (const each of VIEWS) byId(`${each}-view`).hidden = each !== view;
+  for (const tab of byId("views").querySelectorAll("a")) tab.ariaCurrent = tab.hash === `#${view}` ? "page" : null;
+  byId("search").hidden = view === "status" || view === "usage";
+  if (fromTyped(inputById("prefix").value) !== prefix) inputById("prefix").value = toTyped(prefix);
+  setText("permission-note", permissionNote(prefix));
+  showTitle();
+  showOtherMembers();
+  showTable("lease", {rows: [], links: [], title: "Loading…"});
+  showTable("lock", {rows: [], links: [], title: "Loading…"});
+  if (view !== "keys" || !lastUpdate) keyBrowser.close();
+  if (!lastUpdate) return;
+  if (view === "keys") keyBrowser.open(address, signal);
+  if (view === "leases") keepRefreshing(() => refreshLeases(address, signal), {milliseconds: 3000, errorId: "lease-error", signal});
+  if (view === "locks") keepRefreshing(() => refreshLocks(address, signal), {milliseconds: 2000, errorId: "lock-error", signal});
+}
+
+function showTitle() {
+  const {view, key, prefix} = parseAddress(location.hash);
+  const place = toTyped((key ?? prefix ?? "").slice(0, KEY_BYTES_SHOWN)) || (view !== "status" && view[0].toUpperCase() + view.slice(1));
+  document.title = [place, byId("state").textContent, "cairn"].filter(Boolean).join(" · ");
+}
+
+// Links to the same address on the other members. Each advertises its own URLs, so other schemes than HTTP's are left out.
+function showOtherMembers() {
+  const fragment = formatAddress(parseAddress(location.hash));
+  update(byId("other-members"), otherMembers.flatMap((report) =>
+    (report.member.clientURLs ?? []).filter((url) => /^https?:\/\//.test(url)).map((url) =>
+      make("a", {class: "button", href: `${url.replace(/\/$/, "")}/ui${fragment}`}, make("b", {}, nameOf(report)), ` ${url}`))));
+}
+
+// One search makes one entry in the browser's history, however many characters are typed.
+function search() {
+  const fragment = formatAddress({view: parseAddress(location.hash).view, prefix: fromTyped(inputById("prefix").value)});
+  if (history.state === "search") history.replaceState("search", "", fragment);
+  else if (fragment !== location.hash) history.pushState("search", "", fragment);
+  showAddress();
+}
 
 function logOut() {
-  sessionStorage.removeItem(TOKEN);
-  keyBrowser?.close();
-  keyBrowser = lastUpdate = null;
+  for (const item of [TOKEN, USER, READABLE]) sessionStorage.removeItem(item);
+  lastUpdate = null;
+  showAddress();
   showSlowRequests([], "");
   clearUsage();
   byId("cluster").hidden = byId("logout").hidden = true;
@@ -17,72 +71,109 @@ async function askForLogin() {
   logOut();
   const metrics = await fetch("/metrics", {signal: AbortSignal.timeout(5000)}).then((response) => response.text()).catch(() => "");
   if (sessionStorage.getItem(TOKEN)) return;
-  byId("login").hidden = false;
-  if (/^etcd_server_has_leader 0/m.test(metrics)) {
+  if (byId("login").hidden) {
+    byId("login").hidden = false;
+    byId("user").focus();
+  }
+  const leaderless = /^etcd_server_has_leader 0/m.test(metrics);
+  byId("failover").hidden = Boolean(metrics) && !leaderless;
+  if (leaderless) {
     showVerdict("fail", "Critical", "This member has no leader", "A login needs a quorum. Try another member, or cairnctl doctor with a client certificate.");
   } else {
     showVerdict("void", "Login required", "Log in to cairn", "Any user can see the status. Keys need read permission.");
   }
 }
 
+/** @param {string} failure */
+function showNoStatus(failure) {
+  const age = lastUpdate ? ` The data below is from ${lastUpdate.toLocaleTimeString()}.` : "";
+  showVerdict("fail", "No data", "This member does not report its status", `${failure}.${age}`);
+  byId("failover").hidden = false;
+}
+
 async function refreshStatus() {
   const token = sessionStorage.getItem(TOKEN);
-  const response = await call("cairn/diagnose", {}).catch((error) => ({error}));
+  const response = await call("cairn/diagnose", {}).catch(messageOf);
   if (token !== sessionStorage.getItem(TOKEN)) return;
-  const {error} = response;
-  byId("cluster").classList.toggle("stale", Boolean(error));
+  byId("cluster").classList.toggle("stale", typeof response === "string");
   byId("logout").hidden = !token;
-  if (error && needsLogin(error)) return askForLogin();
-  if (error) {
-    const age = lastUpdate ? ` The figures below are from ${lastUpdate.toLocaleTimeString()}.` : "";
-    return showVerdict("fail", "No data", "This member does not report its status", `${error.message}.${age}`);
-  }
+  setText("logout", `Log out ${sessionStorage.getItem(USER) ?? ""}`);
+  if (typeof response === "string") return needsLogin(response) ? askForLogin() : showNoStatus(response);
+  const isFirst = !lastUpdate;
   lastUpdate = new Date();
   byId("login").hidden = true;
   byId("cluster").hidden = false;
+  const own = response.members.find(({member}) => member.ID === response.header.member_id);
+  otherMembers = response.members.filter((report) => report !== own);
+  byId("failover").hidden = Boolean(own?.status?.leader);  // A member without a leader may be the one that is cut off.
+  if (isFirst) showAddress();
+  showOtherMembers();
   showOverview(response);
   showLoad(response);
   showQuotas(response);
   await refreshSlowRequests();
 }
 
+async function followPermissions() {
+  if (!await refreshPermissions()) return;
+  keyBrowser.close();
+  showAddress();
+}
+
+/** @param {() => Promise<void>} action @param {number} milliseconds */
 async function repeatWhileVisible(action, milliseconds) {
   try {
-    if (!document.hidden) await action();
+    await action();
   } finally {
-    setTimeout(repeatWhileVisible, milliseconds, action, milliseconds);
+    pauseWhileHidden(milliseconds).then(() => repeatWhileVisible(action, milliseconds));
   }
 }
 
 byId("login").onsubmit = async (event) => {
   event.preventDefault();
-  const request = {name: byId("user").value, password: byId("password").value};
-  byId("password").value = byId("login-error").textContent = "";
+  const request = {name: inputById("user").value, password: inputById("password").value};
+  inputById("password").value = byId("login-error").textContent = "";
   try {
     sessionStorage.setItem(TOKEN, (await call("auth/authenticate", request)).token);
+    sessionStorage.setItem(USER, request.name);
+    await followPermissions();
     await refreshStatus();
   } catch (error) {
-    byId("login-error").textContent = error.message;
+    setText("login-error", messageOf(error));
   }
 };
-byId("logout").onclick = askForLogin;
-byId("browse").onsubmit = (event) => {
+byId("logout").onclick = () => {
+  history.replaceState(null, "", formatAddress({view: parseAddress(location.hash).view}));  // The address may name a key.
+  askForLogin();
+};
+byId("search").onsubmit = (event) => {
   event.preventDefault();
-  keyBrowser?.close();
-  keyBrowser = new KeyBrowser(byId("prefix").value);
-  keyBrowser.open();
+  search();
+};
+byId("prefix").oninput = () => {
+  clearTimeout(searchTimer);
+  searchTimer = setTimeout(search, SEARCH_DELAY_MILLISECONDS);
 };
 byId("measure").onsubmit = (event) => {
   event.preventDefault();
-  measureSizes(byId("below").value, Number(byId("depth").value));
+  measureSizes(fromTyped(inputById("below").value), Number(inputById("depth").value));
 };
-byId("browser").onclick = (event) => {
-  const key = event.target.closest("[data-key]")?.dataset.key;
-  if (key) keyBrowser.select(key);
+document.onkeydown = (event) => {
+  if (event.ctrlKey || event.metaKey || event.altKey || !lastUpdate) return;
+  if (event.key === "/" && !(event.target instanceof HTMLInputElement)) {
+    event.preventDefault();
+    if (byId("search").hidden) {
+      history.pushState(null, "", "#keys");
+      showAddress();
+    }
+    byId("prefix").focus();
+  } else if (!byId("keys-view").hidden && !event.shiftKey && moveInKeyBrowser(event)) {
+    event.preventDefault();
+  }
 };
-byId("next").onclick = () => keyBrowser.next();
-byId("previous").onclick = () => keyBrowser.previous();
+window.onhashchange = showAddress;
 
+showAddress();
 // Polling without a token would fill the audit log with denials.
 repeatWhileVisible(() => byId("login").hidden || sessionStorage.getItem(TOKEN) ? refreshStatus() : askForLogin(), 2000);
-repeatWhileVisible(() => keyBrowser?.refresh(), 1000);
+repeatWhileVisible(followPermissions, 5000);

@@ -1,14 +1,19 @@
 // The load by origin and the stored bytes by prefix, as `cairnctl top` and `cairnctl du` show them.
 
+/** @typedef {{keys: number, live: number, history: number}} Size */
+
 const LOAD_LISTS = {users: "User", clients: "Client", connections: "Connection", prefixes: "Prefix"};
 const LOAD_ROWS_SHOWN = 5;
 const SIZES_SHOWN = 30;
 const SIZES_KEPT = 20000;
 const QUOTAS_SHOWN = 100;
 
+/** @param {string[]} texts */
 const numberCells = (...texts) => texts.map((text) => make("td", {class: "number"}, text));
-const nameCell = (name) => make("td", {class: "bytes"}, ...(name ? displayBytes(name, KEY_BYTES_SHOWN) : ["–"]));
+/** @param {Base64 | undefined} name */
+const nameCell = (name) => make("td", {class: "bytes"}, name ? displayField(name) : "–");
 
+/** @param {string} kind @param {LoadRow} row */
 function loadRow(kind, row) {
   const requests = number(row.requests);
   return make("tr", {}, make("th", {}, kind), nameCell(row.name), ...numberCells(
@@ -17,9 +22,10 @@ function loadRow(kind, row) {
     count(number(row.watch_lag))));
 }
 
+/** @param {Partial<Diagnosis>} diagnosis */
 function showLoad({load = {}, members = []}) {
   const rows = Object.entries(LOAD_LISTS).flatMap(([list, kind]) =>
-    (load[list] ?? []).slice(0, LOAD_ROWS_SHOWN).map((row, i) => loadRow(i ? "" : kind, row)));
+    (load[/** @type {LoadList} */ (list)] ?? []).slice(0, LOAD_ROWS_SHOWN).map((row, i) => loadRow(i ? "" : kind, row)));
   update(byId("load"), rows);
   byId("load-table").hidden = rows.length === 0;
   const missing = members.filter((each) => !each.details?.load).map(({member}) => member.name ?? hexId(member.ID));
@@ -28,7 +34,9 @@ function showLoad({load = {}, members = []}) {
     (missing.length ? ` Without ${missing.join(", ")}: unreachable, or an older release.` : "");
 }
 
+/** @param {Partial<Diagnosis>} diagnosis */
 function showQuotas({quotas = []}) {
+  /** @param {Quota} quota */
   const share = (quota) =>
     Math.max(number(quota.bytes) / number(quota.limit_bytes), number(quota.keys) / (number(quota.limit_keys) || Infinity));
   const fullest = [...quotas].sort((a, b) => share(b) - share(a)).slice(0, QUOTAS_SHOWN);
@@ -40,8 +48,10 @@ function showQuotas({quotas = []}) {
 }
 
 // The request of the scan in progress. Replacing it ends that scan.
+/** @type {object | null} */
 let sizeScan = null;
 
+/** @param {[Base64, Size][]} sizes @param {string} text */
 function showSizes(sizes, text) {
   update(byId("sizes"), sizes.slice(0, SIZES_SHOWN).map(([prefix, {keys, live, history}]) =>
     make("tr", {}, nameCell(prefix), ...numberCells(count(keys), byteSize(live), byteSize(history)))));
@@ -49,19 +59,22 @@ function showSizes(sizes, text) {
   byId("sizes-note").textContent = text;
 }
 
+/** @param {Partial<Size>} total @param {PrefixSize} size */
 function addSize({keys = 0, live = 0, history = 0} = {}, size = {}) {
   return {keys: keys + number(size.keys), live: live + number(size.live_bytes), history: history + number(size.history_bytes)};
 }
 
+/** @param {Bytes} prefix @param {number} depth */
 async function measureSizes(prefix, depth) {
-  const request = sizeScan = {prefix: prefix && prefixRange(prefix).key, depth};
+  /** @type {{prefix: Base64, depth: number, from?: object}} */
+  const request = sizeScan = {prefix: btoa(prefix), depth};
   const sizes = new Map();
   let total = addSize();
   let caveat = "";
   do {
-    const page = await call("cairn/prefix-sizes", request).catch((failure) => ({error: failure.message}));
+    const page = await call("cairn/prefix-sizes", request).catch(messageOf);
     if (sizeScan !== request) return;
-    if (page.error) return showSizes([], page.error);
+    if (typeof page === "string") return showSizes([], page);
     for (const size of page.sizes ?? []) {
       sizes.set(size.prefix, addSize(sizes.get(size.prefix), size));
       total = addSize(total, size);
