@@ -28,6 +28,8 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.core.seed = RandomNonZero();
   options.core.heartbeat_ticks = static_cast<int>(settings.heartbeat_interval / kTick);
   options.core.election_ticks = static_cast<int>(settings.election_timeout / kTick);
+  // With its defaults, etcd leads for one to two seconds without a quorum.
+  options.core.reconnect_ticks = static_cast<int>(std::chrono::milliseconds(1500) / kTick);
   options.cluster = identity.cluster;
   options.origin = RandomNonZero();
   options.core.nonce = RandomNonZero();

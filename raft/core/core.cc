@@ -178,7 +178,10 @@ void Core::PeerUnreachable(NodeId peer) {
   Leader* leader = state_->as_leader();
   if (leader == nullptr) return;
   const auto progress = leader->peers.find(peer);
-  if (progress != leader->peers.end()) progress->second.OnUnreachable();
+  if (progress == leader->peers.end()) return;
+  Progress& lost = progress->second;
+  lost.OnUnreachable();
+  if (lost.recently_active || lost.active_before) lost.reconnect_ticks = state_->options.reconnect_ticks;
 }
 
 void Core::StreamBroken(NodeId peer) { HandleBrokenStream(*state_, peer); }

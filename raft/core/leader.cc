@@ -35,10 +35,16 @@ Index HighestPossibleMatch(const LogView& log, const EntryId& hint) {
   return log.LastAtOrBelow(hint.index, hint.term).index;
 }
 
+// A leader without a quorum resigns, so that its clients move on. But a peer whose stream has ended is
+// usually restarting, and if the quorum needs that peer, resigning would add an election to the restart. So
+// the peer is excused for a while. It gets no heartbeats meanwhile and may vote for another member, and the
+// excuse commits nothing and confirms no read.
 void CheckQuorum(CoreState& state) {
   Leader& leader = *state.as_leader();
-  const bool quorum_active = QuorumAgrees(
-      state.config(), [&](NodeId id) { return id == state.self() || leader.peers.at(id).recently_active; });
+  const bool quorum_active = QuorumAgrees(state.config(), [&](NodeId id) {
+    return id == state.self() || leader.peers.at(id).recently_active ||
+           leader.peers.at(id).reconnect_ticks > 0;
+  });
   if (state.options.check_quorum && !quorum_active && !Sabotaged("lead-without-a-quorum")) {
     CAIRN_PROBE("check_quorum_stepped_down");
     return BecomeFollower(state, state.term, std::nullopt);
@@ -105,6 +111,7 @@ void TickLeader(CoreState& state) {
     CAIRN_PROBE("transfer_timed_out");
     leader.transfer.reset();
   }
+  for (auto& [id, peer] : leader.peers) peer.reconnect_ticks = std::max(peer.reconnect_ticks - 1, 0);
   if (++leader.quorum_ticks >= state.options.election_ticks) {
     leader.quorum_ticks = 0;
     CheckQuorum(state);

@@ -19,6 +19,7 @@ struct CoreOptions {
   int election_ticks = 30;  // T: each timeout is drawn from [T, 2T).
   bool pre_vote = true;
   bool check_quorum = true;
+  int reconnect_ticks = 0;  // For so long, the quorum check excuses a peer whose stream has ended.
   std::size_t max_append_bytes = 1 << 20;        // Payload bytes in one AppendRequest; one entry always fits.
   std::size_t max_append_entries = 4096;         // In one AppendRequest.
   std::size_t max_inflight_bytes = 8 << 20;      // Unacknowledged payload bytes to one peer.

@@ -69,6 +69,7 @@ class Progress {
 
   bool recently_active = true;  // Responded since the last quorum check, or is new.
   bool active_before = false;   // The value of recently_active at the last quorum check.
+  int reconnect_ticks = 0;      // What is left of CoreOptions::reconnect_ticks.
   ReadRound confirmed_round;    // The latest read round that the peer confirmed.
 
  private:

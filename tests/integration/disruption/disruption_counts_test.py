@@ -83,11 +83,11 @@ class GateTest(unittest.TestCase):
         self.assertEqual(table.violations(ROWS["leader-killed"], results), {"watches", "leases"})
         self.assertEqual(table.violations(ROWS["power-cut"], results), set())
 
-    def test_a_cell_fails_if_it_is_gated_and_worse_in_every_run(self):
+    def test_a_cell_fails_if_it_is_worse_in_every_run(self):
         def against_clean_etcd(**fields):
             return {"cairn": Result(pause=9, **fields), "etcd": Result()}
 
-        first = dict.fromkeys(("burst", "nat"), against_clean_etcd(elections=["a"], requests=["b"], unfinished="stuck"))
+        first = {"burst": against_clean_etcd(elections=["a"], requests=["b"], unfinished="stuck")}
         later = [first["burst"], against_clean_etcd(elections=["a"], warnings=["c"], unfinished="stuck")]
         failed = table.confirm(ROWS, first, lambda names: dict.fromkeys(names, later.pop()), runs=3)
         self.assertEqual((failed, later), ({"burst": {"elections", "unfinished"}}, []))

@@ -23,7 +23,6 @@ class Row:
     event: typing.Callable
     summary: str
     quorum: bool = True  # A majority runs throughout.
-    gated: bool = True
     proxy: str = ""  # The mode of the proxies between the members.
     named: bool = False  # Peer URLs have names instead of addresses.
 
@@ -124,11 +123,6 @@ def nat(trial, cluster):
     second.start()
 
 
-def nat_at_equal_timeouts(trial, cluster):
-    cluster.extra = ["--election-timeout=1000"]  # etcd's default.
-    nat(trial, cluster)
-
-
 def member_added(trial, cluster):
     trial.begin()
     time.sleep(5)  # Until then etcd rejects the change, with a warning.
@@ -221,8 +215,7 @@ ROWS = {
     "leader-killed": Row(leader_killed, "the leader is killed and started again"),
     "power-cut": Row(power_cut, "all members are killed, and start 3 s apart", quorum=False),
     "stale-dns": Row(stale_dns, "both followers restart at new addresses before DNS follows", named=True),
-    "nat": Row(nat, "a follower that only dials out restarts, also while the other is down", quorum=False, gated=False),
-    "nat-equal-timeouts": Row(nat_at_equal_timeouts, "the same, with etcd's election timeout", quorum=False),
+    "nat": Row(nat, "a follower that only dials out restarts, also while the other is down", quorum=False),
     "member-added": Row(member_added, "a fourth member joins"),
     "member-replaced": Row(member_replaced, "a follower is replaced by an empty one at its address"),
     "certificates": Row(certificates, "each member's certificate is renewed"),

@@ -1,6 +1,6 @@
 """Takes cairn and etcd through the same routine events, and prints what their clients notice (docs/reference/disruption.md).
 
-Exit code 1: a gated cell missed the rule in every run. 2: the table could not be made. 77: no namespaces or TUN devices here.
+Exit code 1: a cell missed the rule in every run. 2: the table could not be made. 77: no namespaces or TUN devices here.
 """
 
 import argparse
@@ -128,7 +128,7 @@ def compare(options):
     for name, columns in failed.items():
         print(f"FAILED in every run: {name}: {', '.join(sorted(columns))}")
     if not failed and not options.only:
-        print("Passed: no gated cell missed the rule in every run.")
+        print("Passed: no cell missed the rule in every run.")
     return 1 if failed else 0
 
 

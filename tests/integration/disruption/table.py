@@ -37,8 +37,8 @@ def violations(row, results):
 
 
 def confirm(rows, results, run, runs):
-    """The violations of gated rows that occur in each of `runs` runs. `results` is the first, and `run(names)` makes another."""
-    remaining = {name: found for name, each in results.items() if rows[name].gated and (found := violations(rows[name], each))}
+    """The violations that occur in each of `runs` runs. `results` is the first, and `run(names)` makes another."""
+    remaining = {name: found for name, each in results.items() if (found := violations(rows[name], each))}
     for _ in range(runs - 1):
         if remaining:
             remaining = {name: found for name, each in run(list(remaining)).items()
@@ -51,7 +51,7 @@ def render(rows, results, markdown):
     for name, sides in results.items():
         marked = dict.fromkeys(violations(rows[name], sides), "**{}**" if markdown else "! {}")
         cells = [marked.get(column, "{}").format(" / ".join(each.cell(column) for each in sides.values())) for column in HEADINGS]
-        lines.append([(f"`{name}`" if markdown else name) + ("" if rows[name].gated else " (not gated)"), *cells])
+        lines.append([f"`{name}`" if markdown else name, *cells])
     if markdown:
         lines.insert(1, ["---", *["---:"] * len(HEADINGS)])
         return "\n".join(f"| {' | '.join(line)} |" for line in lines)

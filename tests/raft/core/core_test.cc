@@ -124,6 +124,25 @@ TEST(Core, DeferrableTicksSendNothing) {
   EXPECT_EQ(follower.deferrable_ticks(), 0);
 }
 
+TEST(Core, ALeaderWaitsOnceForAPeerWhoseStreamHasEnded) {
+  CoreOptions options = PlainOptions();
+  options.reconnect_ticks = 5 * options.election_ticks;
+  for (const bool stream_ends : {false, true}) {
+    Core core = MakeCore(options, Voters({1, 2, 3}));
+    MakeLeader(core);
+    if (stream_ends) core.PeerUnreachable(NodeId{2});
+    int ticks = 0;
+    for (; core.is_leader() && ticks < 2 * options.reconnect_ticks; ++ticks) {
+      if (ticks > 2 * options.election_ticks) {
+        EXPECT_FALSE(core.status().peers.front().recently_active);
+        core.PeerUnreachable(NodeId{2});
+      }
+      core.Tick();
+    }
+    EXPECT_EQ(ticks, stream_ends ? options.reconnect_ticks : 2 * options.election_ticks);
+  }
+}
+
 TEST(Core, AFollowerRejectsAnAppendInWhichTimeFalls) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   Entry first{.id = {.term = Term{1}, .index = Index{1}},
