@@ -85,6 +85,7 @@ class StoreDatabase final : public KvDatabase {
   [[nodiscard]] Revision removed_revision() const override {
     return store_->generation()->compactor().done();
   }
+  void ReclaimSpace(std::uint64_t room) override { store_->ReclaimSpace(room); }
   absl::Status Defragment() override { return store_->Defragment(); }
   void CancelWaiters(absl::Status error) override { store_->CancelWaiters(error); }
   [[nodiscard]] std::vector<std::string> Tables() const override {

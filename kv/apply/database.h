@@ -132,6 +132,11 @@ class KvDatabase {
   // The revision up to which it has done so. Thread-safe.
   [[nodiscard]] virtual Revision removed_revision() const = 0;
 
+  // `room` is what the quota and the disk would leave free without any dead bytes. The less it is, the fewer
+  // may stay. Call a few times a second, because it also resumes work that a reader has postponed.
+  // Thread-safe.
+  virtual void ReclaimSpace(std::uint64_t room) = 0;
+
   // Rewrites the store to reclaim the disk space of deleted and compacted keys. Blocks until it is done or
   // CancelWaiters() is called; reads and writes continue. Thread-safe.
   virtual absl::Status Defragment() = 0;

@@ -9,7 +9,6 @@
 #include "kv/apply/command_key.h"
 #include "kv/apply/membership.h"
 #include "kv/model/command.h"
-#include "kv/store/background/priority.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -68,7 +67,6 @@ absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
     const bool new_phase = writer_->follow().phase != follow_phase_.load(std::memory_order_relaxed);
     if (writer_->full() || pending_bytes_ >= kMaxPendingBytes || new_phase) CAIRN_RETURN_IF_ERROR(Commit());
   }
-  if (!items.empty()) ReportAppliedWrite(std::chrono::milliseconds(items.front().entry.time.value()));
   return Commit();
 }
 

@@ -12,6 +12,7 @@ inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
 inline constexpr ClusterVersion kClusterVersionWithFollow = 3;  // Only for a cluster that follows etcd.
 inline constexpr ClusterVersion kClusterVersionWithSize = 4;    // Only for a self-managed cluster.
 inline constexpr ClusterVersion kClusterVersionWithQuotas = 5;  // Only once a prefix has had a quota.
-inline constexpr ClusterVersion kSupportedClusterVersion = 5;
+inline constexpr ClusterVersion kClusterVersionWithSizes = 6;   // History expires by whole tables.
+inline constexpr ClusterVersion kSupportedClusterVersion = 6;
 
 }  // namespace cairn::kv

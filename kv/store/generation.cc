@@ -246,7 +246,8 @@ absl::Status Generation::RebuildIndex() {
                    .version = record.version,
                    .lease = record.lease,
                    .deletion = change.deletion,
-                   .hash = change.deletion ? 0 : Checksum(change.record)},
+                   .hash = change.deletion ? 0 : Checksum(change.record),
+                   .size = change.deletion ? 0 : static_cast<std::uint32_t>(change.record.size())},
                   change.previous ? std::optional(VersionInfo{}) : std::nullopt);
   }
   return cursor->status();

@@ -53,14 +53,6 @@ Event MakeEvent(RevisionId id, const schema::Change& change) {
           .previous = change.previous};
 }
 
-// Uses a point read, because cursors may return range-deleted rows (WriteBatch::DeleteRange).
-absl::StatusOr<bool> IsStored(const View& view, RevisionId id) {
-  if (Sabotaged("hash-range-deleted-records")) return true;
-  CAIRN_ASSIGN_OR_RETURN(const auto row,
-                         view.kv().Get(Family::kRevisions, schema::RevisionKey(id), view.snapshot()));
-  return row != nullptr;
-}
-
 absl::StatusOr<bool> IsLiveAtCompactRevision(const View& view, std::string_view key, RevisionId id) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
                          view.Lookup(key, schema::EndOf(view.compacted())));
@@ -163,19 +155,13 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
   const Revision compacted = view.compacted();
   CAIRN_RETURN_IF_ERROR(CheckReadable(revision, view.current(), compacted));
   if (revision.value() <= 0) revision = view.current();
-  CAIRN_ASSIGN_OR_RETURN(const schema::Compaction physical,
-                         schema::ReadMeta(view.kv(), schema::kCompactionRow, schema::DecodeCompaction,
-                                          schema::Compaction{}, view.snapshot()));
-  // Members remove dead records at their own pace, so the hash must exclude them. Once the removal is
-  // complete, every stored record counts.
-  const bool all_removed = physical.done == compacted;
+  // Members remove dead records at their own pace, so the hash must exclude them.
   std::uint32_t hash = 0;
   CAIRN_RETURN_IF_ERROR(ForEachChange(
       view, RevisionId{}, revision,
       [&](RevisionId id, const schema::Change& change, const KeyValueView& kv) -> absl::StatusOr<bool> {
-        if (id.main < compacted) {
-          CAIRN_ASSIGN_OR_RETURN(const bool counts, all_removed ? IsStored(view, id)
-                                                                : IsLiveAtCompactRevision(view, kv.key, id));
+        if (id.main < compacted && !Sabotaged("hash-range-deleted-records")) {
+          CAIRN_ASSIGN_OR_RETURN(const bool counts, IsLiveAtCompactRevision(view, kv.key, id));
           if (!counts) return true;
         }
         hash = ExtendCrc32c(hash, schema::RevisionKey(id));

@@ -30,12 +30,9 @@ struct StoreOptions {
   std::size_t count_cache_bytes = 8 << 20;  // Rank tables of recently counted ranges.
   std::size_t count_log_bytes = 4 << 20;    // Recent creations and deletions, which correct those tables.
 
-  std::size_t compaction_step = 2048;                     // Records scanned between pauses.
-  std::size_t compaction_step_bytes = 4 << 20;            // Bytes scanned between pauses.
-  std::size_t compaction_window = std::size_t{32} << 20;  // Most records between progress updates.
-  std::size_t compaction_run = 256;                       // Minimum run for a range deletion.
-  std::int64_t compaction_sweep_revisions = 16384;        // `versions` is swept to remove at least so many,
-  std::int64_t compaction_sweep_ratio = 6;                // unless it holds this many times more.
+  std::size_t compaction_step = 2048;           // Versions removed between pauses.
+  std::size_t compaction_step_bytes = 4 << 20;  // Bytes scanned between pauses.
+  std::uint64_t reclaim_bytes = 512 << 10;      // Less is not worth a flush and a rewrite.
   std::chrono::milliseconds compaction_pause{2};
 
   std::uint64_t receive_reserve_bytes =

@@ -26,8 +26,6 @@ class WriteBatch {
   virtual ~WriteBatch() = default;
   virtual void Put(Family family, std::string_view key, std::string_view value) = 0;
   virtual void Delete(Family family, std::string_view key) = 0;
-  // Deletes [from, to). Get() no longer finds these rows, but cursors may still return them for a long time.
-  virtual void DeleteRange(Family family, std::string_view from, std::string_view to) = 0;
   virtual void Clear() = 0;
   [[nodiscard]] virtual std::size_t bytes() const = 0;
 };
@@ -44,25 +42,10 @@ class BulkWrite {
   virtual absl::Status Finish() = 0;
 };
 
-// Deletes rows while their tables are rewritten, which is cheaper than a tombstone for each. It may delete
-// any subset of them, in any order, and for a while after its destruction. Snapshots from before its creation
-// keep all their rows; later ones may lose them. If a deletion survives a crash, so do all writes before
-// Begin().
-class TablePurge {
- public:
-  using IsDead = std::function<bool(std::string_view key)>;  // Called on any thread.
-
-  virtual ~TablePurge() = default;
-  // If there still is one at Begin(), nothing is deleted.
-  [[nodiscard]] virtual bool HasEarlierSnapshot() const = 0;
-  virtual absl::Status Begin(IsDead is_dead) = 0;  // Once.
-  // Returns about how many rows it has read, or nullopt if no table is left. After an error, reopen the
-  // store.
-  virtual absl::StatusOr<std::optional<std::uint64_t>> RewriteNextTable() = 0;
-};
+class TableFiles;
 
 // Iterates over one column family in byte order. Check Valid() after each move, and status() once it is
-// false.
+// false. It may return records that an earlier release has deleted by range.
 class Cursor {
  public:
   virtual ~Cursor() = default;
@@ -108,8 +91,7 @@ class OrderedKv {
   virtual absl::Status Write(WriteBatch& batch) = 0;
   // REQUIRES: while it exists, there is no other bulk write and no other write to its column families.
   virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
-  // For Family::kVersions. Null if the engine has no tables. REQUIRES: no other purge exists.
-  virtual std::unique_ptr<TablePurge> NewVersionsPurge() { return nullptr; }
+  virtual TableFiles& files() = 0;
 
   // Returns null if the key is missing. A null `snapshot` reads the latest state.
   virtual absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
@@ -139,7 +121,7 @@ class OrderedKv {
   // A consistent copy of the state in a new directory (files are linked where possible). Flushes first.
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
-  // Rewrites the table files to reclaim the space of deleted rows, concurrently with reads and writes.
+  // Merges all tables into the last level, which drops deleted rows, concurrently with reads and writes.
   // Returns OK early if `cancelled` is set.
   virtual absl::Status CompactAll(std::atomic<bool>& cancelled) = 0;
 

@@ -169,9 +169,11 @@ class Reader {
 
   struct Sizes {
     std::uint64_t allocated = 0;
-    std::uint64_t in_use = 0;
+    std::uint64_t in_use = 0;  // Without the dead records, which only wait for a rewrite of their table.
     std::uint64_t keys = 0;
     std::uint64_t leases = 0;
+    std::uint64_t pinned = 0;  // The dead bytes, while a snapshot postpones their return.
+    bool counting = false;     // `in_use` still has what the last compaction has made dead.
   };
   [[nodiscard]] virtual Sizes sizes() const = 0;
 

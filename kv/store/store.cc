@@ -1,9 +1,10 @@
 #include "kv/store/store.h"
 
+#include <absl/synchronization/notification.h>
+
 #include <algorithm>
 #include <utility>
 
-#include "kv/store/background/priority.h"
 #include "kv/store/compaction/compactor.h"
 #include "kv/store/count/refine_ranks.h"
 #include "kv/store/count/stored_ranks.h"
@@ -36,7 +37,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreDirectory& store_directo
                          Generation::Open(std::move(opened), sized, &bootstrap));
   store->SetGeneration(std::move(generation));
   store->FreezeIndex(Freeze::kIfFull);
-  store->StartCompaction();  // Resumes an interrupted compaction.
+  store->StartCompaction();  // Finds the dead bytes, and resumes an interrupted removal.
   store->PostRankRefinement(store->generation());
   return store;
 }
@@ -65,6 +66,8 @@ std::shared_ptr<Generation> Store::generation() const {
   return generation_;
 }
 
+Reader& Store::reader() { return *reader_; }
+
 void Store::FreezeIndex(Freeze when) {
   const std::shared_ptr<Generation> generation = this->generation();
   KeyIndex& index = generation->index();
@@ -75,16 +78,11 @@ void Store::FreezeIndex(Freeze when) {
   index.WaitForCapacity(options_.key_index_frozen_max);
   index.Freeze(generation->current());
   generation->ResetTail();
-  worker_->Post(Worker::Urgency::kSoon, [this, generation, when] {
+  worker_->Post(Worker::Urgency::kSoon, [this, generation] {
     if (generation->retired()) return;
     // Skipped after a failure, since the oldest table may be partly written.
     absl::Status status = background_status();
-    const auto write = [&] { status = WriteOldestFrozenTable(generation->index(), generation->kv()); };
-    // A physical compaction forces its freeze before it registers as a waiter.
-    // With a second frozen table, the applier may soon have to wait.
-    const bool urgent =
-        when == Freeze::kAlways || HasWaiters() || generation->index().tables()->unwritten.size() > 2;
-    if (status.ok()) urgent ? write() : BackgroundThread::Run(write);
+    if (status.ok()) status = WriteOldestFrozenTable(generation->index(), generation->kv());
     RecordBackgroundError(status);
     // Wakes the applier if it is blocked; it sees the error before its next Apply().
     if (!status.ok()) generation->index().MarkWriteFailed();
@@ -105,7 +103,7 @@ void Store::PostRankRefinement(std::shared_ptr<Generation> generation) {
 void Store::StartCompaction() {
   const std::shared_ptr<Generation> generation = this->generation();
   if (generation->compacted() == kNeverCompacted) return;
-  // The compactor deletes rows of the on-disk index, so dead versions must be written there first. A needless
+  // The compactor reads only the on-disk index, so dead versions must be written there first. A needless
   // freeze would drop the hot keys that the active table lacks.
   const absl::StatusOr<Revision> watermark =
       schema::ReadMeta(generation->kv(), schema::kWatermarkRow, schema::DecodeRevision, Revision{0});
@@ -116,25 +114,21 @@ void Store::StartCompaction() {
 void Store::PostCompaction(std::shared_ptr<Generation> generation, Worker::Urgency urgency) {
   worker_->Post(urgency, [this, generation = std::move(generation)]() mutable {
     if (generation->retired() || !background_status().ok()) return;
-    if (!HasWaiters() && !generation->compactor().AdmitStep())
-      return PostCompaction(std::move(generation), Worker::Urgency::kLater);
-    absl::StatusOr<bool> more;
-    const auto step = [&] {
-      BackgroundThread::MaybePause();
-      more = generation->compactor().Step();
-    };
-    HasWaiters() || generation->compactor().lagging()
-        ? step()
-        : BackgroundThread::Run(step, /*may_pause=*/!generation->compactor().overtaken());
-    if (!more.ok()) return RecordBackgroundError(more.status());
-    NotifyWaiters(generation->compactor().done());
-    if (*more) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
+    using enum Compactor::NextStep;
+    const absl::StatusOr<Compactor::NextStep> next = generation->compactor().Step();
+    if (!next.ok()) return RecordBackgroundError(next.status());
+    NotifyWaiters();
+    if (*next != kNone)
+      PostCompaction(std::move(generation),
+                     *next == kSoon ? Worker::Urgency::kWhenIdle : Worker::Urgency::kLater);
   });
 }
 
-bool Store::HasWaiters() const {
-  absl::MutexLock lock(&mu_);
-  return !waiters_.empty();
+void Store::ReclaimSpace(std::uint64_t room) {
+  std::shared_ptr<Generation> generation = this->generation();
+  Compactor& compactor = generation->compactor();
+  if (compactor.pinned() && compactor.dead_bytes() > room) reader_->ReleaseIdleViews();
+  if (compactor.SetRoom(room)) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
 }
 
 void Store::StartFlush() {
@@ -172,16 +166,20 @@ raft::EntryId Store::flushed() const {
 }
 
 void Store::WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
-  const std::shared_ptr<Generation> generation = this->generation();
-  if (revision <= generation->compactor().done()) return std::move(done)(absl::OkStatus());
-  const absl::Status cancel_status = [&] {
+  AddWaiter({.is_over = [revision](Generation& current) { return revision <= current.compactor().done(); },
+             .done = std::move(done)});
+}
+
+void Store::AddWaiter(Waiter waiter) {
+  absl::Status status;
+  {
     absl::MutexLock lock(&mu_);
-    if (cancel_status_.ok()) waiters_.emplace_back(revision, std::exchange(done, nullptr));
-    return cancel_status_;
-  }();
-  if (!cancel_status.ok()) return std::move(done)(cancel_status);
-  // Checks again, in case a step finished before the waiter was registered.
-  NotifyWaiters(generation->compactor().done());
+    if (!waiter.is_over(*generation_)) {
+      if (cancel_status_.ok()) return waiters_.push_back(std::move(waiter));
+      status = cancel_status_;
+    }
+  }
+  waiter.done(status);
 }
 
 absl::Status Store::Defragment() {
@@ -190,7 +188,20 @@ absl::Status Store::Defragment() {
   const absl::Status flushed = Flush(*generation);
   RecordBackgroundError(flushed);
   CAIRN_RETURN_IF_ERROR(flushed);
-  return generation->kv().CompactAll(stop_defragmenting_);
+  CAIRN_RETURN_IF_ERROR(generation->kv().CompactAll(stop_defragmenting_));
+  Compactor& compactor = generation->compactor();
+  const std::uint64_t request = compactor.RequestAll();
+  absl::Notification ended;
+  AddWaiter({.is_over =
+                 [&](Generation& current) {
+                   return &current != generation.get() || compactor.HasReclaimedAll(request);
+                 },
+             .done = [&ended](const absl::Status& /*cancelled*/) { ended.Notify(); }});
+  PostCompaction(generation, Worker::Urgency::kWhenIdle);
+  ended.WaitForNotification();
+  if (compactor.lacked_space())
+    return absl::ResourceExhaustedError("the disk has no space to rewrite a table");
+  return background_status();
 }
 
 void Store::CancelWaiters(const absl::Status& error) {
@@ -202,19 +213,20 @@ void Store::CancelWaiters(const absl::Status& error) {
     cancel_status_.Update(error);
     ready.swap(waiters_);
   }
-  for (auto& [revision, callback] : ready) std::move(callback)(error);
+  for (Waiter& waiter : ready) waiter.done(error);
 }
 
-void Store::NotifyWaiters(Revision done) {
+void Store::NotifyWaiters() {
   std::vector<Waiter> ready;
   {
     absl::MutexLock lock(&mu_);
-    const auto waits = std::stable_partition(waiters_.begin(), waiters_.end(),
-                                             [done](const Waiter& waiter) { return waiter.first <= done; });
+    const auto waits = std::stable_partition(
+        waiters_.begin(), waiters_.end(),
+        [&current = *generation_](const Waiter& waiter) { return waiter.is_over(current); });
     ready.assign(std::make_move_iterator(waiters_.begin()), std::make_move_iterator(waits));
     waiters_.erase(waiters_.begin(), waits);
   }
-  for (auto& [revision, callback] : ready) std::move(callback)(absl::OkStatus());
+  for (Waiter& waiter : ready) waiter.done(absl::OkStatus());
 }
 
 void Store::RecordBackgroundError(const absl::Status& status) {
@@ -253,6 +265,7 @@ absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
   const std::shared_ptr<Generation> old = generation();
   SetGeneration(std::move(fresh));
   old->Retire();
+  NotifyWaiters();
   FreezeIndex(Freeze::kIfFull);
   StartCompaction();
   PostRankRefinement(generation());
@@ -261,6 +274,7 @@ absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
 
 absl::Status Store::Close() {
   worker_->Stop();
+  CancelWaiters(absl::CancelledError("the store was closed"));
   CAIRN_RETURN_IF_ERROR(Flush(*generation()));
   return background_status();
 }

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,8 @@
 
 namespace cairn::kv {
 
+class StoreReader;
+
 enum class Freeze : std::uint8_t { kIfFull, kAlways };
 
 // Owns the current generation and schedules its background work. Thread-safe except for methods marked
@@ -37,7 +40,7 @@ class Store {
   Store& operator=(const Store&) = delete;
 
   [[nodiscard]] std::shared_ptr<Generation> generation() const;
-  [[nodiscard]] Reader& reader() { return *reader_; }
+  [[nodiscard]] Reader& reader();
 
   // Freezes the active key table and schedules its write-behind; blocks if too many tables are frozen. If
   // called during a request, versions above the published revision reach `index`, and the watermark stays
@@ -50,7 +53,9 @@ class Store {
   void StartFlush();
   [[nodiscard]] raft::EntryId flushed() const;
 
-  // History is removed at full speed while somebody waits.
+  // As KvDatabase::ReclaimSpace().
+  void ReclaimSpace(std::uint64_t room);
+  // As KvDatabase::WhenCompacted().
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done);
   // As KvDatabase::CancelWaiters().
   void CancelWaiters(const absl::Status& error);
@@ -75,15 +80,18 @@ class Store {
   absl::Status Close();
 
  private:
-  using Waiter = std::pair<Revision, absl::AnyInvocable<void(absl::Status)>>;
+  struct Waiter {
+    std::function<bool(Generation& current)> is_over;
+    absl::AnyInvocable<void(absl::Status)> done;
+  };
 
   Store(StoreDirectory& store_directory, std::unique_ptr<Worker> worker, const StoreOptions& options);
 
   void SetGeneration(std::shared_ptr<Generation> generation);
   void PostCompaction(std::shared_ptr<Generation> generation, Worker::Urgency urgency);
-  [[nodiscard]] bool HasWaiters() const;
   void PostRankRefinement(std::shared_ptr<Generation> generation);
-  void NotifyWaiters(Revision done);
+  void AddWaiter(Waiter waiter);
+  void NotifyWaiters();
   void RecordBackgroundError(const absl::Status& status);
   absl::Status Flush(Generation& generation);
   // Removes the files of an interrupted transfer once the applied state has passed it.
@@ -91,7 +99,7 @@ class Store {
 
   StoreDirectory& store_directory_;
   const StoreOptions options_;
-  std::unique_ptr<Reader> reader_;
+  std::unique_ptr<StoreReader> reader_;
   mutable absl::Mutex mu_;
   std::shared_ptr<Generation> generation_ ABSL_GUARDED_BY(mu_);
   raft::EntryId flushed_ ABSL_GUARDED_BY(mu_);

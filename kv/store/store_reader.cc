@@ -13,6 +13,7 @@
 #include "kv/store/range/range_query.h"
 #include "kv/store/stamps/read_stamps.h"
 #include "kv/store/view.h"
+#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -57,7 +58,7 @@ absl::StatusOr<EncodedResponse> StoreReader::Range(const etcdserverpb::RangeRequ
 
 absl::StatusOr<std::unique_ptr<RangeCursor>> StoreReader::OpenRange(const etcdserverpb::RangeRequest& request,
                                                                     const StreamLimits& limits) {
-  auto cursor = OpenRangeCursor(generation_, sort_memory_, request, limits);
+  auto cursor = OpenRangeCursor(generation_, sort_memory_, idle_views_, request, limits);
   if (cursor.ok()) operation_counts_.Add({.ranges = 1});
   return cursor;
 }
@@ -123,7 +124,7 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
   if (replaced.main < revision && revision > generation->compacted()) {  // The cache keeps compacted rows.
     const auto cache = generation->records().Pin();
     RecordReadahead::Row row{.owner = nullptr, .bytes = cache->Find(replaced)};
-    // Below the compact revision a scan would mostly skip tombstones.
+    // Below the compact revision a scan would mostly meet dead records.
     if (row.bytes.empty() && replaced.main > generation->compacted())
       row = ReadaheadOf(generation)->Find(generation->kv(), replaced);
     if (!row.bytes.empty()) {
@@ -139,6 +140,8 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
   const std::optional<KeyValueView> made = DecodeKeyValue(change.record);
   if (!made) return absl::DataLossError("store: a record is not a key and value");
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
+  // Below the compact revision, the index may have kept an older version and not the one that is wanted.
+  if (revision <= view.compacted() && !Sabotaged("sweep-the-version-before-the-mark")) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> before,
                          view.Lookup(made->key, schema::EndOf(Previous(revision))));
   if (!before) return std::nullopt;
@@ -171,12 +174,18 @@ std::vector<LeaseId> StoreReader::Leases() const { return generation_()->leases(
 
 Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();
+  // In this order, a concurrent step of the compactor never makes dead bytes look used.
+  const Compactor& compactor = generation->compactor();
+  const bool counting = compactor.counting();
+  const std::uint64_t counted = compactor.dead_bytes();
   const std::uint64_t allocated = std::max<std::uint64_t>(generation->kv().total_bytes(), 1);
-  // `in_use` is an upper bound: it includes garbage that RocksDB has not compacted yet.
+  const std::uint64_t dead = std::min(counted, allocated - 1);
   return {.allocated = allocated,
-          .in_use = allocated,
+          .in_use = allocated - dead,
           .keys = static_cast<std::uint64_t>(generation->state().live_keys),
-          .leases = generation->leases().size()};
+          .leases = generation->leases().size(),
+          .pinned = compactor.pinned() ? dead : 0,
+          .counting = counting};
 }
 
 }  // namespace cairn::kv

@@ -37,11 +37,14 @@ class StoreReader final : public Reader {
   [[nodiscard]] Sizes sizes() const override;
   [[nodiscard]] OperationCounts& operation_counts() override { return operation_counts_; }
 
+  void ReleaseIdleViews() { idle_views_->Clear(); }
+
  private:
   std::shared_ptr<RecordReadahead> ReadaheadOf(const std::shared_ptr<Generation>& generation);
 
   std::function<std::shared_ptr<Generation>()> generation_;
   const std::shared_ptr<ByteBudget> sort_memory_;  // Shared with cursors.
+  const std::shared_ptr<IdleViews> idle_views_ = std::make_shared<IdleViews>();
   absl::Mutex mu_;
   std::weak_ptr<Generation> readahead_generation_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<RecordReadahead> readahead_ ABSL_GUARDED_BY(mu_);

@@ -17,9 +17,7 @@ StoreOptions WithTinySizes(StoreOptions options, std::size_t table_kib) {
   options.response_journal_bytes = table_bytes;
   options.count_span_keys = 8;
   options.compaction_step = 128;
-  options.compaction_window = 512;
-  options.compaction_run = 4;
-  options.compaction_sweep_revisions = 16;
+  options.reclaim_bytes = table_bytes;
   return options;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/store/schema/version_rows.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 

@@ -5,8 +5,6 @@
 #include <array>
 #include <utility>
 
-#include "kv/store/background/priority.h"
-
 namespace cairn::kv {
 namespace {
 
@@ -75,10 +73,6 @@ class ThreadWorker final : public Worker {
   }
 
   void Run() {
-    BackgroundThread background([this] {
-      absl::MutexLock lock(&mu_);
-      return stopped_ || !queues_.front().empty();
-    });
     while (Task task = AwaitTask()) task();
   }
 

@@ -205,7 +205,10 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const
   version.id = {.main = revision, .sub = open_->changes++};
   // One checksum serves both the watch payload and the state digest.
   const std::uint64_t checksum = Checksum(std::string_view(row_).substr(head));
-  if (!info.deletion) version.hash = checksum;
+  if (!info.deletion) {
+    version.hash = checksum;
+    version.size = static_cast<std::uint32_t>(row_.size() - head);
+  }
   batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), row_);
   generation_->records().Insert(version.id, row_);
   generation_->index().Insert(key, version, previous);
@@ -389,7 +392,6 @@ absl::Status Writer::WriteBatchOut() {
   generation_->GrowTail(batch_->bytes());
   CAIRN_RETURN_IF_ERROR(generation_->kv().Write(*batch_));
   batch_->Clear();
-  generation_->compactor().CountChanges(std::ssize(pending_));
   pending_.clear();  // The store has these records now.
   attached_in_batch_.clear();
   return absl::OkStatus();

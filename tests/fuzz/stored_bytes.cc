@@ -16,7 +16,7 @@
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/schema/lease_rows.h"
-#include "kv/store/schema/schema.h"
+#include "kv/store/schema/version_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "tests/fuzz/protobuf_log.h"
@@ -172,8 +172,8 @@ bool RunStoredBytes(std::string_view input) {
                std::string(change.record);
       });
     case Decoder::kVersion:
-      return RoundTrips(kv::schema::DecodeVersion(bytes), kv::schema::EncodeVersion,
-                        kv::schema::DecodeVersion);
+      return RoundTrips(kv::schema::DecodeVersionRow(bytes), kv::schema::EncodeVersionRow,
+                        kv::schema::DecodeVersionRow);
     case Decoder::kState:
       return RoundTrips(kv::schema::DecodeState(bytes), kv::schema::EncodeState, kv::schema::DecodeState);
     case Decoder::kCompaction:
@@ -218,6 +218,8 @@ std::vector<std::string> StoredBytesSeeds() {
   add(Decoder::kChange, kv::schema::ChangeHead(kv::schema::ChangeKind::kPut, id) + record);
   add(Decoder::kChange, kv::schema::ChangeHead(kv::schema::ChangeKind::kDeletion, std::nullopt) + record);
   add(Decoder::kVersion, kv::schema::EncodeVersion({.id = id, .create = Revision{2}, .version = 7}));
+  add(Decoder::kVersion, kv::schema::EncodeVersionRow(
+                             {.versions = {{.id = id, .size = 9}}, .until = kv::schema::EndOf(id.main)}));
   add(Decoder::kState, kv::schema::EncodeState({.applied = {raft::Term{3}, raft::Index{17}},
                                                 .time = ClusterTime{1000},
                                                 .revision = Revision{300},

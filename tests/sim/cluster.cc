@@ -60,7 +60,7 @@ MemberOptions Cluster::SmallOptions() {
   options.database.store.key_index_bytes = 8 << 10;
   options.database.store.record_cache_bytes = 128 << 10;
   options.database.store.response_journal_bytes = 512;
-  options.database.store.compaction_sweep_revisions = 16;
+  options.database.store.reclaim_bytes = 0;
   // With a single thread, waiting for space in the index would deadlock.
   options.database.store.key_index_frozen_max = 1'000'000;
   return options;

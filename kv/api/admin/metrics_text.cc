@@ -272,7 +272,7 @@ void AddStore(const Backend& backend, MetricFamilies& out) {
   out.Gauge("etcd_debugging_mvcc_db_total_size_in_bytes",
             "Bytes allocated by the store; the name up to etcd 3.4.", static_cast<double>(sizes.allocated));
   out.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes",
-            "The same as the allocated bytes, since the store needs no defragmentation.",
+            "Bytes allocated by the store, without the records that a compaction has made dead.",
             static_cast<double>(sizes.in_use));
   AddOperations(backend, out);
   out.Gauge("etcd_debugging_mvcc_keys_total", "Live keys.", static_cast<double>(sizes.keys));

@@ -10,6 +10,7 @@
 #include "kv/store/quota/quota_rows.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
+#include "kv/store/schema/version_rows.h"
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 

@@ -13,7 +13,6 @@ namespace cairn::kv::etcd {
 namespace {
 
 constexpr std::string_view kIndexStep = "indexing keys";
-constexpr std::size_t kHistorySuffixBytes = 12;  // What HistoryKey() appends to LatestKey().
 constexpr std::uint64_t kMergeStepKeys = 100'000;
 constexpr char kSameLease = '=';
 constexpr char kOtherLease = '!';
@@ -63,7 +62,7 @@ absl::Status ImportIndex::Write(OrderedKv& kv, VisitLive visit, const Progress& 
 
 absl::Status ImportIndex::WriteVersion(const SortKey& entry, BulkWrite& rows, VisitLive visit) {
   const std::string_view history_row = std::string_view(entry.value).substr(0, entry.position);
-  const std::string_view latest_row = history_row.substr(0, history_row.size() - kHistorySuffixBytes);
+  const std::string_view latest_row = history_row.substr(0, history_row.size() - schema::kRevisionBytes);
   const std::string_view encoded = std::string_view(entry.value).substr(entry.position);
   CAIRN_ASSIGN_OR_RETURN(const VersionInfo version, schema::DecodeVersion(encoded));
   const VersionInfo newer = std::exchange(last_, version);

@@ -101,7 +101,8 @@ class Importer {
                                .version = kv.version,
                                .lease = kv.lease,
                                .deletion = change.deletion,
-                               .hash = change.deletion ? 0 : Checksum(row_)});
+                               .hash = change.deletion ? 0 : Checksum(row_),
+                               .size = change.deletion ? 0 : static_cast<std::uint32_t>(row_.size())});
   }
 
   absl::Status AddLiveKey(std::string_view key, const VersionInfo& version) {

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -12,7 +13,6 @@
 #include "kv/node/revision_clock.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_reporter.h"
-#include "kv/space/headroom.h"
 #include "kv/space/quota.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
@@ -47,8 +47,9 @@ class Jobs final : public Part {
     if (Begins(kSpaceChecks, "the check of disk space")) {
       quota_.Step();
       CheckDiskSpace();
+      room_ = Room();
     }
-    ExpediteRemovalIfSpaceIsShort();
+    database_.ReclaimSpace(room_);
     return absl::OkStatus();
   }
 
@@ -102,18 +103,22 @@ class Jobs final : public Part {
     }
   }
 
-  // The store removes history at full speed while somebody waits for it.
-  void ExpediteRemovalIfSpaceIsShort() {
-    const Revision compacted = database_.reader().compacted_revision();
-    if (compacted <= expedited_) return;
+  // What the disk and the quota would leave free without any dead bytes.
+  [[nodiscard]] std::uint64_t Room() const {
+    const auto left = [](std::uint64_t all, std::uint64_t used) { return all - std::min(all, used); };
+    const Reader::Sizes sizes = database_.reader().sizes();
     const DiskMonitor& disk = storage_.disk_monitor();
-    if (HasSpaceForPacedRemoval({.store = database_.reader().sizes().allocated,
-                                 .quota = static_cast<std::uint64_t>(settings_.quota_bytes),
-                                 .disk_free = disk.free_bytes(),
-                                 .disk_needed = disk.sufficient_bytes()}))
-      return;
-    expedited_ = compacted;
-    database_.WhenCompacted(compacted, [](const absl::Status& /*status*/) {});
+    const std::uint64_t on_disk =
+        left(disk.free_bytes() + sizes.allocated, sizes.in_use + disk.sufficient_bytes());
+    if (settings_.quota_bytes <= 0) return on_disk;
+    return std::min(on_disk, left(static_cast<std::uint64_t>(settings_.quota_bytes), sizes.in_use));
+  }
+
+  // Dead bytes must not raise the alarm. Until they are counted, a quarter of the store is taken for dead,
+  // which is more than an earlier compaction leaves.
+  [[nodiscard]] std::uint64_t SizeForQuota() const {
+    const Reader::Sizes sizes = database_.reader().sizes();
+    return sizes.counting ? sizes.in_use - sizes.in_use / 4 : sizes.in_use;
   }
 
   [[nodiscard]] MemberInfo OwnInfo() const {
@@ -155,11 +160,11 @@ class Jobs final : public Part {
   AutoCompaction auto_compaction_;
   Quota quota_{as_root_,
                {.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = member_.self()},
-               [this] { return database_.reader().sizes().allocated; },
+               [this] { return SizeForQuota(); },
                alarms_};
   DiskReporter disk_reporter_{member_.replica, member_.self(), alarms_};
   bool disk_is_low_ = false;  // As last logged.
-  Revision expedited_ = kNeverCompacted;
+  std::uint64_t room_ = UINT64_MAX;
 };
 
 }  // namespace

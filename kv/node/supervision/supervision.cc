@@ -179,7 +179,7 @@ Facts Supervision::FactsOf(const ClusterView& view) const {
 void Supervision::ReadDiskFacts() {
   if (!member_.settings.self_managed) return;
   const absl::StatusOr<std::uint32_t> fingerprint = JoinCredentials(member_.settings).Fingerprint();
-  const auto store_bytes = static_cast<std::uint64_t>(member_.database().reader().sizes().in_use);
+  const auto store_bytes = static_cast<std::uint64_t>(member_.database().reader().sizes().allocated);
   const std::uint64_t former_bytes =
       BytesBelow(storage_.directory().path() + "/" + LockedDirectory::kFormerMember);
   const absl::MutexLock lock(&mu_);

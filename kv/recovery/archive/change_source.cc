@@ -50,9 +50,6 @@ class RowCollector final : public WriteBatch {
   void Delete(Family /*family*/, std::string_view key) override {
     records_.push_back(RowRecord(key, std::nullopt));
   }
-  void DeleteRange(Family /*family*/, std::string_view /*from*/, std::string_view /*to*/) override {
-    CAIRN_ASSERT(false, "users and roles are deleted one by one");
-  }
   void Clear() override { records_.clear(); }
   [[nodiscard]] std::size_t bytes() const override { return 0; }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <thread>
 
 #include "kv/recovery/archive/base_backup.h"
 #include "kv/recovery/archive/rows.h"
@@ -64,10 +65,13 @@ class Replayer {
         1 + (changes_ + static_cast<std::uint64_t>(writer_.state().live_keys)) / options.compaction_step +
         generation_.kv().bytes_on_disk() / options.compaction_step_bytes;
     constexpr std::uint64_t kPasses = 2;  // About, over the records and the index.
-    bool more = true;
-    for (std::uint64_t step = 0; more; ++step) {
+    using enum Compactor::NextStep;
+    generation_.compactor().RequestAll();
+    Compactor::NextStep next = kSoon;
+    for (std::uint64_t step = 0; next != kNone; ++step) {
+      if (next == kAfterAPause) std::this_thread::sleep_for(10 * options.compaction_pause);
       CAIRN_RETURN_IF_ERROR(progress("removing history", std::min(step / kPasses, steps), steps));
-      CAIRN_ASSIGN_OR_RETURN(more, generation_.compactor().Step());
+      CAIRN_ASSIGN_OR_RETURN(next, generation_.compactor().Step());
     }
     CAIRN_RETURN_IF_ERROR(generation_.kv().FlushAll());
     std::atomic<bool> cancelled = false;

@@ -1,132 +1,210 @@
 #include "kv/store/compaction/compactor.h"
 
 #include <algorithm>
-#include <limits>
+#include <list>
 #include <optional>
+#include <string>
 
-#include "kv/store/compaction/removal_pace.h"
-#include "kv/store/compaction/removal_window.h"
+#include "kv/store/compaction/reclaimer.h"
+#include "kv/store/compaction/row_removal.h"
 #include "kv/store/observer.h"
+#include "kv/store/schema/version_rows.h"
 #include "kv/store/stamps/stamp_rows.h"
+#include "raft/base/assert.h"
 #include "raft/base/probe.h"
+#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
 
-// The removal up to one compact revision.
-struct Compactor::Job {
-  explicit Job(const schema::Compaction& from) : progress(from) {}
+// The state that only the worker thread uses.
+class Compactor::Steps {
+ public:
+  Steps(Compactor& shared, OrderedKv& kv, const KeyIndex& index, const StoreOptions& options)
+      : shared_(shared), kv_(kv), index_(index), options_(options) {}
 
-  schema::Compaction progress;  // `next` advances once per window.
-  std::optional<RemovalWindow> window;
-  RemovalPace pace;
-  int snapshot_pauses_left = 500;  // Enough for the archive to release its snapshot, and for most reads.
-  std::int64_t swept_rows_per_change = 0;
-  bool index_is_written = false;  // Up to the target.
-  std::int64_t last_window_revisions = std::numeric_limits<std::int64_t>::max();
-  absl::Status failure;  // A window may have skipped work when it failed, so it must not continue.
+  absl::Status Load() {
+    CAIRN_ASSIGN_OR_RETURN(progress_, schema::ReadMeta(kv_, schema::kCompactionRow, schema::DecodeCompaction,
+                                                       schema::Compaction{}));
+    if (progress_.target != progress_.done) CAIRN_PROBE("compaction_resumed");
+    shared_.done_ = progress_.done.value();
+    return absl::OkStatus();
+  }
+
+  // A scan may have skipped live records when it failed, so nothing continues after an error.
+  absl::StatusOr<NextStep> Step() {
+    CAIRN_RETURN_IF_ERROR(failure_);
+    absl::StatusOr<NextStep> next = !job_ ? Reclaim() : job_->scan ? Scan() : Prepare();
+    failure_ = next.status();
+    return next;
+  }
+
+ private:
+  // A physical compaction waits about half a second for a short read, or for the engine.
+  static constexpr int kMaxPauses = 25;
+
+  // The work from a compaction to the end of its scan.
+  struct Job {
+    std::uint64_t requests = 0;  // Those of RequestAll() that it serves.
+    bool index_is_written = false;
+    bool by_tables = false;
+    bool reclaims = false;
+    std::vector<Reclaimer::FamilySize> index = {};
+    std::optional<Survivors> survivors = {};
+    std::unique_ptr<IndexScan> scan = {};
+  };
+
+  void BeginJob() {
+    job_ = Job{.requests = shared_.requests_.load()};
+    const Revision target{shared_.compacted_.load()};
+    if (progress_.target != progress_.done || target <= progress_.done) return;
+    if (options_.observer != nullptr) options_.observer->BeforeRemoval(kv_, target);
+    // Includes the previous compact revision, whose deletions were kept for watchers.
+    progress_ = {
+        .done = progress_.done, .target = target, .next = {.main = std::max(progress_.done, Revision{0})}};
+  }
+
+  absl::StatusOr<NextStep> Prepare() {
+    CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
+                           schema::ReadMeta(kv_, schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
+    job_->index_is_written |=
+        watermark >= progress_.target || progress_.done == progress_.target || index_.Empty();
+    // A compact revision above the watermark schedules a write-behind and another step, so the work resumes.
+    if (!job_->index_is_written) return NextStep::kNone;
+    // The format is read for each step, because a tombstone for one version would remove a whole packed row.
+    CAIRN_ASSIGN_OR_RETURN(job_->by_tables, schema::ExpiresByTables(kv_));
+    if (!job_->by_tables && progress_.done < progress_.target) {
+      shared_.lags_above_ = progress_.target.value();
+      CAIRN_RETURN_IF_ERROR(RemoveSomeRows(kv_, options_, progress_));
+    } else {
+      shared_.lags_above_ = kNoLag;
+      CAIRN_RETURN_IF_ERROR(BeginScan(watermark));
+    }
+    return NextStep::kSoon;
+  }
+
+  absl::Status BeginScan(Revision watermark) {
+    job_->reclaims = kv_.total_bytes() >= std::min(options_.reclaim_bytes, shared_.room_.load()) ||
+                     job_->requests > scanned_requests_;
+    std::vector<TableFile> tables;
+    if (job_->reclaims) {
+      // The flush puts all dead records into tables, and makes the compact revision and the watermark
+      // durable.
+      if (!Sabotaged("purge-before-the-flush")) CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
+      CAIRN_ASSIGN_OR_RETURN(tables, kv_.files().List(Family::kRevisions));
+      CAIRN_ASSIGN_OR_RETURN(job_->index, Reclaimer::MeasureIndex(kv_));
+    }
+    // Opening rebuilds the key index from all records above the watermark, so none of them may be missing.
+    const Revision bound = std::clamp(progress_.target, Revision{0}, Next(watermark));
+    job_->survivors = Survivors{.compacted = progress_.target, .records = LiveRecords(bound, tables)};
+    job_->scan = std::make_unique<IndexScan>(kv_, options_, *job_->survivors);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<NextStep> Scan() {
+    CAIRN_ASSIGN_OR_RETURN(const bool ended, job_->scan->Step());
+    if (ended) CAIRN_RETURN_IF_ERROR(EndJob());
+    return NextStep::kSoon;
+  }
+
+  // While snapshots postpone the work, the oldest and the newest scan are kept. With only the newest, readers
+  // that overlap would postpone it for ever.
+  absl::Status EndJob() {
+    CAIRN_ASSERT(progress_.target.value() <= shared_.compacted_.load(), "removed up to {}", progress_.target);
+    if (job_->reclaims) {
+      if (reclaimers_.size() == 2) reclaimers_.pop_back();
+      reclaimers_.emplace_back(kv_, options_, *std::move(job_->survivors), job_->index, job_->by_tables);
+      CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
+    }
+    CAIRN_RETURN_IF_ERROR(
+        schema::DeleteStampRows(kv_, stamps_from_, std::max(progress_.target, Revision{0})));
+    // This write also separates later snapshots from those that pin the reclaimer.
+    progress_.done = progress_.target;
+    const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
+    batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(progress_));
+    CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
+    shared_.counted_ = progress_.target.value();
+    shared_.last_room_ = shared_.room_.load();
+    wants_everything_ |= std::exchange(scanned_requests_, job_->requests) < job_->requests;
+    pauses_left_ = kMaxPauses;
+    job_.reset();
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<NextStep> Reclaim() {
+    if (!reclaimers_.empty()) {
+      CAIRN_ASSIGN_OR_RETURN(const bool advanced, StepReclaimer());
+      if (advanced) return NextStep::kSoon;
+      if (pauses_left_ > 0 && !shared_.counting()) {
+        --pauses_left_;
+        return NextStep::kAfterAPause;
+      }
+    }
+    shared_.postponed_ = !reclaimers_.empty();
+    if (reclaimers_.empty()) wants_everything_ = false;
+    shared_.done_ = progress_.done.value();
+    shared_.served_requests_ = scanned_requests_;
+    if (!shared_.IsScanDue()) return NextStep::kNone;
+    BeginJob();
+    return NextStep::kSoon;
+  }
+
+  absl::StatusOr<bool> StepReclaimer() {
+    using enum Reclaimer::Result;
+    if (reclaimers_.size() == 2 && !reclaimers_.back().IsPinned()) reclaimers_.pop_front();
+    shared_.last_room_ = shared_.room_.load();
+    CAIRN_ASSIGN_OR_RETURN(
+        const Reclaimer::Result result,
+        reclaimers_.front().Step({.room = shared_.last_room_, .everything = wants_everything_}));
+    shared_.lacked_space_ = !reclaimers_.front().shortage().ok();
+    if (!shared_.pinned_.exchange(result == kPinned) || result != kPinned) {
+      CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
+    }
+    if (result == kFinished) reclaimers_.pop_front();
+    return result == kWorked || result == kFinished;
+  }
+
+  Compactor& shared_;
+  OrderedKv& kv_;
+  const KeyIndex& index_;
+  const StoreOptions& options_;
+  schema::Compaction progress_;
+  std::optional<Job> job_;
+  std::list<Reclaimer> reclaimers_;  // Oldest first.
+  std::uint64_t scanned_requests_ = 0;
+  bool wants_everything_ = false;
+  int pauses_left_ = 0;
+  std::string stamps_from_;  // The stamp rows below this key are deleted.
+  absl::Status failure_;
 };
 
 Compactor::Compactor(OrderedKv& kv, const KeyIndex& index, const StoreOptions& options,
                      const std::atomic<std::int64_t>& compacted)
-    : kv_(kv), index_(index), options_(options), compacted_(compacted) {}
+    : compacted_(compacted), steps_(std::make_unique<Steps>(*this, kv, index, options)) {}
 
 Compactor::~Compactor() = default;
 
-void Compactor::Close() { job_.reset(); }
+absl::Status Compactor::Load() { return steps_->Load(); }
 
-absl::Status Compactor::Load() {
-  CAIRN_ASSIGN_OR_RETURN(
-      const schema::Compaction stored,
-      schema::ReadMeta(kv_, schema::kCompactionRow, schema::DecodeCompaction, schema::Compaction{}));
-  done_.store(stored.done.value());
-  if (stored.target != stored.done) {
-    CAIRN_PROBE("compaction_resumed");
-    job_ = std::make_unique<Job>(stored);
-    lags_above_.store(stored.target.value());
-  }
-  return absl::OkStatus();
+void Compactor::Close() { steps_.reset(); }
+
+absl::StatusOr<Compactor::NextStep> Compactor::Step() {
+  absl::StatusOr<NextStep> next = steps_->Step();
+  idle_ = next.ok() && *next == NextStep::kNone;
+  return next;
 }
 
-bool Compactor::AdmitStep() {
-  const std::int64_t changes = new_changes_.exchange(0, std::memory_order_relaxed);
-  if (job_ == nullptr || !job_->window || was_overtaken_) return true;
-  const std::int64_t compacted = compacted_.load();
-  if (compacted > job_->progress.target.value()) {
-    lags_above_.store(std::min(lags_above_.load(), compacted));
-    return true;
-  }
-  if (job_->snapshot_pauses_left > 0)
-    job_->snapshot_pauses_left = job_->window->HasEarlierSnapshot() ? job_->snapshot_pauses_left - 1 : 0;
-  const std::int64_t work = job_->window->work_per_change() + job_->swept_rows_per_change;
-  if (job_->snapshot_pauses_left == 0 && job_->pace.Admit(changes, work)) return true;
-  lags_above_.store(kNoLag);  // Work that was put off is no reason to throttle writes.
-  return false;
+bool Compactor::SetRoom(std::uint64_t bytes) {
+  room_ = bytes;
+  return (postponed_ || IsScanDue()) && idle_.exchange(false);
 }
 
-bool Compactor::overtaken() const {
-  return was_overtaken_ || (job_ != nullptr && compacted_.load() > job_->progress.target.value());
-}
-
-absl::StatusOr<bool> Compactor::Step() {
-  if (job_ == nullptr) {
-    const Revision target{compacted_.load()};
-    if (target <= done()) return false;
-    if (options_.observer != nullptr) options_.observer->BeforeRemoval(kv_, target);
-    // Includes the previous compact revision, whose deletions were kept for watchers.
-    const RevisionId first{.main = std::max(done(), Revision{0}), .sub = 0};
-    job_ = std::make_unique<Job>(schema::Compaction{.done = done(), .target = target, .next = first});
-    lags_above_.store(target.value());
-  }
-  CAIRN_RETURN_IF_ERROR(job_->failure);
-  if (!job_->window) CAIRN_RETURN_IF_ERROR(MaybeBeginWindow());
-  // A compact revision above the watermark schedules a write-behind and another step, so the work resumes.
-  if (!job_->window) return false;
-  const absl::StatusOr<std::int64_t> work = job_->window->Step();
-  job_->failure = work.ok() && job_->window->finished() ? EndWindow() : work.status();
-  CAIRN_RETURN_IF_ERROR(job_->failure);
-  job_->pace.Charge(*work);
-  if (job_->progress.done != job_->progress.target) return true;
-  done_.store(job_->progress.done.value());
-  job_.reset();
-  lags_above_.store(kNoLag);
-  was_overtaken_ = Revision{compacted_.load()} > done();
-  return was_overtaken_;
-}
-
-absl::Status Compactor::MaybeBeginWindow() {
-  const schema::Compaction& progress = job_->progress;
-  CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
-                         schema::ReadMeta(kv_, schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
-  job_->index_is_written |= watermark >= progress.target || index_.Empty();
-  if (!job_->index_is_written) return absl::OkStatus();
-  // Revisions stand in for the rows of `versions`: those that this window removes, and all.
-  const std::int64_t first = progress.next.main.value();
-  const std::int64_t removed = std::min({progress.target.value() - first, job_->last_window_revisions,
-                                         static_cast<std::int64_t>(options_.compaction_window)});
-  const bool sweeps = removed >= options_.compaction_sweep_revisions &&
-                      removed >= (watermark.value() - first) / options_.compaction_sweep_ratio;
-  job_->swept_rows_per_change = sweeps ? (watermark.value() - first + removed / 2) / (removed + 1) : 0;
-  job_->window.emplace(kv_, options_, progress,
-                       sweeps ? RemovalWindow::Method::kSweep : RemovalWindow::Method::kEach);
-  return absl::OkStatus();
-}
-
-absl::Status Compactor::EndWindow() {
-  const RemovalWindow& window = *job_->window;
-  schema::Compaction& progress = job_->progress;
-  const Revision reached = window.reached_target() ? progress.target : window.end().main;
-  CAIRN_RETURN_IF_ERROR(schema::DeleteStampRows(kv_, stamps_from_, reached));
-  job_->last_window_revisions = reached.value() - progress.next.main.value();
-  progress.next = window.end();
-  if (window.reached_target()) progress.done = progress.target;
-  const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
-  batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(progress));
-  CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
-  // An idle store would keep the deletions in its memtable, and the records on disk.
-  if (window.frees_much_space()) CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
-  job_->window.reset();
-  return absl::OkStatus();
+// The live records are not kept in memory, so a goal that has become much tighter needs another scan. So does
+// a rewrite for which the disk has space again.
+bool Compactor::IsScanDue() const {
+  const bool tighter = dead_bytes_ > room_ / 2 && room_ < last_room_ / 2;
+  const bool may_retry = lacked_space_ && room_ / 2 > last_room_;
+  return counting() || served_requests_ < requests_ || tighter || may_retry;
 }
 
 }  // namespace cairn::kv

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <string>
 
 #include "kv/model/revision.h"
 #include "kv/store/index/key_index.h"
@@ -15,14 +14,17 @@
 
 namespace cairn::kv {
 
-// Incrementally removes the history below the compact revision from `revisions`, `index` and `versions`.
+// Removes the history below the compact revision, in steps (ADR 39). After each compaction, and once after
+// opening, it
+// 1. writes tombstones, if the store's format needs them (row_removal.h),
+// 2. finds the records that are still live (index_scan.h), and
+// 3. unlinks or rewrites the tables that hold the others (reclaimer.h).
 //
-// It covers `revisions` from the previous compact revision to the new one, inclusive, with as few windows as
-// its memory allows (removal_window.h), and stores its progress after each.
-//
-// Runs on the worker thread, except where noted.
+// Load(), Step() and Close() run on the worker thread. The other methods are thread-safe.
 class Compactor {
  public:
+  enum class NextStep : std::uint8_t { kNone, kSoon, kAfterAPause };
+
   // `compacted` is the published compact revision. All arguments must outlive the compactor.
   Compactor(OrderedKv& kv, const KeyIndex& index, const StoreOptions& options,
             const std::atomic<std::int64_t>& compacted);
@@ -33,39 +35,50 @@ class Compactor {
   // Releases what it holds of the engine, which may then be closed. No step may follow.
   void Close();
 
-  // Runs one step; returns false if no work is left. Does nothing until the watermark reaches the target.
-  absl::StatusOr<bool> Step();
+  // Does nothing until the watermark reaches the compact revision. An error is permanent.
+  absl::StatusOr<NextStep> Step();
 
-  // Whether the next step is due (removal_pace.h). After false, pause before asking again.
-  [[nodiscard]] bool AdmitStep();
-  // Whether the removal has fallen behind the next compaction.
-  [[nodiscard]] bool overtaken() const;
-  // Called by the applier for the changes that it writes. Thread-safe.
-  void CountChanges(std::int64_t changes) { new_changes_.fetch_add(changes, std::memory_order_relaxed); }
+  // Sets what the quota and the disk would leave free without any dead bytes. Returns whether a step is due,
+  // for that reason or because work was postponed.
+  [[nodiscard]] bool SetRoom(std::uint64_t bytes);
+  // Asks for all dead space, whatever it costs. Returns a number for HasReclaimedAll().
+  std::uint64_t RequestAll() { return ++requests_; }
+  [[nodiscard]] bool HasReclaimedAll(std::uint64_t request) const {
+    return served_requests_.load() >= request;
+  }
+  // Whether the disk was too full for a rewrite since the last scan.
+  [[nodiscard]] bool lacked_space() const { return lacked_space_.load(); }
 
-  // The revision up to which history has been removed. Thread-safe.
+  // The compact revision for which dead_bytes() is current, and all space has returned that is not pinned.
   [[nodiscard]] Revision done() const { return Revision{done_.load()}; }
-
-  // Whether the compact revision advanced again while the removal ran at full speed. Thread-safe.
+  // Whether dead_bytes() lacks what the last compaction has made dead.
+  [[nodiscard]] bool counting() const { return counted_.load() < compacted_.load(); }
+  [[nodiscard]] std::uint64_t dead_bytes() const { return dead_bytes_.load(); }
+  // Whether a snapshot postpones their return.
+  [[nodiscard]] bool pinned() const { return pinned_.load(); }
+  // Whether the compact revision advanced again while tombstones were being written.
   [[nodiscard]] bool lagging() const { return compacted_.load() > lags_above_.load(); }
 
  private:
-  struct Job;
+  class Steps;
   static constexpr std::int64_t kNoLag = INT64_MAX;
 
-  absl::Status MaybeBeginWindow();
-  absl::Status EndWindow();
+  [[nodiscard]] bool IsScanDue() const;
 
-  OrderedKv& kv_;
-  const KeyIndex& index_;
-  const StoreOptions& options_;
   const std::atomic<std::int64_t>& compacted_;
+  std::atomic<std::int64_t> counted_{kNeverCompacted.value()};
   std::atomic<std::int64_t> done_{kNeverCompacted.value()};
   std::atomic<std::int64_t> lags_above_{kNoLag};
-  std::atomic<std::int64_t> new_changes_{0};  // Since the last AdmitStep().
-  std::unique_ptr<Job> job_;                  // Null when idle.
-  bool was_overtaken_ = false;                // The last job ended after the next compaction.
-  std::string stamps_from_;                   // The stamp rows below this key are deleted.
+  std::atomic<std::uint64_t> dead_bytes_{0};
+  std::atomic<std::uint64_t> room_{UINT64_MAX};
+  std::atomic<std::uint64_t> last_room_{UINT64_MAX};  // For which tables were last chosen.
+  std::atomic<std::uint64_t> requests_{0};
+  std::atomic<std::uint64_t> served_requests_{0};
+  std::atomic<bool> pinned_{false};
+  std::atomic<bool> postponed_{false};
+  std::atomic<bool> lacked_space_{false};
+  std::atomic<bool> idle_{false};  // No step is scheduled.
+  std::unique_ptr<Steps> steps_;
 };
 
 }  // namespace cairn::kv

@@ -14,7 +14,8 @@ namespace cairn::kv {
 namespace {
 
 constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
-constexpr std::size_t kBytesPerBucket = 96;  // Less than the size of one key's entry.
+constexpr std::size_t kBytesPerBucket = 96;         // Less than the size of one key's entry.
+constexpr std::uint32_t kMaxSize = (1U << 26) - 1;  // Of a record whose size a version can hold.
 constexpr std::size_t kCacheLine = 64;
 constexpr std::size_t kMaxBuckets = std::size_t{1} << 17;
 
@@ -46,8 +47,9 @@ struct KeyTable::Version {
   std::uint64_t hash;
   std::uint32_t sub;
   std::uint32_t deletion : 1;
-  std::uint32_t depth : 31;  // The number of older versions.
-  const Version* older;      // Null for the oldest one.
+  std::uint32_t rank : 5;  // `jump` leads back by 2^rank - 1 versions.
+  std::uint32_t size : 26;
+  const Version* older;  // Null for the oldest one.
   // A skip pointer to an older version; the oldest points to itself. Finds any version in O(log n) steps (E.
   // Myers, An applicative random-access stack, 1983).
   const Version* jump;
@@ -61,7 +63,8 @@ struct KeyTable::Version {
             .version = version,
             .lease = LeaseId{lease},
             .deletion = deletion != 0,
-            .hash = hash};
+            .hash = hash,
+            .size = size};
   }
   static void Prefetch(const Version* maybe) {
     if (maybe == nullptr) return;
@@ -159,23 +162,25 @@ KeyTable::Entry* KeyTable::NewEntry(std::string_view key, std::size_t hash, int 
 }
 
 const KeyTable::Version* KeyTable::NewVersion(const VersionInfo& info, const Version* older) {
-  auto* version = new (Allocate(sizeof(Version))) Version{.main = info.id.main.value(),
-                                                          .create = info.create.value(),
-                                                          .version = info.version,
-                                                          .lease = info.lease.value(),
-                                                          .hash = info.hash,
-                                                          .sub = static_cast<std::uint32_t>(info.id.sub),
-                                                          .deletion = info.deletion ? 1U : 0U,
-                                                          .depth = 0,
-                                                          .older = older,
-                                                          .jump = nullptr};
+  auto* version =
+      new (Allocate(sizeof(Version))) Version{.main = info.id.main.value(),
+                                              .create = info.create.value(),
+                                              .version = info.version,
+                                              .lease = info.lease.value(),
+                                              .hash = info.hash,
+                                              .sub = static_cast<std::uint32_t>(info.id.sub),
+                                              .deletion = info.deletion ? 1U : 0U,
+                                              .rank = 0,
+                                              .size = (info.size <= kMaxSize ? info.size : 0) & kMaxSize,
+                                              .older = older,
+                                              .jump = nullptr};
   if (older == nullptr) {
     version->jump = version;
     return version;
   }
-  version->depth = (older->depth + 1) & 0x7fffffffU;
   const Version* const jump = older->jump;
-  const bool two_alike = older->depth - jump->depth == jump->depth - jump->jump->depth;
+  const bool two_alike = older->rank == jump->rank;
+  version->rank = (two_alike ? older->rank + 1U : 1U) & 31U;
   version->jump = two_alike ? jump->jump : older;
   return version;
 }

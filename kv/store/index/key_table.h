@@ -22,8 +22,10 @@ struct VersionInfo {
   std::int64_t version = 0;
   LeaseId lease{};
   bool deletion = false;  // A tombstone; all other fields except `id` are 0.
-  // The record's checksum, for the state digest. 0 in entries that predate digests; read the record instead.
+  // The record's checksum, for the state digest. 0 in packed rows and in entries that predate digests; read
+  // the record instead.
   std::uint64_t hash = 0;
+  std::uint32_t size = 0;  // Of the record. 0 if unknown, as in entries of earlier releases.
 
   friend bool operator==(const VersionInfo&, const VersionInfo&) = default;
 };

@@ -56,7 +56,12 @@ class CursorBase : public RangeCursor {
         generation_(std::move(generation)),
         budget_(0, limits.cancelled) {}
 
-  absl::Status Begin() {
+  ~CursorBase() override {
+    if (idle_views_ != nullptr) idle_views_->Take(this);
+  }
+
+  absl::Status Begin(std::shared_ptr<IdleViews> idle_views) {
+    idle_views_ = std::move(idle_views);
     CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
     // A negative revision means the current one.
     CAIRN_RETURN_IF_ERROR(CheckReadable(Revision{std::max<std::int64_t>(request_.revision(), 0)},
@@ -66,7 +71,7 @@ class CursorBase : public RangeCursor {
     pin_bytes_ = view.generation()->options().pin_bytes;
     out_ = MessageWriter(pin_bytes_);
     view_.emplace(std::move(view));
-    view_->UnpinRecordCache();
+    Pause();
     return absl::OkStatus();
   }
 
@@ -78,9 +83,8 @@ class CursorBase : public RangeCursor {
     if (!walk_) {
       CAIRN_RETURN_IF_ERROR(RenewView());
     }
-    // A slow client must not pin the record cache between pieces.
     view_->PinRecordCache();
-    const absl::Cleanup unpin = [this] { view_->UnpinRecordCache(); };
+    const absl::Cleanup pause = [this] { Pause(); };
     CAIRN_ASSIGN_OR_RETURN(const Progress progress, Advance());
     if (progress == Progress::kPaused)
       return RangePiece{.collected = out_.bytes(), .scanned = std::string(walk_ ? walk_->key() : "")};
@@ -192,12 +196,23 @@ class CursorBase : public RangeCursor {
     return out_.bytes() == 0 || out_.bytes() + field <= piece_bytes_;
   }
 
+  // A slow client must not pin the record cache between pieces, nor disk space that is needed.
+  void Pause() {
+    view_->UnpinRecordCache();
+    if (walk_) return;
+    idle_views_->Put(this, *std::move(view_));
+    view_.reset();
+  }
+
   // Any view can read the revision until a compaction passes it. The newest view pins the fewest RocksDB
   // versions and key tables.
   absl::Status RenewView() {
     CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
+    std::optional<View> last = idle_views_->Take(this);
     if (view.compacted() > at_.main || view.current() < at_.main) {
       CAIRN_PROBE("range_cursor_overtaken_by_compaction");
+      if (!last) return errors::Compacted();
+      view_.emplace(*std::move(last));
       return absl::OkStatus();
     }
     view_.emplace(std::move(view));  // Assignment would free the generation before its snapshot.
@@ -205,7 +220,8 @@ class CursorBase : public RangeCursor {
   }
 
   const Generations generation_;
-  std::optional<View> view_;
+  std::shared_ptr<IdleViews> idle_views_;
+  std::optional<View> view_;  // In `idle_views_` between pieces, unless a scan is paused.
   Revision revision_{};
   RevisionId at_{};
   KeyBudget budget_;
@@ -434,27 +450,48 @@ class SortingCursor final : public CursorBase {
 };
 
 template <typename Cursor, typename... Arguments>
-absl::StatusOr<std::unique_ptr<RangeCursor>> MakeCursor(Arguments&&... arguments) {
+absl::StatusOr<std::unique_ptr<RangeCursor>> MakeCursor(std::shared_ptr<IdleViews> idle_views,
+                                                        Arguments&&... arguments) {
   auto cursor = std::make_unique<Cursor>(std::forward<Arguments>(arguments)...);
-  CAIRN_RETURN_IF_ERROR(cursor->Begin());
+  CAIRN_RETURN_IF_ERROR(cursor->Begin(std::move(idle_views)));
   return cursor;
 }
 
 }  // namespace
 
+void IdleViews::Put(const RangeCursor* owner, View view) {
+  const absl::MutexLock lock(&mu_);
+  views_.emplace(owner, std::move(view));
+}
+
+std::optional<View> IdleViews::Take(const RangeCursor* owner) {
+  const absl::MutexLock lock(&mu_);
+  auto node = views_.extract(owner);
+  if (node.empty()) return std::nullopt;
+  return std::move(node.mapped());
+}
+
+void IdleViews::Clear() {
+  std::map<const RangeCursor*, View> released;  // Outside the lock.
+  const absl::MutexLock lock(&mu_);
+  released.swap(views_);
+}
+
 absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRangeCursor(
     std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<ByteBudget> memory,
-    const RangeRequest& request, const StreamLimits& limits) {
+    std::shared_ptr<IdleViews> idle_views, const RangeRequest& request, const StreamLimits& limits) {
   if (request.count_only() || IsInKeyOrder(request)) {
-    return MakeCursor<KeyOrderCursor>(std::move(generation), request, limits);
+    return MakeCursor<KeyOrderCursor>(std::move(idle_views), std::move(generation), request, limits);
   }
   const bool by_key = request.sort_target() == RangeRequest::KEY;
   const std::size_t bytes = by_key ? limits.sort_bytes / kDescendingDivisor : limits.sort_bytes;
   ByteCharge reservation(std::move(memory));
   if (bytes == 0 || !reservation.MaybeRaiseTo(bytes)) return errors::TooManyRequests();
   if (by_key)
-    return MakeCursor<DescendingCursor>(std::move(generation), request, limits, std::move(reservation));
-  return MakeCursor<SortingCursor>(std::move(generation), request, limits, std::move(reservation));
+    return MakeCursor<DescendingCursor>(std::move(idle_views), std::move(generation), request, limits,
+                                        std::move(reservation));
+  return MakeCursor<SortingCursor>(std::move(idle_views), std::move(generation), request, limits,
+                                   std::move(reservation));
 }
 
 }  // namespace cairn::kv

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/model/errors.h"
-#include "kv/store/schema/schema.h"
+#include "kv/store/schema/version_rows.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -32,22 +32,12 @@ void CompactionBacklog::Watch(std::vector<rocksdb::ColumnFamilyHandle*> families
   families_ = std::move(families);
 }
 
-void CompactionBacklog::OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) {
-  deferred_bytes_.fetch_add(info.table_properties.data_size, std::memory_order_relaxed);
+void CompactionBacklog::OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& /*info*/) {
   Measure(*db);
 }
 
 void CompactionBacklog::OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& /*info*/) {
-  using Properties = rocksdb::DB::Properties;
   Measure(*db);
-  std::uint64_t count = 0;
-  // The completed one is still counted.
-  if (db->GetIntProperty(Properties::kNumRunningCompactions, &count) && count > 1) return;
-  absl::MutexLock lock(&mu_);
-  for (rocksdb::ColumnFamilyHandle* family : families_) {
-    if (db->GetIntProperty(family, Properties::kCompactionPending, &count) && count > 0) return;
-  }
-  deferred_bytes_.store(0, std::memory_order_relaxed);
 }
 
 void CompactionBacklog::Measure(rocksdb::DB& db) {

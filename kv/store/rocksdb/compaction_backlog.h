@@ -6,7 +6,6 @@
 #include <rocksdb/listener.h>
 
 #include <atomic>
-#include <cstdint>
 #include <vector>
 
 namespace cairn::kv {
@@ -15,18 +14,10 @@ namespace cairn::kv {
 // after each job, because the query takes a lock that may be held across I/O. Thread-safe.
 class CompactionBacklog final : public rocksdb::EventListener {
  public:
-  // Pauses end when this much has been flushed since no compaction was last due. Dead rows keep their space
-  // until a compaction, but bring no stall closer.
-  static constexpr std::uint64_t kMaxDeferredBytes = 192 << 20;
-
   // Sets the column families to measure. They must stay valid until the next call.
   void Watch(std::vector<rocksdb::ColumnFamilyHandle*> families);
 
-  // These never wait. Compactions may pause while it is low; writes are throttled while it is high.
-  [[nodiscard]] bool low() const {
-    return share_.load(std::memory_order_relaxed) < 0.35 &&
-           deferred_bytes_.load(std::memory_order_relaxed) < kMaxDeferredBytes;
-  }
+  // Writes are throttled while it is high. Never waits.
   [[nodiscard]] bool high() const { return share_.load(std::memory_order_relaxed) >= 0.5; }
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
@@ -38,7 +29,6 @@ class CompactionBacklog final : public rocksdb::EventListener {
   absl::Mutex mu_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_ ABSL_GUARDED_BY(mu_);
   std::atomic<double> share_{0};  // Of the backlog at which RocksDB stalls writes.
-  std::atomic<std::uint64_t> deferred_bytes_{0};
 };
 
 }  // namespace cairn::kv

@@ -120,23 +120,11 @@ class RocksBatch final : public WriteBatch {
   }
   void Delete(Family family, std::string_view key) override {
     Check(batch_.Delete(Handle(family), ToSlice(key)));
-    if (family == Family::kRevisions) last_deleted_ = key;
   }
-  void DeleteRange(Family family, std::string_view from, std::string_view to) override {
-    CAIRN_ASSERT(family != Family::kLease, "RocksDB would use the insert hints of rows for range tombstones");
-    Check(batch_.DeleteRange(Handle(family), ToSlice(from), ToSlice(to)));
-    // DeletionFront can split tables only between point keys.
-    if (from < to) Delete(family, from);
-  }
-  void Clear() override {
-    batch_.Clear();
-    last_deleted_.clear();
-  }
+  void Clear() override { batch_.Clear(); }
   [[nodiscard]] std::size_t bytes() const override { return batch_.GetDataSize(); }
 
   rocksdb::WriteBatch& batch() { return batch_; }
-  // The last key deleted from `revisions`, or empty.
-  [[nodiscard]] std::string_view last_deleted() const { return last_deleted_; }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
@@ -146,7 +134,6 @@ class RocksBatch final : public WriteBatch {
 
   const std::vector<rocksdb::ColumnFamilyHandle*>& families_;
   rocksdb::WriteBatch batch_;
-  std::string last_deleted_;
 };
 
 class RocksValue final : public PinnedValue {
@@ -244,7 +231,6 @@ class RocksKv final : public OrderedKv {
   absl::Status Write(WriteBatch& batch) override {
     const std::size_t bytes = batch.bytes();
     auto& ours = static_cast<RocksBatch&>(batch);
-    if (!ours.last_deleted().empty()) hooks_.front->MoveTo(ours.last_deleted());
     const auto admitted = hooks_.gate->AdmitWrite();
     CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutWal(), &ours.batch()), "writing a batch"));
     written_.fetch_add(bytes, std::memory_order_relaxed);
@@ -259,9 +245,7 @@ class RocksKv final : public OrderedKv {
                               may_ingest ? ingest_bytes_ : std::numeric_limits<std::size_t>::max());
   }
 
-  std::unique_ptr<TablePurge> NewVersionsPurge() override {
-    return MakeRocksPurge(*this, *db_, Handle(Family::kVersions), *hooks_.purge);
-  }
+  TableFiles& files() override { return *files_; }
 
   absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
                                                    const KvSnapshot* snapshot) override {
@@ -366,14 +350,12 @@ class RocksKv final : public OrderedKv {
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;  // Flushes and automatic compactions continue.
     options.canceled = &cancelled;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
     options.allow_write_stall = true;  // Else it may wait for other compactions while the gate is closed.
     const auto fill = [this] { return db_->Delete(WithoutWal(), Handle(Family::kMeta), "no such row"); };
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (cancelled.load()) return absl::OkStatus();
-      // kForceOptimized would stop at the first part that contains only its own output files.
-      using enum rocksdb::BottommostLevelCompaction;
       const bool is_records = family == Handle(Family::kRevisions);
-      options.bottommost_level_compaction = is_records ? kForce : kSkip;
       // Without an end, it would also rewrite the records that arrive meanwhile, and might never finish.
       const std::string last = is_records ? LastFlushedKey(*db_, family) : "";
       const rocksdb::Slice end(last);
@@ -434,6 +416,7 @@ class RocksKv final : public OrderedKv {
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   const RocksHooks hooks_;
+  const std::unique_ptr<TableFiles> files_ = MakeRocksTables(*this, *db_, families_, *hooks_.filters);
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
   std::atomic<bool> marked_{false};        // MarkInitialized() has succeeded.

@@ -11,7 +11,6 @@
 
 #include "kv/store/rocksdb/announcing_file_system.h"
 #include "kv/store/rocksdb/background_errors.h"
-#include "kv/store/rocksdb/compaction_pauses.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_log.h"
 #include "kv/store/tiny_sizes.h"
@@ -45,6 +44,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   rocksdb::ColumnFamilyOptions result;
   result.write_buffer_size = std::max<std::size_t>(options.memtable_bytes / 8, 256 << 10);
   result.max_write_buffer_number = 3;
+  result.num_levels = kLastLevel + 1;
   result.level_compaction_dynamic_level_bytes = true;
   result.compression = rocksdb::kLZ4Compression;
   result.disable_auto_compactions = options.background_jobs == 0;
@@ -55,12 +55,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     // Keeps the first two levels small, because a table with tombstones is merged with them.
     result.level0_file_num_compaction_trigger = 1;
     result.max_bytes_for_level_base = options.memtable_bytes;
-    result.sst_partitioner_factory = hooks.front;
-    result.table_properties_collector_factories = {MakeRangeDeletionMarker()};
     result.max_compaction_bytes = 128 << 20;  // Bounds the free space that CompactAll() needs.
-    // Reclaims deleted rows that a snapshot kept alive until the last level, which may never be compacted
-    // otherwise.
-    result.periodic_compaction_seconds = 7ULL * 24 * 3600;
+    result.ttl = 0;                           // The compactor decides when a table is rewritten.
     table.block_size = 16 << 10;
     // Most reads are point reads. Prefix compression saves little, so a restart point per key is cheap.
     table.block_restart_interval = 1;
@@ -85,14 +81,16 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     // RocksDB's default lets that level grow to 256 MiB.
     result.max_bytes_for_level_base = 32 << 20;
     result.max_bytes_for_level_multiplier = 5;
-    result.compaction_filter_factory = hooks.purge;
-    result.periodic_compaction_seconds = 0;  // A filter would turn them on.
   } else if (family == Family::kLease) {
     // Mass expiry deletes both kinds of rows in ascending order.
     result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
   } else if (family == Family::kSession) {
     // Written by every session request but read only on opening, so the memtable need not be sorted.
     result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
+  }
+  if (family == Family::kRevisions || family == Family::kVersions) {
+    result.compaction_filter_factory = hooks.filters;
+    result.periodic_compaction_seconds = 0;  // A filter would turn them on.
   }
   if (family == Family::kIndex || family == Family::kVersions) {
     // Each ingestion adds a second file of one row.
@@ -120,8 +118,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog,
-                      MakeCompactionPauses([backlog = hooks.backlog] { return !backlog->low(); })};
+  result.listeners = {hooks.gate, hooks.backlog};
   if (!Sabotaged("leave-background-errors-to-rocksdb")) {
     result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
     result.max_bgerror_resume_count = 0;

@@ -9,8 +9,7 @@
 #include "kv/store/ordered_kv.h"
 #include "kv/store/rocksdb/compaction_backlog.h"
 #include "kv/store/rocksdb/flush_gate.h"
-#include "kv/store/rocksdb/rocks_deletions.h"
-#include "kv/store/rocksdb/rocks_purge.h"
+#include "kv/store/rocksdb/rocks_tables.h"
 
 // RocksDB options for a store.
 namespace cairn::kv {
@@ -18,9 +17,8 @@ namespace cairn::kv {
 // The callbacks registered with one RocksDB instance.
 struct RocksHooks {
   std::shared_ptr<FlushGate> gate = std::make_shared<FlushGate>();
-  std::shared_ptr<DeletionFront> front = std::make_shared<DeletionFront>();
   std::shared_ptr<CompactionBacklog> backlog = std::make_shared<CompactionBacklog>();
-  std::shared_ptr<PurgeFilters> purge = std::make_shared<PurgeFilters>();
+  std::shared_ptr<TableFilters> filters = std::make_shared<TableFilters>();
 };
 
 // The Env shared by all stores of the process.

@@ -126,7 +126,9 @@ bool DecodeAuthRow(std::string_view key, const std::string& value, auth::State& 
 
 void PutClusterVersion(ClusterVersion version, WriteBatch& batch) {
   batch.Put(Family::kMeta, kClusterVersionRow, EncodeRevision(Revision{version}));
-  batch.Put(Family::kMeta, kFormatRow, EncodeRevision(Revision{kFormatWithAuth}));
+  batch.Put(Family::kMeta, kFormatRow,
+            EncodeRevision(
+                Revision{version >= kClusterVersionWithSizes ? kFormatWithPackedRows : kFormatWithAuth}));
 }
 
 absl::StatusOr<ClusterVersion> ReadClusterVersion(OrderedKv& kv) {

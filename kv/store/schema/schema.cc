@@ -14,7 +14,6 @@
 namespace cairn::kv::schema {
 namespace {
 
-constexpr std::size_t kRevisionBytes = 12;
 constexpr std::uint8_t kDeletionBit = 1;
 constexpr std::uint8_t kPreviousBit = 2;
 
@@ -53,9 +52,9 @@ void AppendEscaped(std::string& out, std::string_view user_key) {
   out.append(user_key);
 }
 
-std::string EscapedKey(std::string_view user_key, std::string_view end, std::size_t extra_bytes) {
+std::string EscapedKey(std::string_view user_key, std::string_view end) {
   std::string out;
-  out.reserve(user_key.size() + end.size() + extra_bytes);
+  out.reserve(user_key.size() + end.size());
   AppendEscaped(out, user_key);
   out.append(end);
   return out;
@@ -116,10 +115,16 @@ absl::Status MissingRecord(RevisionId id) {
       fmt::format("store: the index names a record at {}.{} that is not there", id.main, id.sub));
 }
 
-std::string LatestKey(std::string_view user_key) { return EscapedKey(user_key, kEnd, 0); }
+std::string LatestKey(std::string_view user_key) { return EscapedKey(user_key, kEnd); }
 
 std::string HistoryKey(std::string_view user_key, RevisionId id) {
-  std::string out = EscapedKey(user_key, kEnd, kRevisionBytes);
+  return HistoryKeyOfRow(LatestKey(user_key), id);
+}
+
+std::string HistoryKeyOfRow(std::string_view latest_row, RevisionId id) {
+  std::string out;
+  out.reserve(latest_row.size() + kRevisionBytes);
+  out.append(latest_row);
   AppendBigEndian(out, ~static_cast<std::uint64_t>(id.main.value()), 8);
   AppendBigEndian(out, ~static_cast<std::uint64_t>(id.sub), 4);
   return out;
@@ -133,8 +138,8 @@ std::optional<RevisionId> IdOfHistoryKey(std::string_view row) {
   return RevisionId{.main = Revision{~inverted.main.value()}, .sub = kSubMax - inverted.sub};
 }
 
-std::string IndexLower(std::string_view user_key) { return EscapedKey(user_key, {}, 0); }
-std::string IndexAfter(std::string_view user_key) { return EscapedKey(user_key, kAfterEnd, 0); }
+std::string IndexLower(std::string_view user_key) { return EscapedKey(user_key, {}); }
+std::string IndexAfter(std::string_view user_key) { return EscapedKey(user_key, kAfterEnd); }
 
 absl::StatusOr<std::string_view> UserKeyOf(std::string_view row, std::string& scratch) {
   std::size_t zero = row.find('\0');
@@ -156,7 +161,7 @@ std::string EncodeVersion(const VersionInfo& info) {
   std::string out;
   wire::AppendInts(out, 1,
                    {info.id.main.value(), info.id.sub, info.create.value(), info.version, info.lease.value(),
-                    info.deletion ? 1 : 0, static_cast<std::int64_t>(info.hash)});
+                    info.deletion ? 1 : 0, static_cast<std::int64_t>(info.hash), info.size});
   return out;
 }
 
@@ -170,8 +175,10 @@ absl::StatusOr<VersionInfo> DecodeVersion(std::string_view value) {
     if (field == 5) info.lease = LeaseId{number};
     if (field == 6) info.deletion = number != 0;
     if (field == 7) info.hash = static_cast<std::uint64_t>(number);
+    if (field == 8) info.size = static_cast<std::uint32_t>(number);
   });
-  if (!decoded || info.id.main.value() == 0) return Damaged("index entry", value);
+  if (!decoded || info.id.main.value() <= 0 || info.id.sub < 0 || info.id.sub > kSubMax)
+    return Damaged("index entry", value);
   return info;
 }
 
@@ -180,19 +187,6 @@ absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const Kv
   CAIRN_ASSIGN_OR_RETURN(const auto stored, kv.Get(Family::kIndex, row, snapshot));
   if (stored == nullptr) return std::nullopt;
   return DecodeVersion(stored->bytes());
-}
-
-absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                        std::string_view key, RevisionId at) {
-  const std::string from = HistoryKey(key, at);
-  // Bounded to this key, because a wider cursor would scan the tombstones that follow it.
-  const auto cursor = kv.NewCursor(Family::kVersions, {.lower = from, .upper = IndexAfter(key)}, snapshot);
-  cursor->Seek(from);
-  if (!cursor->Valid()) {
-    CAIRN_RETURN_IF_ERROR(cursor->status());
-    return std::nullopt;
-  }
-  return DecodeVersion(cursor->value());
 }
 
 std::string EncodeState(const State& state) {

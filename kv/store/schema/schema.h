@@ -21,10 +21,13 @@ inline constexpr std::int64_t kFormat = 4;
 // Adds the rows of auth_rows.h and the owner of a session. A store gets it with cluster version 2, not
 // before.
 inline constexpr std::int64_t kFormatWithAuth = 5;
-inline constexpr std::int64_t kNewestFormat = kFormatWithAuth;
+// Adds the packed rows of version_rows.h, and leaves dead records without tombstones. With cluster version 6.
+inline constexpr std::int64_t kFormatWithPackedRows = 6;
+inline constexpr std::int64_t kNewestFormat = kFormatWithPackedRows;
 // Older formats are upgraded on opening (format_upgrade.h).
 inline constexpr std::int64_t kOldestFormat = 1;
 inline constexpr std::int64_t kSubMax = 0xffffffff;  // A sub revision has four bytes.
+inline constexpr std::size_t kRevisionBytes = 12;    // Of an encoded revision ID.
 
 // The greatest id of a revision: "state at revision R" is the state after all of its changes.
 constexpr RevisionId EndOf(Revision revision) { return {.main = revision, .sub = kSubMax}; }
@@ -54,7 +57,8 @@ absl::Status MalformedRecord(RevisionId id);
 
 std::string LatestKey(std::string_view user_key);
 std::string HistoryKey(std::string_view user_key, RevisionId id);
-std::optional<RevisionId> IdOfHistoryKey(std::string_view row);  // Nullopt for any other bytes.
+std::string HistoryKeyOfRow(std::string_view latest_row, RevisionId id);  // From a LatestKey().
+std::optional<RevisionId> IdOfHistoryKey(std::string_view row);           // Nullopt for any other bytes.
 // A lower bound for the rows of `user_key` and of all greater keys.
 std::string IndexLower(std::string_view user_key);
 // A bound above the rows of `user_key` and below those of all greater keys.
@@ -69,11 +73,6 @@ absl::StatusOr<VersionInfo> DecodeVersion(std::string_view value);
 // Reads `row`, a LatestKey(), from `index`. The result may be a tombstone. `snapshot` may be null.
 absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
                                                          std::string_view row);
-
-// Reads the newest version of `key` at or below `at` from `versions`; it may be a tombstone. `snapshot` may
-// be null. REQUIRES: the key's row in `index` is above `at`.
-absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                        std::string_view key, RevisionId at);
 
 // --- meta ---
 

@@ -62,11 +62,9 @@ TEST_F(Compaction, RejectsRevisionsAtOrBelowTheLastAndBeyondTheCurrent) {
   EXPECT_EQ(member_.reader().current_revision(), Revision{2}) << "a compaction is no revision";
 }
 
-// RocksDB's cursors still meet them.
-TEST_F(Compaction, RangeDeletedRecordsAreNotHashed) {
+TEST_F(Compaction, TheHashIsTheSameOnRocksDb) {
   const TempDirectory directory;
   DatabaseOptions options = SmallOptions();
-  options.store.compaction_run = 2;
   DiskStoreDirectory store_directory(directory.path(), options.store);
   MemberUnderTest on_disk(store_directory, options);
   for (MemberUnderTest* member : {&member_, &on_disk}) {
@@ -223,8 +221,6 @@ class SteppedCompaction : public testing::Test {
  protected:
   SteppedCompaction() {
     options_.compaction_step = 2;
-    options_.compaction_window = 4;
-    options_.compaction_run = 2;
     options_.key_index_frozen_max = 100;
   }
   void Open() {
@@ -384,7 +380,6 @@ TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
 TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
   constexpr int kPuts = 1500;
   options_ = {};
-  options_.compaction_run = kPuts;  // A range deletion would be one write.
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
     store_directory_ = MemoryStoreDirectory();
@@ -406,38 +401,6 @@ TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
   EXPECT_GT(writes, 10U);
 }
 
-TEST_F(SteppedCompaction, RecordsAreDeletedAfterTheScanOfTheWindow) {
-  options_.compaction_window = 1000;
-  Open();
-  Fill();
-  Compact(10);
-  worker_->RunAll();
-  const std::size_t before = Records();
-  Compact(31);
-  for (std::size_t scanned = 0; scanned < 22; scanned += options_.compaction_step)
-    ASSERT_TRUE(worker_->RunOne());
-  EXPECT_EQ(Records(), before);
-  worker_->RunAll();
-  EXPECT_EQ(Records(), 3U);
-}
-
-TEST_F(SteppedCompaction, ItPausesUnlessSomebodyWaits) {
-  options_ = {};
-  const auto tasks_for_removal = [this](bool waits) {
-    store_directory_ = MemoryStoreDirectory();
-    Open();
-    for (int i = 0; i < 100; ++i) Fill();
-    Compact(3001);
-    if (waits) store_->WhenCompacted(Revision{3001}, [](const absl::Status& /*status*/) {});
-    int tasks = 0;
-    while (worker_->RunOne()) ++tasks;
-    EXPECT_EQ(Records(), 3U);
-    return tasks;
-  };
-  EXPECT_LE(tasks_for_removal(true), 4);
-  EXPECT_GE(tasks_for_removal(false), 10);
-}
-
 TEST_F(SteppedCompaction, ASecondCompactionIsABacklogUntilTheFirstFinishes) {
   Open();
   Fill();
@@ -445,23 +408,11 @@ TEST_F(SteppedCompaction, ASecondCompactionIsABacklogUntilTheFirstFinishes) {
   for (int i = 0; i < 3; ++i) worker_->RunOne();
   EXPECT_FALSE(machine_->has_compaction_backlog());
   Compact(31);
+  for (; Records() > 24; worker_->RunOne()) EXPECT_TRUE(machine_->has_compaction_backlog());
+  while (store_->generation()->compactor().done() < Revision{10}) worker_->RunOne();
   do {
-    EXPECT_EQ(machine_->has_compaction_backlog(), store_->generation()->compactor().done() < Revision{10});
-  } while (worker_->RunOne());
-}
-
-TEST_F(SteppedCompaction, WorkThatWasPutOffIsNoBacklog) {
-  Open();
-  for (int i = 0; i < 20; ++i) Fill();
-  Compact(590);
-  for (int i = 0; i < 200; ++i) worker_->RunOne();  // More work than is allowed without a pause.
-  Compact(595);
-  for (int i = 0; i < 3; ++i) {
     EXPECT_FALSE(machine_->has_compaction_backlog());
-    worker_->RunOne();
-  }
-  Compact(600);
-  EXPECT_TRUE(machine_->has_compaction_backlog());
+  } while (worker_->RunOne());
 }
 
 TEST_F(SteppedCompaction, AnIndexThatIsWrittenFarEnoughIsNotFrozen) {

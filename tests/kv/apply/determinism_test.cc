@@ -76,6 +76,16 @@ class Determinism : public testing::TestWithParam<std::uint64_t> {
  protected:
   std::vector<raft::Entry> entries_ = RandomRequests(GetParam()).Entries(400);
 
+  // Half of the seeds change to format 6 on the way.
+  Determinism() {
+    if (GetParam() <= 3) return;
+    v1::RaiseClusterVersion raise;
+    raise.set_version(kClusterVersionWithSizes);
+    raft::Entry& entry = entries_[20 * GetParam()];
+    entry.kind = raft::EntryKind::kCommand;
+    entry.payload = EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
+  }
+
   std::pair<Responses, std::string> OneByOne() {
     MemoryStoreDirectory store_directory;
     MemberUnderTest member(store_directory);
@@ -105,9 +115,7 @@ TEST_P(Determinism, SplitsAndWriteBehindDoNotAffectResults) {
   options.batch_bytes = 1;            // Every change is a batch of its own.
   options.store.key_index_bytes = 1;  // The index is frozen after every commit.
   options.store.compaction_step = 3;
-  options.store.compaction_window = 7;
-  options.store.compaction_run = 2;
-  options.store.compaction_sweep_revisions = 3;
+  options.store.reclaim_bytes = 0;
   MemoryStoreDirectory store_directory;
   MemberUnderTest member(store_directory, options);
   Responses others;
@@ -135,8 +143,7 @@ TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndResponses) 
   options.batch_bytes = 1;
   options.store.key_index_bytes = 1;
   options.store.compaction_step = 5;
-  options.store.compaction_window = 10;
-  options.store.compaction_run = 3;
+  options.store.reclaim_bytes = 0;
   MemoryStoreDirectory store_directory;
   std::uint64_t last_writes = 0;
   int crashes = 0;
@@ -174,8 +181,7 @@ TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
   options.store.key_index_bytes = 1;
   options.store.ingest_bytes = GetParam() % 2 == 0 ? 0 : 200;  // Every table, or some.
   options.store.compaction_pause = std::chrono::milliseconds(0);
-  options.store.compaction_run = 2;
-  options.store.compaction_sweep_revisions = 3;
+  options.store.reclaim_bytes = 0;
   for (std::size_t stop = 80;; stop += 80) {
     MemberUnderTest member(directory, options);
     const std::size_t end = std::min(stop, entries_.size());

@@ -106,9 +106,7 @@ TEST_P(StoreModel, HoldsForEveryRevisionThroughCompactionsAndRestarts) {
   Rng& rng = random.rng();
   DatabaseOptions options = SmallOptions();
   options.store.compaction_step = 3;
-  options.store.compaction_window = 9;
-  options.store.compaction_run = 3;
-  options.store.compaction_sweep_revisions = 3;
+  options.store.reclaim_bytes = 0;
   options.store.key_index_bytes = GetParam() % 2 == 0 ? 1 : 1 << 20;
   MemoryStoreDirectory store_directory;
   auto member = std::make_unique<MemberUnderTest>(store_directory, options);

@@ -321,8 +321,6 @@ class RangeCursorModel : public testing::TestWithParam<std::uint64_t> {
   static DatabaseOptions Options() {
     DatabaseOptions options = SmallOptions();
     options.store.compaction_step = 3;
-    options.store.compaction_window = 9;
-    options.store.compaction_run = 3;
     // Of even seeds everything is written behind at once, so that tables come and go.
     options.store.key_index_bytes = GetParam() % 2 == 0 ? 1 : 1 << 20;
     return options;

@@ -6,25 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/background/priority.h"
 #include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"
 
 namespace cairn::kv::test {
 namespace {
-
-TEST(StateMachine, ALateWritePausesBackgroundWork) {
-  MemoryStoreDirectory store_directory;
-  MemberUnderTest member(store_directory, SmallOptions());
-  member.SetTime(ClusterTime{1000});  // With a fixed time of proposal, each write is later than the last.
-  bool paused = false;
-
-  EXPECT_TRUE(Eventually([&] {
-    member.Put("key", "value");
-    PauseWhileWritesQueue([&] { return paused = true; });
-    return paused;
-  }));
-}
 
 TEST(StateMachine, BoundsTheSizeOfPendingResponses) {
   constexpr int kTxns = 100;

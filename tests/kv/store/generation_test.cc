@@ -73,7 +73,8 @@ TEST(Generation, AStreamedReadHoldsNoRecordsInMemoryBetweenItsPieces) {
   all.set_key("a");
   all.set_range_end(std::string(1, '\0'));
   const auto memory = std::make_shared<ByteBudget>(0);
-  const auto cursor = OpenRangeCursor([&] { return std::shared_ptr(generation); }, memory, all, {});
+  const auto cursor = OpenRangeCursor([&] { return std::shared_ptr(generation); }, memory,
+                                      std::make_shared<IdleViews>(), all, {});
   ASSERT_TRUE(cursor.ok()) << cursor.status();
   EXPECT_EQ(holders(), others);
   for (bool last = false; !last;) {

@@ -27,17 +27,11 @@ std::string RandomKey(Rng& rng) {
   return key;
 }
 
-// A cursor may meet rows of a deleted range (WriteBatch::DeleteRange).
-bool IsOnARemovedRow(const Cursor& cursor, OrderedKv& kv, Family family, const KvSnapshot* snapshot) {
-  return cursor.Valid() && kv.Get(family, cursor.key(), snapshot).value() == nullptr;
-}
-
 std::string Dump(OrderedKv& kv, const KvSnapshot* snapshot) {
   std::string out;
   for (std::size_t family = 0; family < kFamilies; ++family) {
     const auto cursor = kv.NewCursor(static_cast<Family>(family), {}, snapshot);
     for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-      if (IsOnARemovedRow(*cursor, kv, static_cast<Family>(family), snapshot)) continue;
       out += std::to_string(family) + ":" + std::string(cursor->key()) + "=" + std::string(cursor->value()) +
              ";";
     }
@@ -86,12 +80,10 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
       for (std::uint64_t n = rng.Below(6); n > 0; --n) {
         const auto to = static_cast<Family>(rng.Below(kFamilies));
         const std::string key = RandomKey(rng);
-        const std::string other = RandomKey(rng);
-        const std::uint64_t kind = rng.Below(to == Family::kLease ? 7 : 8);  // It has no range deletions.
+        const std::uint64_t kind = rng.Below(7);
         for (WriteBatch* batch : {a.get(), b.get()}) {
           if (kind < 5) batch->Put(to, key, std::to_string(step));
-          if (kind >= 5 && kind < 7) batch->Delete(to, key);
-          if (kind == 7 && key <= other) batch->DeleteRange(to, key, other);
+          if (kind >= 5) batch->Delete(to, key);
         }
       }
       ASSERT_TRUE(rocks->Write(*a).ok());
@@ -128,7 +120,6 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
       bool forward = rng.Chance(1, 2);
       for (Cursor* cursor : {a.get(), b.get()}) forward ? cursor->Seek(key) : cursor->SeekForPrev(key);
       for (int move = 0; move < 4; ++move) {
-        while (IsOnARemovedRow(*a, *rocks, family, nullptr)) forward ? a->Next() : a->Prev();
         ASSERT_EQ(a->Valid(), b->Valid()) << "seed " << GetParam() << " step " << step;
         if (!a->Valid()) break;
         EXPECT_EQ(a->key(), b->key());

@@ -2,13 +2,10 @@
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <functional>
 #include <string>
-
-#include "kv/store/background/priority.h"
 
 namespace cairn::kv {
 namespace {
@@ -24,21 +21,6 @@ TEST(Worker, UrgentTasksGoBeforeIdleOnesAndStopDropsTheRest) {
   worker.Stop();
   worker.RunAll();
   EXPECT_EQ(order, "soon idle ");
-}
-
-TEST(Worker, OnlyBackgroundWorkGetsALowerPriority) {
-  const int own = ::getpriority(PRIO_PROCESS, 0);
-  absl::Notification ran;
-  const auto worker = MakeThreadWorker({});
-  worker->Post(Worker::Urgency::kSoon, [&] {
-    int lower = -100;
-    BackgroundThread::Run([&] { lower = ::getpriority(PRIO_PROCESS, 0); });
-    EXPECT_GT(lower, std::min(own, 18));
-    EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), own);
-    ran.Notify();
-  });
-  ran.WaitForNotification();
-  EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), own);
 }
 
 TEST(Worker, AnInlineWorkerHasDoneEverythingWhenPostReturns) {

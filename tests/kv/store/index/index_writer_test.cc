@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "kv/store/generation.h"
+#include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/version_rows.h"
 #include "kv/store/view.h"
 #include "kv/store/writer.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
@@ -16,11 +18,20 @@ namespace {
 
 constexpr std::int64_t kVersions = 2000;
 
-std::shared_ptr<Generation> Open(MemoryStoreDirectory& store_directory) {
-  Members members;
-  members.config.voters = {raft::NodeId{1}};
-  return Generation::Open(store_directory.OpenCurrent().value(), {}, &members).value();
-}
+class IndexWriter : public testing::TestWithParam<ClusterVersion> {
+ protected:
+  static std::shared_ptr<Generation> Open(MemoryStoreDirectory& store_directory) {
+    Members members;
+    members.config.voters = {raft::NodeId{1}};
+    auto generation = Generation::Open(store_directory.OpenCurrent().value(), {}, &members).value();
+    const std::unique_ptr<WriteBatch> batch = generation->kv().NewBatch();
+    schema::PutClusterVersion(GetParam(), *batch);
+    EXPECT_TRUE(generation->kv().Write(*batch).ok());
+    return generation;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(PlainAndPacked, IndexWriter,
+                         testing::Values(kClusterVersionWithQuotas, kClusterVersionWithSizes));
 
 void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times) {
   Writer writer(generation, {});
@@ -44,7 +55,8 @@ Versions VersionsIn(OrderedKv& kv, Family family) {
   Versions versions;
   const std::unique_ptr<Cursor> cursor = kv.NewCursor(family, {});
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-    versions.push_back(schema::DecodeVersion(cursor->value()).value().version);
+    const schema::VersionRow row = schema::DecodeVersionRow(cursor->value()).value();
+    for (const VersionInfo& info : row.versions) versions.push_back(info.version);
   }
   return versions;
 }
@@ -58,7 +70,7 @@ void ExpectEveryVersion(const std::shared_ptr<Generation>& generation, std::int6
   }
 }
 
-TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
+TEST_P(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
     SCOPED_TRACE(fmt::format("flushed after write {}", kept));
@@ -94,7 +106,7 @@ std::int64_t VersionNow(const std::shared_ptr<Generation>& generation) {
   return view.Lookup("k", schema::EndOf(view.current())).value().value_or(VersionInfo{}).version;
 }
 
-TEST(IndexWriter, AHotKeyStaysInMemory) {
+TEST_P(IndexWriter, AHotKeyStaysInMemory) {
   MemoryStoreDirectory store_directory;
   const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
@@ -105,7 +117,7 @@ TEST(IndexWriter, AHotKeyStaysInMemory) {
   EXPECT_EQ(VersionNow(generation), 2);
 }
 
-TEST(IndexWriter, AKeyThatIsNoLongerHotIsEvicted) {
+TEST_P(IndexWriter, AKeyThatIsNoLongerHotIsEvicted) {
   MemoryStoreDirectory store_directory;
   const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
@@ -122,7 +134,7 @@ TEST(IndexWriter, AKeyThatIsNoLongerHotIsEvicted) {
   EXPECT_EQ(generation->index().tables()->hot_keys, nullptr);
 }
 
-TEST(IndexWriter, AKnownPredecessorIsNotReadAgain) {
+TEST_P(IndexWriter, AKnownPredecessorIsNotReadAgain) {
   MemoryStoreDirectory store_directory;
   const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
@@ -138,7 +150,7 @@ TEST(IndexWriter, AKnownPredecessorIsNotReadAgain) {
 }
 
 // To the applier a deleted key is one that was never there.
-TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
+TEST_P(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
   MemoryStoreDirectory store_directory;
   const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
@@ -156,7 +168,7 @@ TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
   EXPECT_EQ(VersionsIn(generation->kv(), Family::kVersions), Versions({0, 2, 1}));
 }
 
-TEST(IndexWriter, RollbackRestoresTheRowsOfTheRevision) {
+TEST_P(IndexWriter, RollbackRestoresTheRowsOfTheRevision) {
   MemoryStoreDirectory store_directory;
   const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 4);  // At the revisions 2 to 5.

@@ -20,21 +20,18 @@ constexpr std::uint64_t kNow = std::numeric_limits<std::uint64_t>::max();
 
 class MemoryKv::Batch final : public WriteBatch {
  public:
-  enum class Kind : std::uint8_t { kPut, kDelete, kDeleteRange };
+  enum class Kind : std::uint8_t { kPut, kDelete };
   struct Step {
     Kind kind;
     Family family;
     std::string key;
-    std::string value;  // Of a range deletion: its end.
+    std::string value;
   };
 
   void Put(Family family, std::string_view key, std::string_view value) override {
     Add(Kind::kPut, family, key, value);
   }
   void Delete(Family family, std::string_view key) override { Add(Kind::kDelete, family, key, {}); }
-  void DeleteRange(Family family, std::string_view from, std::string_view to) override {
-    Add(Kind::kDeleteRange, family, from, to);
-  }
   void Clear() override {
     steps.clear();
     bytes_ = 0;
@@ -166,6 +163,77 @@ class MemoryKv::MemoryCursor final : public Cursor {
   std::uint64_t removals_ = 0;  // Then.
 };
 
+// Each column family is one table. As in RocksDB, a removal ignores snapshots and survives a crash.
+class MemoryKv::Files final : public TableFiles {
+ public:
+  explicit Files(MemoryKv& kv) : kv_(kv) {}
+
+  absl::StatusOr<std::vector<TableFile>> List(Family family) override {
+    TableFile table = Measure(family, {});
+    return table.rows == 0 ? std::vector<TableFile>() : std::vector{std::move(table)};
+  }
+  std::uint64_t BytesBetween(Family family, std::string_view from, std::string_view to) override {
+    return Measure(family, {.lower = std::string(from), .upper = std::string(to)}).bytes;
+  }
+  [[nodiscard]] std::uint64_t last_write() const override { return kv_.writes(); }
+  [[nodiscard]] bool HasSnapshotUpTo(std::uint64_t write) const override {
+    absl::MutexLock lock(&kv_.mu_);
+    return kv_.OldestSnapshot() <= write;
+  }
+  absl::Status Unlink(Family family, const TableFile& table) override {
+    Erase(family, [&](std::string_view key, std::string_view /*value*/, std::string& /*skip_to*/) {
+      return key <= table.last_key;
+    });
+    return absl::OkStatus();
+  }
+  void SetFilter(Family family, Filter filter) override { filters_[family] = std::move(filter); }
+  absl::StatusOr<std::vector<std::string>> Rewrite(Family family, const std::vector<std::string>& /*names*/,
+                                                   int /*level*/) override {
+    if (filters_[family]) Erase(family, filters_[family]);
+    ++rewrites_[family];
+    return std::vector{NameOf(family)};
+  }
+
+ private:
+  std::string NameOf(Family family) {
+    return fmt::format("{}-{}", static_cast<int>(family), rewrites_[family]);
+  }
+
+  TableFile Measure(Family family, const CursorBounds& bounds) {
+    TableFile table{.name = NameOf(family), .first_key = {}, .last_key = {}, .level = kLastLevel};
+    const std::unique_ptr<Cursor> cursor = kv_.NewCursor(family, bounds, nullptr);
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+      if (table.rows++ == 0) table.first_key = cursor->key();
+      table.last_key = cursor->key();
+      table.bytes += cursor->key().size() + cursor->value().size();
+    }
+    table.row_bytes = table.bytes + table.rows * kRowOverheadBytes;
+    return table;
+  }
+
+  void Erase(Family family, const Filter& drops) {
+    absl::MutexLock lock(&kv_.mu_);
+    std::string skip_to;
+    Map& map = kv_.maps_[static_cast<std::size_t>(family)];
+    for (auto it = map.begin(); it != map.end();) {
+      const Shared value = At(it->second, kNow);
+      if (value == nullptr || (it->first >= skip_to && !drops(it->first, *value, skip_to))) {
+        ++it;
+        continue;
+      }
+      kv_.content_bytes_ -= it->first.size() + value->size();
+      ++kv_.removals_;
+      it = map.erase(it);
+    }
+  }
+
+  MemoryKv& kv_;
+  std::map<Family, Filter> filters_;
+  std::map<Family, int> rewrites_;
+};
+
+MemoryKv::MemoryKv() : files_(std::make_unique<Files>(*this)) {}
+
 std::unique_ptr<WriteBatch> MemoryKv::NewBatch() { return std::make_unique<Batch>(); }
 
 std::unique_ptr<BulkWrite> MemoryKv::NewBulkWrite() { return std::make_unique<Bulk>(*this); }
@@ -223,14 +291,6 @@ absl::Status MemoryKv::Write(WriteBatch& batch) {
       case Batch::Kind::kDelete:
         Set(step.family, step.key, nullptr);
         break;
-      case Batch::Kind::kDeleteRange: {
-        Map& map = maps_[static_cast<std::size_t>(step.family)];
-        for (auto it = map.lower_bound(step.key); it != map.end() && it->first < step.value;) {
-          const std::string key = (it++)->first;
-          Set(step.family, key, nullptr);
-        }
-        break;
-      }
     }
   }
   if (number_ == flush_after_) undo_.clear();

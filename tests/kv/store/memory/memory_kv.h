@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "kv/store/ordered_kv.h"
+#include "kv/store/table_files.h"
 
 namespace cairn::kv {
 
@@ -23,12 +24,13 @@ namespace cairn::kv {
 // unflushed writes. Thread-safe.
 class MemoryKv final : public OrderedKv {
  public:
-  MemoryKv() = default;
+  MemoryKv();
 
   std::unique_ptr<WriteBatch> NewBatch() override;
   absl::Status Write(WriteBatch& batch) override;
   // It counts as one write.
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
+  TableFiles& files() override { return *files_; }
   absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
                                                    const KvSnapshot* snapshot) override;
   absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MultiGet(Family family,
@@ -64,6 +66,7 @@ class MemoryKv final : public OrderedKv {
  private:
   class Batch;
   class Bulk;
+  class Files;
   class Snapshot;
   class MemoryCursor;
   class Value;
@@ -90,6 +93,7 @@ class MemoryKv final : public OrderedKv {
   void DropStaleVersions(Map& map, Map::iterator it) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] std::uint64_t OldestSnapshot() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const std::unique_ptr<TableFiles> files_;
   mutable absl::Mutex mu_;
   std::array<Map, kFamilies> maps_ ABSL_GUARDED_BY(mu_);
   std::uint64_t number_ ABSL_GUARDED_BY(mu_) = 0;                // The number of the last write.

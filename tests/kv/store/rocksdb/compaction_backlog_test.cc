@@ -59,29 +59,6 @@ TEST(CompactionBacklog, CountsPendingBytesToo) {
     ASSERT_TRUE(db->Flush({}).ok());
     backlog.OnFlushCompleted(db.get(), {});
     EXPECT_EQ(backlog.high(), tables == 3) << tables;
-    EXPECT_EQ(backlog.low(), tables == 1) << tables;
-  }
-}
-
-TEST(CompactionBacklog, FlushedBytesCountWhileACompactionIsPending) {
-  const TempDirectory directory;
-  rocksdb::Options options;
-  options.create_if_missing = true;
-  options.disable_auto_compactions = true;
-  options.level0_file_num_compaction_trigger = 1;
-  OpenedDb opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
-  CompactionBacklog backlog;
-  backlog.Watch({db->DefaultColumnFamily()});
-  ASSERT_TRUE(db->Put({}, "key", "value").ok());
-  ASSERT_TRUE(db->Flush({}).ok());
-  rocksdb::FlushJobInfo flush{};
-  flush.table_properties.data_size = CompactionBacklog::kMaxDeferredBytes / 2;
-  for (const bool low : {true, false}) {
-    backlog.OnFlushCompleted(db.get(), flush);
-    backlog.OnCompactionCompleted(db.get(), {});
-    EXPECT_EQ(backlog.low(), low);
   }
 }
 
@@ -150,18 +127,6 @@ class LongCompaction : public ::testing::Test {
 TEST_F(LongCompaction, DoesNotBlockAnotherFamily) { EXPECT_TRUE(WriteTablesOfRecords()); }
 
 TEST_F(LongCompaction, HasTheNormalPriority) { EXPECT_EQ(blocker_->nice, ::getpriority(PRIO_PROCESS, 0)); }
-
-TEST_F(LongCompaction, MayNotPauseAfterManyWritesUntilNoneIsDue) {
-  EXPECT_TRUE(hooks_.backlog->low());
-  rocksdb::FlushJobInfo flush{};
-  flush.table_properties.data_size = CompactionBacklog::kMaxDeferredBytes;
-  hooks_.backlog->OnFlushCompleted(db_.get(), flush);
-  ASSERT_TRUE(WriteTablesOfRecords());
-  EXPECT_FALSE(hooks_.backlog->low());
-  EXPECT_FALSE(hooks_.backlog->high());
-  blocker_->released.Notify();
-  EXPECT_TRUE(Eventually([&] { return hooks_.backlog->low(); }));
-}
 
 }  // namespace
 }  // namespace cairn::kv::test

@@ -14,6 +14,7 @@
 #include "kv/model/key_value.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
+#include "kv/store/schema/version_rows.h"
 #include "tests/kv/store/shorthand.h"
 
 namespace cairn::kv {
@@ -83,6 +84,22 @@ TEST(Schema, RowsSurviveARoundTripAndRejectDamage) {
   EXPECT_FALSE(schema::DecodeChange("\x03short").ok());
 }
 
+TEST(Schema, APackedRowAnswersOnlyUntilItsVersionsWereReplaced) {
+  const VersionInfo newer{
+      .id = Id(8, 1), .create = Revision{2}, .version = 6, .lease = LeaseId{-4}, .size = 70};
+  const VersionInfo older{.id = Id(8), .deletion = true};
+  const std::string encoded = schema::EncodeVersionRow({.versions = {newer, older}, .until = Id(10, 3)});
+  const schema::VersionRow row = schema::DecodeVersionRow(encoded).value();
+  EXPECT_EQ(row.At(Id(7)), std::nullopt);
+  EXPECT_EQ(row.At(Id(8)), older);
+  EXPECT_EQ(row.At(Id(10, 2)), newer);
+  EXPECT_EQ(row.At(Id(10, 3)), std::nullopt);
+  EXPECT_FALSE(schema::IsExpiredRow(encoded, Revision{10}));
+  EXPECT_TRUE(schema::IsExpiredRow(encoded, Revision{11}));
+  EXPECT_FALSE(schema::IsExpiredRow(schema::EncodeVersion(newer), Revision{11}));
+  EXPECT_FALSE(schema::DecodeVersionRow(encoded.substr(0, encoded.size() - 1)).ok());
+}
+
 // --- The golden file: what is on the disks of members that run an older build of the same format ---
 
 std::string Hex(std::string_view bytes) {
@@ -134,6 +151,12 @@ std::string GoldenRows() {
   VersionInfo hashed = put;
   hashed.hash = 0xfedcba9876543210;
   row("index/hashed", schema::LatestKey(user_key), schema::EncodeVersion(hashed));
+  VersionInfo sized = put;
+  sized.size = 30;
+  row("index/sized", schema::LatestKey(user_key), schema::EncodeVersion(sized));
+  row("versions/packed", schema::HistoryKey(user_key, Id(9, 1)),
+      schema::EncodeVersionRow(
+          {.versions = {sized, {.id = Id(9, 1), .deletion = true}}, .until = deletion.id}));
   row("meta/state", schema::kStateRow, schema::EncodeState(state));
   schema::State summed = state;
   summed.sum = 0xfedcba9876543210;

@@ -15,6 +15,7 @@
 #include "kv/store/crc32c.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/table_files.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "tests/eventually.h"
@@ -141,7 +142,7 @@ TEST_F(DiskErrors, AFlushWithoutSpaceStopsWritesUntilReopening) {
 }
 
 // Left to RocksDB 7.8, the flushes fail, and its recovery and then closing hang once there is space.
-TEST_F(DiskErrors, TheStoreOpensAfterAPurgeCouldNotSyncTheManifest) {
+TEST_F(DiskErrors, TheStoreOpensAfterARewriteCouldNotSyncTheManifest) {
   for (const int error : {EIO, ENOSPC}) {
     {
       const std::unique_ptr<WriteBatch> batch = kv_->NewBatch();
@@ -149,12 +150,12 @@ TEST_F(DiskErrors, TheStoreOpensAfterAPurgeCouldNotSyncTheManifest) {
       ASSERT_EQ(kv_->Write(*batch), absl::OkStatus());
       std::atomic<bool> cancelled = false;
       ASSERT_EQ(kv_->CompactAll(cancelled), absl::OkStatus());
-      const std::unique_ptr<TablePurge> purge = kv_->NewVersionsPurge();
-      ASSERT_EQ(purge->Begin([](std::string_view key) { return key == "dead"; }), absl::OkStatus());
+      const TableFile table = kv_->files().List(Family::kVersions).value().at(0);
       disk_.SetPolicy([error](Io io, const std::string& path) {
         return io == Io::kSync && path.find("/MANIFEST") != std::string::npos ? error : 0;
       });
-      purge->RewriteNextTable().IgnoreError();
+      EXPECT_EQ(kv_->files().Rewrite(Family::kVersions, {table.name}, table.level).status().code(),
+                absl::StatusCode::kInternal);
     }
     kv_.reset();
     disk_.SetPolicy({});

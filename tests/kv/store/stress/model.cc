@@ -60,13 +60,14 @@ Model::Model(std::uint64_t seed, std::size_t entries) {
   Member member = Member::InMemory();
   Reader& reader = member.store->reader();
   summaries_.push_back(Summarize(*member.store->generation()).value());
+  const std::size_t raises_at = rng.Between(1, entries * 2 / 3);
   for (std::size_t index = 1; index <= entries; ++index) {
     raft::Entry entry;
     entry.id = {.term = raft::Term{1}, .index = raft::Index{index}};
     entry.time = ClusterTime{index};
-    const bool compacts = rng.Chance(1, 150);
+    const bool compacts = index != raises_at && rng.Chance(1, 150);
     entry.kind = compacts ? raft::EntryKind::kEmpty : raft::EntryKind::kCommand;
-    if (!compacts) entry.payload = RandomCommand(rng, index);
+    if (!compacts) entry.payload = index == raises_at ? RaiseToPackedRows() : RandomCommand(rng, index);
     CAIRN_ASSERT(uncompacted_.Apply({&entry, 1}).ok(), "index={}", index);
     if (compacts) {
       etcdserverpb::CompactionRequest request;

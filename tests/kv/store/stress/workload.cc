@@ -6,13 +6,14 @@
 #include <string>
 
 #include "cairn/command.pb.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/session_command.h"
 
 namespace cairn::kv::stress {
 namespace {
 
 std::string KeyName(std::uint64_t number) { return fmt::format("key/{:04}", number); }
-// The few popular keys leave runs of dead records, which become range deletions.
+// The few popular keys leave runs of dead records.
 std::uint64_t RandomKey(Rng& rng) { return rng.Chance(1, 2) ? 50 * rng.Below(20) : rng.Below(1000); }
 std::int64_t RandomId(Rng& rng) { return static_cast<std::int64_t>(rng.Between(1, 6)); }
 
@@ -68,6 +69,12 @@ Payload RandomCommand(Rng& rng, std::uint64_t index) {
   if (kind < 15) return WithRandomId<v1::OpenSession>(rng, CommandKind::kSessionOpen);
   if (kind < 16) return WithRandomId<v1::CloseSession>(rng, CommandKind::kSessionClose);
   return RandomWrite(rng, index);
+}
+
+Payload RaiseToPackedRows() {
+  v1::RaiseClusterVersion raise;
+  raise.set_version(kClusterVersionWithSizes);
+  return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
 }
 
 etcdserverpb::RangeRequest RandomRange(Rng& rng) {

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+#include <rocksdb/compaction_filter.h>
+#include <rocksdb/db.h>
+
+#include <map>
+#include <memory>
+#include <span>
+
+#include "kv/store/table_files.h"
+
+// TableFiles on RocksDB.
+namespace cairn::kv {
+
+// Gives each compaction the filter that its column family has at that moment. Thread-safe.
+class TableFilters final : public rocksdb::CompactionFilterFactory {
+ public:
+  void Set(std::uint32_t family_id, TableFiles::Filter filter);
+
+  [[nodiscard]] const char* Name() const override { return "TableFilters"; }
+  std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
+      const rocksdb::CompactionFilter::Context& context) override;
+
+ private:
+  absl::Mutex mu_;
+  std::map<std::uint32_t, TableFiles::Filter> filters_ ABSL_GUARDED_BY(mu_);
+};
+
+// `kv` wraps `db`, which was opened with `filters`. All arguments outlive the result.
+std::unique_ptr<TableFiles> MakeRocksTables(OrderedKv& kv, rocksdb::DB& db,
+                                            std::span<rocksdb::ColumnFamilyHandle* const> families,
+                                            TableFilters& filters);
+
+}  // namespace cairn::kv

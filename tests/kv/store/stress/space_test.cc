@@ -1,0 +1,203 @@
+// When dead space returns, and what the sizes say meanwhile, on RocksDB in format 6.
+
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "kv/model/errors.h"
+#include "kv/store/table_files.h"
+#include "kv/store/view.h"
+#include "raft/base/rng.h"
+#include "tests/eventually.h"
+#include "tests/kv/store/stress/faulty_disk.h"
+#include "tests/kv/store/stress/member.h"
+#include "tests/kv/store/stress/workload.h"
+
+namespace cairn::kv::stress {
+namespace {
+
+class DeadSpace : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kValue = 10'000;
+  static constexpr std::uint64_t kAmple = UINT64_MAX;
+
+  DeadSpace() {
+    Open();
+    Apply(RaiseToPackedRows());
+  }
+
+  void Open() {
+    member_.reset();
+    member_.emplace(Member::OnDisk(disk_.root(), {.reclaim_bytes = 0, .compaction_pause = {}}).value());
+  }
+
+  void Apply(Payload command) {
+    raft::Entry entry;
+    entry.id = {.term = raft::Term{1}, .index = raft::Index{member_->applied() + 1}};
+    entry.kind = raft::EntryKind::kCommand;
+    entry.payload = std::move(command);
+    ASSERT_TRUE(member_->Apply({&entry, 1}).ok());
+  }
+
+  // Writes one table with the keys [first, first + count).
+  void Fill(int count, int first = 0, std::size_t bytes = kValue) {
+    for (int key = first; key < first + count; ++key) {
+      etcdserverpb::PutRequest put;
+      put.set_key(fmt::format("k{:05}", key));
+      put.mutable_value()->resize(bytes);
+      for (char& byte : *put.mutable_value()) byte = static_cast<char>(rng_.Next());
+      Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    }
+    ASSERT_TRUE(member_->kv().FlushAll().ok());
+  }
+
+  void Compact() {
+    etcdserverpb::CompactionRequest request;
+    request.set_revision(reader().current_revision().value());
+    Apply(EncodeCommand(CommandKind::kCompact, request.SerializeAsString()));
+    ASSERT_TRUE(Eventually([&] { return compactor().done() == reader().current_revision(); }));
+  }
+
+  bool ShrinksTo(std::uint64_t values, std::uint64_t room = kAmple) {
+    return Eventually([&] {
+      member_->store->ReclaimSpace(room);
+      return reader().sizes().allocated < (values + 6) * kValue;
+    });
+  }
+  // In values, once RocksDB has moved its new tables and a snapshot is the only obstacle.
+  std::uint64_t Pinned() {
+    EXPECT_TRUE(Eventually([&] {
+      member_->store->ReclaimSpace(kAmple);
+      return reader().sizes().pinned > 0;
+    }));
+    return reader().sizes().pinned / kValue;
+  }
+  std::uint64_t Dead() { return (reader().sizes().allocated - reader().sizes().in_use) / kValue; }
+  Reader& reader() { return member_->store->reader(); }
+  Compactor& compactor() { return member_->store->generation()->compactor(); }
+  View TakeView() { return View::Take(member_->store->generation()).value(); }
+
+  Rng rng_{1};
+  FaultyDisk disk_{1};
+  std::optional<Member> member_;
+};
+
+TEST_F(DeadSpace, AViewPostponesItsReturnButNotAPhysicalCompaction) {
+  Fill(50);
+  Fill(50);
+  std::optional<View> view = TakeView();
+  Compact();
+  EXPECT_EQ(Pinned(), 50U);
+  EXPECT_EQ(Dead(), 50U);
+  view.reset();
+  EXPECT_TRUE(ShrinksTo(50));
+}
+
+TEST_F(DeadSpace, ViewsThatOverlapDoNotPostponeItForEver) {
+  Fill(100);
+  Fill(100);
+  std::optional<View> first = TakeView();
+  Compact();
+  const View second = TakeView();
+  for (int i = 0; i < 2; ++i) {
+    Fill(1);
+    Compact();
+  }
+  first.reset();
+  EXPECT_TRUE(ShrinksTo(102));
+}
+
+TEST_F(DeadSpace, ALittleStaysUntilRoomIsShortAndIsCountedAfterARestart) {
+  Fill(100);
+  Fill(15);
+  Compact();
+  EXPECT_EQ(Dead(), 15U);
+  ASSERT_TRUE(member_->store->Close().ok());
+  Open();
+  ASSERT_TRUE(Eventually([&] { return !reader().sizes().counting; }));
+  EXPECT_EQ(Dead(), 15U);
+  EXPECT_TRUE(ShrinksTo(100, /*room=*/10 * kValue));
+}
+
+TEST_F(DeadSpace, ADefragmentationLeavesNone) {
+  Fill(100);
+  Fill(2);
+  Compact();
+  EXPECT_EQ(Dead(), 2U);
+  ASSERT_EQ(member_->store->Defragment(), absl::OkStatus());
+  EXPECT_EQ(Dead(), 0U);
+}
+
+TEST_F(DeadSpace, AStalledStreamEndsOnlyIfItsSpaceIsNeeded) {
+  Fill(50);
+  etcdserverpb::RangeRequest all;
+  all.set_key("k");
+  all.set_range_end("l");
+  const auto overtaken = reader().OpenRange(all, {}).value();
+  Fill(50);
+  const auto current = reader().OpenRange(all, {}).value();
+  Compact();
+  EXPECT_EQ(Pinned(), 50U);
+  member_->store->ReclaimSpace(60 * kValue);
+  EXPECT_EQ(overtaken->Next({.bytes = kValue}).status(), absl::OkStatus());
+  EXPECT_TRUE(ShrinksTo(50, /*room=*/40 * kValue));
+  EXPECT_EQ(overtaken->Next({.bytes = kValue}).status(), errors::Compacted());
+  EXPECT_EQ(current->Next({.bytes = kValue}).status(), absl::OkStatus());
+}
+
+TEST_F(DeadSpace, OnAFullDiskTablesAreStillUnlinkedAndRewritesFollowLater) {
+  Fill(50);
+  Fill(50);
+  Fill(45);
+  std::optional<View> view = TakeView();
+  Compact();
+  disk_.SetPolicy(
+      [](Io io, const std::string& path) { return io == Io::kWrite && path.ends_with(".sst") ? ENOSPC : 0; });
+  member_->store->ReclaimSpace(0);
+  view.reset();
+  EXPECT_TRUE(ShrinksTo(95, /*room=*/0));
+  EXPECT_TRUE(Eventually([&] { return compactor().lacked_space(); }));
+  disk_.SetPolicy({});
+  EXPECT_TRUE(ShrinksTo(50));
+  EXPECT_EQ(member_->store->background_status(), absl::OkStatus());
+}
+
+TEST_F(DeadSpace, SmallTablesAreMerged) {
+  for (int key = 0; key < 60; ++key) Fill(1, key);
+  Compact();
+  EXPECT_TRUE(Eventually([&] {
+    member_->store->ReclaimSpace(kAmple);
+    return member_->kv().Tables().size() < 20;
+  }));
+}
+
+TEST_F(DeadSpace, TheIndexShrinksAfterAMassDeletion) {
+  Fill(20'000, 0, /*bytes=*/0);
+  Compact();
+  etcdserverpb::DeleteRangeRequest all;
+  all.set_key("k");
+  all.set_range_end("l");
+  Apply(EncodeCommand(CommandKind::kDeleteRange, all.SerializeAsString()));
+  Fill(1);
+  Compact();
+  EXPECT_TRUE(ShrinksTo(1));
+}
+
+TEST_F(DeadSpace, ARecordOfAnEarlierReleaseIsReadForItsSize) {
+  Fill(100);
+  Compact();
+  const std::unique_ptr<WriteBatch> batch = member_->kv().NewBatch();
+  const std::string row = schema::LatestKey("k00050");
+  const VersionInfo sized = *schema::LatestVersion(member_->kv(), nullptr, row).value();
+  VersionInfo unsized = sized;
+  unsized.size = 0;
+  batch->Put(Family::kIndex, row, schema::EncodeVersion(unsized));
+  ASSERT_TRUE(member_->kv().Write(*batch).ok());
+  Fill(1);
+  Compact();
+  EXPECT_GT(sized.size, kValue);
+  EXPECT_EQ(schema::LatestVersion(member_->kv(), nullptr, row).value(), sized);
+}
+
+}  // namespace
+}  // namespace cairn::kv::stress
