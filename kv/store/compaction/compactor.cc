@@ -152,11 +152,11 @@ class Compactor::Steps {
   absl::StatusOr<bool> StepReclaimer() {
     using enum Reclaimer::Result;
     if (reclaimers_.size() == 2 && !reclaimers_.back().IsPinned()) reclaimers_.pop_front();
-    shared_.last_room_ = shared_.room_.load();
+    if (!reclaimers_.front().lacked_space()) shared_.last_room_ = shared_.room_.load();
     CAIRN_ASSIGN_OR_RETURN(
         const Reclaimer::Result result,
         reclaimers_.front().Step({.room = shared_.last_room_, .everything = wants_everything_}));
-    shared_.lacked_space_ = !reclaimers_.front().shortage().ok();
+    shared_.lacked_space_ = reclaimers_.front().lacked_space();
     if (!shared_.pinned_.exchange(result == kPinned) || result != kPinned) {
       CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
     }

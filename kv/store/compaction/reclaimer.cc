@@ -87,14 +87,38 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
 absl::StatusOr<std::vector<Reclaimer::Weighed>> Reclaimer::Weigh() const {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<TableFile> all, files_.List(Family::kRevisions));
   std::vector<Weighed> tables;
-  std::string_view reached;
-  for (std::size_t i = 0; i < all.size() && all[i].first_key < survivors_.records.bound_key(); ++i) {
-    tables.push_back(Weigh(all[i]));
-    tables.back().overlaps =
-        all[i].first_key <= reached || (i + 1 < all.size() && all[i + 1].first_key <= all[i].last_key);
-    reached = std::max<std::string_view>(reached, all[i].last_key);
+  const auto is_below = [&](std::size_t i) {
+    return i < all.size() && all[i].first_key < survivors_.records.bound_key();
+  };
+  for (std::size_t first = 0; is_below(first); first = tables.size()) {
+    TableFile group{.name = "", .first_key = all[first].first_key, .last_key = all[first].last_key};
+    for (std::size_t i = first; is_below(i) && all[i].first_key <= group.last_key; ++i) {
+      tables.push_back(Weigh(all[i]));
+      group.last_key = std::max(group.last_key, all[i].last_key);
+      group.bytes += all[i].bytes;
+      group.row_bytes += all[i].row_bytes;
+      group.rows += all[i].rows;
+    }
+    if (tables.size() > first + 1) ShareOut(Weigh(group).dead_bytes, std::span(tables).subspan(first));
   }
   return tables;
+}
+
+// Tombstones make tables overlap, and a live record then counts for each table whose range has it. The dead
+// bytes of the whole group are still known, so those that no table accounts for are spread over all of them.
+void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) const {
+  std::uint64_t uncertain = 0;
+  for (Weighed& table : group) {
+    table.overlaps = true;
+    // Its part below the bound cannot be measured apart from the other tables.
+    if (table.last_key >= survivors_.records.bound_key()) table.dead_bytes = 0;
+    dead_bytes -= std::min(dead_bytes, table.dead_bytes);
+    if (!rewritten_.contains(table.name)) uncertain += table.bytes - table.dead_bytes;
+  }
+  for (Weighed& table : group) {
+    if (!rewritten_.contains(table.name))
+      table.dead_bytes += Scaled(table.bytes - table.dead_bytes, ShareOf(dead_bytes, uncertain));
+  }
 }
 
 // Only `all_dead` decides what survives. The bytes are an estimate, for which all of a table's rows compress
@@ -105,7 +129,7 @@ Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   Weighed weighed{table};
   weighed.all_dead =
       live.records == 0 && (table.last_key < bound || Sabotaged("unlink-a-table-across-the-mark"));
-  if (live.records >= table.rows || (settled_.contains(table.name) && shortage_.ok())) return weighed;
+  if (live.records >= table.rows || rewritten_.contains(table.name)) return weighed;
   const double below =
       table.last_key < bound
           ? 1
@@ -131,7 +155,7 @@ std::span<const Reclaimer::Weighed> Reclaimer::ChooseEmptiest(std::span<const We
   double share = 0;
   std::uint64_t dead = 0;
   for (const Weighed& table : tables) {
-    if (IsBusy(table) || settled_.contains(table.name)) continue;
+    if (IsBusy(table) || rewritten_.contains(table.name) || failed_.contains(table.name)) continue;
     if (table.all_dead) return {&table, 1};
     // The estimate misses dead records in the block that has the bound.
     if (goal.everything && table.last_key >= survivors_.records.bound_key()) return {&table, 1};
@@ -146,7 +170,7 @@ std::span<const Reclaimer::Weighed> Reclaimer::ChooseEmptiest(std::span<const We
 }
 
 std::span<const Reclaimer::Weighed> Reclaimer::ChooseSmallNeighbours(std::span<const Weighed> tables) const {
-  while (!tables.empty() && shortage_.ok()) {
+  while (!tables.empty() && !lacked_space()) {
     std::size_t count = 0;
     for (std::uint64_t bytes = 0; count < tables.size() && bytes < options_.memtable_bytes; ++count) {
       const Weighed& table = tables[count];
@@ -199,7 +223,7 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Descend() {
         (table.level == 0 || names.empty()))
       names.push_back(table.name);
   }
-  if (!names.empty() && shortage_.ok()) return Rewrite(descent_->family, names, below);
+  if (!names.empty() && !lacked_space()) return Rewrite(descent_->family, names, below);
   if (descent_->level == kLastLevel) {
     descent_.reset();
     return Result::kWorked;
@@ -215,11 +239,14 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Descend() {
 absl::StatusOr<Reclaimer::Result> Reclaimer::Rewrite(Family family, const std::vector<std::string>& names,
                                                      int level) {
   CAIRN_ASSERT(level > 0 && level <= kLastLevel, "a rewrite into level {}", level);
-  absl::StatusOr<std::vector<std::string>> written = files_.Rewrite(family, names, level);
+  const absl::StatusOr<std::vector<std::string>> written = files_.Rewrite(family, names, level);
   if (absl::IsAborted(written.status())) return Result::kEngineIsBusy;
-  if (absl::IsResourceExhausted(written.status())) shortage_ = std::exchange(written, names).status();
+  if (absl::IsResourceExhausted(written.status())) {
+    failed_.insert(names.begin(), names.end());
+    return Result::kWorked;
+  }
   if (!written.ok()) return written.status();
-  settled_.insert(written->begin(), written->end());
+  rewritten_.insert(written->begin(), written->end());
   return Result::kWorked;
 }
 

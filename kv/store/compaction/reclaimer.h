@@ -48,8 +48,8 @@ class Reclaimer {
   [[nodiscard]] bool IsPinned() const;
   // Of the records, in the tables as they are now.
   [[nodiscard]] absl::StatusOr<std::uint64_t> DeadBytes() const;
-  // Not OK if a table was left as it is because the disk is full.
-  [[nodiscard]] const absl::Status& shortage() const { return shortage_; }
+  // Whether a table was left as it is because the disk is full.
+  [[nodiscard]] bool lacked_space() const { return !failed_.empty(); }
 
  private:
   struct Weighed : TableFile {
@@ -67,6 +67,7 @@ class Reclaimer {
 
   [[nodiscard]] absl::StatusOr<std::vector<Weighed>> Weigh() const;
   [[nodiscard]] Weighed Weigh(const TableFile& table) const;
+  void ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) const;
   [[nodiscard]] std::span<const Weighed> ChooseEmptiest(std::span<const Weighed> tables,
                                                         const ReclaimGoal& goal) const;
   [[nodiscard]] std::span<const Weighed> ChooseSmallNeighbours(std::span<const Weighed> tables) const;
@@ -83,9 +84,9 @@ class Reclaimer {
   const bool by_tables_;
   const std::uint64_t last_write_ = files_.last_write();
   bool waits_for_snapshot_ = false;
-  std::set<std::string> settled_;  // Tables that a further attempt would not shrink.
+  std::set<std::string> rewritten_;  // The new tables, which have nothing dead.
+  std::set<std::string> failed_;
   std::optional<Descent> descent_;
-  absl::Status shortage_;
 };
 
 }  // namespace cairn::kv

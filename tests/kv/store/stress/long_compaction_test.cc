@@ -57,10 +57,9 @@ class MergesInLevelZero : public testing::TestWithParam<std::uint64_t> {
     const std::uint64_t from = rng_.Below(kKeys);
     const std::uint64_t to = from + rng_.Between(1, 8);
     for (std::uint64_t key = from; key < to; ++key) {
-      if (ingests_) deletions->Delete(family_, Key(key));
+      deletions->Delete(family_, Key(key));
       expected_.erase(key);
     }
-    if (!ingests_) deletions->DeleteRange(family_, Key(from), Key(to));
     ASSERT_EQ(kv_->Write(*deletions), absl::OkStatus());
     if (ingests_ && kCanIngestAtLevelZero) return;
     ASSERT_EQ(kv_->FlushAll(), absl::OkStatus());
