@@ -1,6 +1,6 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
-  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt_handler.cc
+  SOURCES cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt_handler.cc
           cli/command_context.cc cli/tls_flags.cc commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/auth/cert.cc
           commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/kv/compaction.cc
           commands/diagnose/defrag.cc commands/kv/del.cc commands/lease/elect.cc commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc
@@ -33,6 +33,11 @@ cairn_library(cairnctl_parts
           commands/migrate_check/settings_check.cc commands/migrate_check/v2_check.cc
           commands/migrate_check/clients_check.cc commands/migrate_check/host_settings.cc
           commands/migrate_check/peer_path_check.cc
+          cli/input_file.cc cli/invocation.cc cli/suggestions.cc commands/completion.cc commands/context.cc
+          commands/kv/conditional_put.cc commands/kv/edit.cc commands/kv/key_levels.cc commands/kv/ls.cc
+          commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc commands/transfer/record_reader.cc
+          contexts/context_file.cc contexts/select_cluster.cc
+          output/json_line.cc output/kubernetes_value.cc output/line_diff.cc output/pretty_value.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_config cairn_proto_admin_stubs cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
   PCH client)

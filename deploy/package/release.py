@@ -62,6 +62,9 @@ def stage(release: Release, prefix: pathlib.Path) -> None:
         write(prefix / f"share/man/man1/{program.name}.1.gz",
               manuals.man_page(program.name, pages, release.version.split("+")[0], f"{release.date:%Y-%m-%d}"))
         write(prefix / "share/bash-completion/completions" / program.name, manuals.completion(release.target, program, pages))
+        if program.name == "cairnctl":
+            for shell, path in (("zsh", "vendor-completions/_cairnctl"), ("fish", "vendor_completions.d/cairnctl.fish")):
+                write(prefix / "share" / shell / path, release.target.run(program, "completion", shell))
     # Not in bin/, where they would hide or overwrite an installed etcd.
     for name, target in ETCD_NAMES.items():
         link(prefix / "libexec/cairn" / name, f"../../bin/{target}")

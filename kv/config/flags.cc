@@ -9,6 +9,7 @@
 #include <limits>
 
 #include "kv/config/config_file.h"
+#include "kv/config/edit_distance.h"
 #include "kv/config/feature_gates.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -29,20 +30,6 @@ constexpr auto kLenientFlags = std::to_array<std::string_view>(
 // Go reads a number with a leading zero as octal, in flags and in YAML.
 std::optional<std::int64_t> ParseLeadingZeroOctal(const std::string& text) {
   return text.size() > 1 && text.front() == '0' ? ParseNumber("0o" + text) : std::nullopt;
-}
-
-// Levenshtein's distance, one row at a time.
-std::size_t EditDistance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (std::size_t i = 1; i <= a.size(); ++i) {
-    std::size_t diagonal = std::exchange(row[0], i);
-    for (std::size_t j = 1; j <= b.size(); ++j) {
-      const std::size_t replaced = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-      diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, replaced}));
-    }
-  }
-  return row[b.size()];
 }
 
 }  // namespace

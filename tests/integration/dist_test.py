@@ -130,7 +130,8 @@ class DistTest(unittest.TestCase):
                            ("cairn-torture run --nem", "--nemesis"), ("cairn-bench kub", "kubernetes")):
             program, *rest = line.split()
             self.assertIn(word.replace("-", r"\-"), run("zcat", share / f"man/man1/{program}.1.gz"))
-            script = f'source "$0"; COMP_WORDS=({line}) COMP_CWORD={len(rest)}; __{program.replace("-", "_")}'
+            script = (f'source "$0"; PATH="{share.parent}/bin:$PATH" COMP_LINE="{line}" COMP_POINT={len(line)}; '
+                      f'COMP_WORDS=({line}) COMP_CWORD={len(rest)}; __{program.replace("-", "_")}')
             self.assertEqual(run("bash", "-c", script + '; echo "${COMPREPLY[*]}"',
                                  share / "bash-completion/completions" / program), word + "\n")
 

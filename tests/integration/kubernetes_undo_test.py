@@ -1,4 +1,4 @@
-"""`cairnctl undo` brings back a namespace that a real control plane has deleted."""
+"""`cairnctl undo` brings back a namespace that a real control plane has deleted, and --pretty decodes its objects."""
 
 import json
 import subprocess
@@ -30,10 +30,13 @@ class KubernetesUndoTest(unittest.TestCase):
         return subprocess.check_output([PROGRAMS / "kubectl", f"--kubeconfig={directory}/kubeconfig",
                                         f"--cache-dir={directory}/cache", *command.split()], text=True, timeout=180)
 
-    def cairnctl(self, *arguments):
+    def output(self, *arguments):
         cert, key = self.cluster.client_pair
-        return json.loads(ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert,
-                              "--key", key, "-w", "json", *arguments))
+        return ctl(f"https://{self.cluster.nodes[0].client}", "--cacert", self.cluster.ca, "--cert", cert, "--key", key,
+                   *arguments).decode()
+
+    def cairnctl(self, *arguments):
+        return json.loads(self.output("-w", "json", *arguments))
 
     def objects(self, owned=True):
         items = json.loads(self.kubectl(f"get {KINDS} -n shop -o json"))["items"]
@@ -66,6 +69,13 @@ class KubernetesUndoTest(unittest.TestCase):
         wait_for(lambda: self.objects() >= before, lambda: f"{before - self.objects()} to be back")
         self.kubectl(f"get configmap later-{len(before)} -n default")
         return result["transactions"]
+
+    def test_objects_are_readable(self):
+        self.kubectl("create deployment web --image=shop.example/web:1 -n default")
+        self.kubectl("set image deployment/web web=shop.example/web:2 -n default")
+        shown = self.output("history", "/registry/deployments/default/web", "--pretty")
+        self.assertIn("Deployment default/web (apps/v1)\n", shown)
+        self.assertRegex(shown, r'- +2: "shop.example/web:1"\n  \+ +2: "shop.example/web:2"\n')
 
     def test_a_deleted_namespace_comes_back(self):
         self.api.write("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", WIDGETS)

@@ -29,7 +29,27 @@ class Command {
   virtual int Run(CommandContext& context, const FlagSet::Parsed& parsed) = 0;
 };
 
+// A command whose exit code follows from a status.
+class StatusCommand : public Command {
+ public:
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
+    const absl::Status status = Execute(context, parsed.arguments);
+    return status.ok() ? kSuccess : context.Fail(status);
+  }
+
+ private:
+  virtual absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) = 0;
+};
+
 // Defined in commands/.
+std::unique_ptr<Command> NewLsCommand();
+std::unique_ptr<Command> NewEditCommand();
+std::unique_ptr<Command> NewExportCommand();
+std::unique_ptr<Command> NewImportCommand();
+std::unique_ptr<Command> NewContextAddCommand();
+std::unique_ptr<Command> NewContextUseCommand();
+std::unique_ptr<Command> NewContextListCommand();
+std::unique_ptr<Command> NewContextRemoveCommand();
 std::unique_ptr<Command> NewGetCommand();
 std::unique_ptr<Command> NewPutCommand();
 std::unique_ptr<Command> NewDelCommand();
@@ -114,7 +134,14 @@ std::unique_ptr<Command> NewCompletionCommand();
 // The output of `cairnctl version` and `cairnctl --version`.
 std::string VersionText();
 
-// Returns all commands, in the order of the help page.
+// A heading of the help page, and the first words of the commands below it.
+struct HelpSection {
+  std::string_view title;
+  std::vector<std::string_view> words;
+};
+std::vector<HelpSection> HelpSections();
+
+// Returns all commands. Those with the same first word are in the order of the help page.
 std::vector<std::unique_ptr<Command>> AllCommands(kv::ProgramName program = kv::ProgramName::kCairn);
 
 }  // namespace cairn::ctl

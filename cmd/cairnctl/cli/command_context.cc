@@ -3,6 +3,7 @@
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -14,13 +15,16 @@
 
 namespace cairn::ctl {
 
-absl::Status CommandContext::Prepare(bool value_only) {
-  if (value_only && options_.format != "simple") {
+absl::Status CommandContext::Prepare(const KeyDisplay& display) {
+  if (display.pretty) CAIRN_RETURN_IF_ERROR(CheckPrettyAllowed(options_));
+  if (display.value_only && options_.format != "simple") {
     return BadArguments("print-value-only is only for `--write-out=simple`");
   }
   printer_ = MakePrinter({.format = options_.format,
                           .hex = options_.hex,
-                          .value_only = value_only,
+                          .value_only = display.value_only,
+                          .keys_only = display.keys_only,
+                          .pretty = display.pretty,
                           .dialect = options_.has_etcd_name() ? Dialect::kEtcd36 : Dialect::kCairn});
   if (printer_ == nullptr) return BadFeature("unsupported output format");
   return PrepareClient();
@@ -50,6 +54,9 @@ absl::Status CommandContext::DiscoverEndpoints() {
 
 absl::Status CommandContext::PrepareClient() {
   if (MakePrinter({.format = options_.format}) == nullptr) return BadFeature("unsupported output format");
+  if (const CompleteOptions complete = std::exchange(complete_, nullptr)) {
+    CAIRN_ASSIGN_OR_RETURN(options_, complete(*this));
+  }
   CAIRN_RETURN_IF_ERROR(DiscoverEndpoints());
   CAIRN_ASSIGN_OR_RETURN(tls_, options_.tls.Load());
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
@@ -90,17 +97,19 @@ absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
   return options;
 }
 
-ExitCode CommandContext::Out(std::string_view text) {
-  int error = 0;
-  {
-    const absl::MutexLock lock(&mu_);
-    if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
-      error = errno;
-    }
-  }
-  if (error == 0) return kSuccess;
-  return Fail(absl::UnavailableError(fmt::format("cannot write to standard output: {}", ErrnoText(error))));
+absl::Status CommandContext::Write(std::string_view text) {
+  const absl::MutexLock lock(&mu_);
+  if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0)
+    return absl::OkStatus();
+  return absl::UnavailableError(fmt::format("cannot write to standard output: {}", ErrnoText(errno)));
 }
+
+ExitCode CommandContext::Out(std::string_view text) {
+  const absl::Status status = Write(text);
+  return status.ok() ? kSuccess : Fail(status);
+}
+
+bool CommandContext::OnTerminal() { return isatty(STDOUT_FILENO) != 0 && isatty(STDERR_FILENO) != 0; }
 
 void CommandContext::Err(std::string_view text) {
   const std::string printable = PrintableLines(text);
@@ -135,6 +144,11 @@ ExitCode CommandContext::Fail(const absl::Status& failure) {
   if (!advice.empty()) text += fmt::format("  try: {}\n", advice);
   Err(text);
   return ExitCodeOf(status);
+}
+
+absl::Status CheckPrettyAllowed(const GlobalOptions& options) {
+  if (options.format == "simple" && !options.hex) return absl::OkStatus();
+  return BadArguments("--pretty is only for `--write-out=simple`, without --hex");
 }
 
 std::string AdviceForRejection(std::string_view message) {

@@ -4,8 +4,10 @@
 #include <absl/status/status.h>
 #include <absl/synchronization/mutex.h>
 
+#include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/cli/global_options.h"
@@ -15,18 +17,31 @@
 
 namespace cairn::ctl {
 
+// The flags of `get` and `watch` that say how keys are printed; see PrinterOptions.
+struct KeyDisplay {
+  bool value_only = false;
+  bool keys_only = false;
+  bool pretty = false;
+};
+
 // The options, output streams and client of one command. Out() and Err() are thread-safe, and concurrent
 // calls do not interleave.
 class CommandContext {
  public:
-  explicit CommandContext(GlobalOptions options) : options_(std::move(options)) {}
+  // Returns the options with the cluster filled in. It runs when the client is first prepared, so that a
+  // broken context file does not affect commands without a cluster.
+  using CompleteOptions = std::function<absl::StatusOr<GlobalOptions>(CommandContext&)>;
+
+  explicit CommandContext(GlobalOptions options, CompleteOptions complete = nullptr)
+      : options_(std::move(options)), complete_(std::move(complete)) {}
 
   const GlobalOptions& options() const { return options_; }
 
   // Prevents reading a password from standard input, which carries data. Call it before Prepare().
   void ReserveStdin() { password_source_ = PasswordSource::kTerminal; }
+  void NeverPrompt() { password_source_ = PasswordSource::kNone; }
   // Validates the options and creates the printer and the client. Contacts no member.
-  absl::Status Prepare(bool value_only = false);
+  absl::Status Prepare(const KeyDisplay& display = {});
   // Like Prepare(), for commands that need no printer.
   absl::Status PrepareClient();
 
@@ -41,10 +56,18 @@ class CommandContext {
   // Appended to that cluster's endpoint names, so that Fail() suggests the --dest-* flags.
   static constexpr std::string_view kDestinationSuffix = " (the destination)";
 
-  // Writes to standard output and flushes. Reports a failure on standard error.
+  // Writes to standard output and flushes.
+  absl::Status Write(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
+  // Like Write(), but reports a failure on standard error.
   [[nodiscard]] ExitCode Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
   // Writes to standard error. Escapes control characters other than line breaks and tabs.
   void Err(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
+  // Whether both output streams are a terminal, so that no script reads them.
+  static bool OnTerminal();
+  // Like Err(), but only on a terminal.
+  void Hint(std::string_view text) {
+    if (OnTerminal()) Err(text);
+  }
 
   // Prints "Error: …", followed by the endpoint and advice if known. Returns the exit code.
   ExitCode Fail(const absl::Status& failure);
@@ -54,13 +77,17 @@ class CommandContext {
   absl::Status DiscoverEndpoints();
 
   GlobalOptions options_;
-  absl::Mutex mu_;  // Serializes output.
+  CompleteOptions complete_;  // Null once it has run.
+  absl::Mutex mu_;            // Serializes output.
   std::unique_ptr<Printer> printer_;
   kv::client::TlsCredentials tls_;
   PasswordSource password_source_ = PasswordSource::kStdin;
   Credentials credentials_;
   std::unique_ptr<kv::client::Client> client_;
 };
+
+// Rejects the options that contradict --pretty.
+absl::Status CheckPrettyAllowed(const GlobalOptions& options);
 
 // Returns advice for one of etcd's error messages, or an empty string.
 std::string AdviceForRejection(std::string_view message);

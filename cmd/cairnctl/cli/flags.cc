@@ -20,7 +20,7 @@ absl::Status BadValue(const FlagSet::Flag& flag, std::string_view value, std::st
       fmt::format("invalid argument \"{}\" for \"--{}\": expected {}", value, flag.name, expected));
 }
 
-std::string DefaultText(const FlagSet::Target& target) {
+std::string TargetText(const FlagSet::Target& target) {
   if (const auto* value = std::get_if<bool*>(&target)) return **value ? "true" : "false";
   if (const auto* value = std::get_if<std::int64_t*>(&target)) return std::to_string(**value);
   if (const auto* value = std::get_if<std::string*>(&target)) return **value;
@@ -29,10 +29,12 @@ std::string DefaultText(const FlagSet::Target& target) {
 
 }  // namespace
 
+std::string FlagSet::Flag::Text() const { return TargetText(target); }
+
 FlagSet& FlagSet::Add(std::string name, Target target, std::string help, std::vector<std::string> values,
                       char short_name) {
   CAIRN_ASSERT(Find(name) == nullptr, "flag {} is declared twice", name);
-  std::string default_text = DefaultText(target);
+  std::string default_text = TargetText(target);
   flags_.push_back({.name = std::move(name),
                     .short_name = short_name,
                     .target = target,
@@ -54,6 +56,7 @@ absl::StatusOr<FlagSet::Flag*> FlagSet::FindShort(char name, std::string_view gr
   for (Flag& flag : flags_) {
     if (flag.short_name == name) return &flag;
   }
+  unknown_ = group.substr(1);
   return FlagError(fmt::format("unknown shorthand flag: '{}' in {}", name, group));
 }
 
@@ -93,6 +96,15 @@ void FlagSet::JoinRepeated(std::string_view name) {
     *std::get<std::string*>(flag->target) = fmt::format("{}", fmt::join(flag->given, ","));
 }
 
+const FlagSet::Flag* FlagSet::FindWithValue(std::string_view argument) const {
+  for (const Flag& flag : flags_) {
+    if (std::holds_alternative<bool*>(flag.target)) continue;
+    if (argument == "--" + flag.name) return &flag;
+    if (flag.short_name != 0 && argument == std::string("-") + flag.short_name) return &flag;
+  }
+  return nullptr;
+}
+
 bool FlagSet::IsSet(std::string_view name) const {
   for (const Flag& flag : flags_) {
     if (flag.name == name) return flag.set;
@@ -116,7 +128,10 @@ absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& a
     }
     CAIRN_ASSIGN_OR_RETURN(Flag* const flag,
                            scanner.is_shorthand() ? FindShort(argument[1], argument) : Find(scanner.name()));
-    if (flag == nullptr) return FlagError(fmt::format("unknown flag: --{}", scanner.name()));
+    if (flag == nullptr) {
+      unknown_ = scanner.name();
+      return FlagError("unknown flag: --" + unknown_);
+    }
     const auto value = scanner.TakeValue(std::holds_alternative<bool*>(flag->target));
     if (!value) return FlagError(fmt::format("flag needs an argument: {}", argument));
     CAIRN_RETURN_IF_ERROR(Assign(*flag, *value));

@@ -30,6 +30,8 @@ class FlagSet {
     bool set = false;
     std::vector<std::string> given = {};            // Each value on the command line.
     std::optional<std::size_t> next_argument = {};  // The positional argument directly after it, by index.
+
+    [[nodiscard]] std::string Text() const;  // The target's current value.
   };
 
   // The target's current value is the default. REQUIRES: it outlives the set, and `name` is new.
@@ -47,6 +49,11 @@ class FlagSet {
   // Sets a text flag that was repeated to all of its values, separated by commas. Otherwise the last counts.
   void JoinRepeated(std::string_view name);
 
+  // The flag that `argument` names as --name or -n, if it takes a value. Otherwise null.
+  const Flag* FindWithValue(std::string_view argument) const;
+  // The name of the flag that Parse() rejected as unknown, or empty.
+  const std::string& unknown() const { return unknown_; }
+
   bool IsSet(std::string_view name) const;
   const std::vector<Flag>& flags() const { return flags_; }
   // Assigns `value` as if it came from the command line.
@@ -58,6 +65,7 @@ class FlagSet {
   absl::Status Assign(Flag& flag, std::string_view value);
 
   std::vector<Flag> flags_;  // In the order of declaration.
+  std::string unknown_;
 };
 
 std::string DurationText(std::chrono::milliseconds time);

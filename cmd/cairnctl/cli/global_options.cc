@@ -7,13 +7,14 @@ namespace cairn::ctl {
 
 void GlobalOptions::AddTo(FlagSet& flags) {
   flags.Add("endpoints", &endpoints, "client endpoints, as host:port, separated by commas")
+      .Add("context", &context, "the saved cluster to use; see `context add`")
       .Add("dial-timeout", &dial_timeout, "timeout for connecting")
       .Add("command-timeout", &command_timeout, "timeout of a command, except watch")
       .Add("keepalive-time", &keepalive_time, "send a keepalive ping after this idle time")
       .Add("keepalive-timeout", &keepalive_timeout,
            "close the connection if a ping gets no response in this time")
-      .Add("write-out", &format, "the output format: simple, fields, json, table, protobuf",
-           {"simple", "fields", "json", "table", "protobuf"}, 'w')
+      .Add("write-out", &format, "the output format: simple, fields, json, jsonl, table, protobuf",
+           {"simple", "fields", "json", "jsonl", "table", "protobuf"}, 'w')
       .Add("hex", &hex, "print keys and values as hexadecimal bytes")
       .Add("debug", &debug, "accepted as by etcdctl; changes nothing")
       .Add("insecure-transport", &tls.insecure_transport, "false: use TLS even without another TLS flag")

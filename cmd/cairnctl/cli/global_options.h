@@ -18,6 +18,7 @@ namespace cairn::ctl {
 struct GlobalOptions {
   kv::ProgramName program = kv::ProgramName::kCairn;
   std::string endpoints = "127.0.0.1:2379";
+  std::string context;
   std::chrono::milliseconds dial_timeout{2000};
   std::chrono::milliseconds command_timeout{5000};
   std::chrono::milliseconds keepalive_time{6000};

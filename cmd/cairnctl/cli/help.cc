@@ -44,7 +44,18 @@ std::string CommandLines(std::string_view group, const std::vector<std::unique_p
   std::string out;
   for (const auto& command : commands) {
     const Usage& usage = command->usage();
-    if (usage.path.starts_with(group)) out += fmt::format("\t{:<22}  {}\n", usage.path, usage.summary);
+    if (usage.path.substr(0, usage.path.find(' ')) == group)
+      out += fmt::format("\t{:<22}  {}\n", usage.path, usage.summary);
+  }
+  return out;
+}
+
+std::string SectionLines(const std::vector<std::unique_ptr<Command>>& commands) {
+  std::string out;
+  for (const HelpSection& section : HelpSections()) {
+    std::string lines;
+    for (const std::string_view word : section.words) lines += CommandLines(word, commands);
+    if (!lines.empty()) out += fmt::format("\n{}:\n{}", section.title, lines);
   }
   return out;
 }
@@ -61,12 +72,12 @@ std::string ProgramHelp(const std::vector<std::unique_ptr<Command>>& commands) {
       "\nOPTIONS:\n{}"
       "\nEach option can be set by an environment variable, too: CAIRNCTL_ENDPOINTS or ETCDCTL_ENDPOINTS, "
       "and so on.\n",
-      CommandLines("", commands), GlobalFlagLines());
+      SectionLines(commands), GlobalFlagLines());
 }
 
 std::string GroupHelp(std::string_view group, const std::vector<std::unique_ptr<Command>>& commands) {
   return fmt::format("USAGE:\n\tcairnctl {} <subcommand> [flags]\n\nCOMMANDS:\n{}", group,
-                     CommandLines(std::string(group) + " ", commands));
+                     CommandLines(group, commands));
 }
 
 std::string CommandHelp(Command& command) {

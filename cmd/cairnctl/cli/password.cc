@@ -50,6 +50,7 @@ class EchoOff {
 }  // namespace
 
 absl::StatusOr<std::string> ReadPassword(std::string_view prompt, PasswordSource source) {
+  if (source == PasswordSource::kNone) return BadArguments("a password is needed; set CAIRNCTL_PASSWORD");
   const bool from_stdin = source == PasswordSource::kStdin || isatty(STDIN_FILENO) != 0;
   std::FILE* const file = from_stdin ? stdin : std::fopen("/dev/tty", "re");
   if (file == nullptr) {

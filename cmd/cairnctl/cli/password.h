@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 
 // Where passwords are read from. kTerminal is for commands whose standard input carries data.
-enum class PasswordSource { kStdin, kTerminal };
+enum class PasswordSource { kStdin, kTerminal, kNone };
 
 // Reads one line. On a terminal it prompts on standard error and turns the echo off. Main thread only.
 absl::StatusOr<std::string> ReadPassword(std::string_view prompt,

@@ -24,7 +24,9 @@ constexpr Usage kClusterUpUsage = {
         "Node 1 has the client port --port, node N has N * 10000 + --port, and the peer ports are one\n"
         "higher, all on 127.0.0.1. Running nodes and existing data are kept. All but `resize` ignore\n"
         "--endpoints and the global TLS flags. For the status page of a --secure cluster, add a user with a\n"
-        "password, and import certs/ca.crt and a client.p12 into the browser, as in the last examples.",
+        "password, and import certs/ca.crt and a client.p12 into the browser, as in the last examples.\n"
+        "Without --dir, other commands find this cluster unless a flag, a variable or a context names "
+        "another.",
     .examples =
         "cairnctl cluster up\n"
         "cairnctl cluster up --secure --dir second --port 2479   a second cluster\n"
@@ -68,6 +70,7 @@ class ClusterUpCommand final : public LauncherCommand {
 
     const LocalCluster cluster = ClusterOf(layout_);
     CAIRN_RETURN_IF_ERROR(cluster.Up());
+    cluster.ReportVersions();
     if (cluster.NeedsPassword()) {
       PrintMessage("authentication is enabled; clients need --user");
     } else {

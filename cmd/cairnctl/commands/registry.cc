@@ -7,6 +7,14 @@ namespace cairn::ctl {
 namespace {
 
 constexpr std::array kCommandFactories = {
+    NewLsCommand,
+    NewEditCommand,
+    NewExportCommand,
+    NewImportCommand,
+    NewContextAddCommand,
+    NewContextUseCommand,
+    NewContextListCommand,
+    NewContextRemoveCommand,
     NewGetCommand,
     NewPutCommand,
     NewDelCommand,
@@ -93,6 +101,19 @@ constexpr std::array kEtcdutlFactories = {NewDefragCommand,         NewFileHashC
                                           NewVersionCommand,        NewCompletionCommand};
 
 }  // namespace
+
+std::vector<HelpSection> HelpSections() {
+  return {{"Keys", {"ls", "get", "put", "edit", "del", "watch", "txn", "export", "import"}},
+          {"History", {"history", "diff", "undo"}},
+          {"Setup", {"context", "cluster", "completion", "version"}},
+          {"Leases and locks", {"lease", "lock", "elect"}},
+          {"Health and load", {"doctor", "endpoint", "top", "slow-requests", "alarm", "check", "hashkv"}},
+          {"Space", {"du", "quota", "compaction", "defrag"}},
+          {"Members", {"member", "move-leader"}},
+          {"Backups", {"snapshot", "archive", "make-mirror"}},
+          {"Users and certificates", {"auth", "user", "role", "cert"}},
+          {"Moving from etcd", {"migrate"}}};
+}
 
 std::vector<std::unique_ptr<Command>> AllCommands(kv::ProgramName program) {
   std::span<const decltype(&NewGetCommand)> factories = kCommandFactories;

@@ -20,14 +20,6 @@
 namespace cairn::ctl {
 namespace {
 
-absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
-  const std::string state = kv::Getenv("XDG_STATE_HOME").value_or("");
-  const std::string home = kv::Getenv("HOME").value_or("");
-  if (state.starts_with('/')) return ResolvedPath(state + "/cairn");
-  if (home.starts_with('/')) return ResolvedPath(home + "/.local/state/cairn");
-  return BadArguments("HOME is not set; give --dir");
-}
-
 // Name fragments of the environment variables that only tune a member.
 constexpr std::array kInheritedSettings = {"_LOG_LEVEL",           "_LOG_FORMAT",   "_ENABLE_PPROF",
                                            "_DISTRIBUTED_TRACING", "_WARNING_",     "_HEARTBEAT_INTERVAL",
@@ -53,6 +45,14 @@ absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& 
   if (!error) resolved = std::filesystem::weakly_canonical(resolved, error);
   if (error) return absl::UnavailableError(fmt::format("cannot use {}: {}", path.string(), error.message()));
   return resolved.has_filename() ? resolved : resolved.parent_path();
+}
+
+absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
+  const std::string state = kv::Getenv("XDG_STATE_HOME").value_or("");
+  const std::string home = kv::Getenv("HOME").value_or("");
+  if (state.starts_with('/')) return ResolvedPath(state + "/cairn");
+  if (home.starts_with('/')) return ResolvedPath(home + "/.local/state/cairn");
+  return BadArguments("HOME is not set; give --dir");
 }
 
 void LauncherCommand::AddFlags(FlagSet& flags) {

@@ -64,4 +64,7 @@ class LauncherCommand : public Command {
 // Absolute, without symbolic links and without a final slash. The path need not exist.
 absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& path);
 
+// The directory of the cluster that is started without --dir.
+absl::StatusOr<std::filesystem::path> DefaultClusterDirectory();
+
 }  // namespace cairn::ctl

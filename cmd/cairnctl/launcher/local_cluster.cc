@@ -22,15 +22,6 @@ namespace {
 constexpr std::chrono::seconds kLocalStartTimeout{30};
 constexpr std::chrono::seconds kLocalStopTimeout{20};
 
-absl::Status CheckLocalPort(int port) {
-  absl::Status status = jepsen::CheckPort(static_cast<std::uint16_t>(port));
-  // Below 1024 the cause may be a missing privilege.
-  if (!absl::IsFailedPrecondition(status) || port < 1024) return status;
-  return absl::FailedPreconditionError(fmt::format(
-      "port {0} is in use by another program; stop it (ss -ltnp 'sport = :{0}' names it) and try again",
-      port));
-}
-
 absl::Status KillDaemon(const Daemon& daemon) {
   CAIRN_RETURN_IF_ERROR(daemon.Signal(SIGKILL));
   if (daemon.WaitForExit(kLocalStopTimeout)) return absl::OkStatus();
@@ -72,6 +63,15 @@ absl::Status EnableCertificateLogin(kv::client::Auth& auth, const kv::client::Ca
 
 }  // namespace
 
+absl::Status CheckLocalPort(int port) {
+  absl::Status status = jepsen::CheckPort(static_cast<std::uint16_t>(port));
+  // Below 1024 the cause may be a missing privilege.
+  if (!absl::IsFailedPrecondition(status) || port < 1024) return status;
+  return absl::FailedPreconditionError(fmt::format(
+      "port {0} is in use by another program; stop it (ss -ltnp 'sport = :{0}' names it) and try again",
+      port));
+}
+
 std::vector<int> LocalCluster::RunningNodes() const {
   std::vector<int> running;
   for (int node = 1; node <= layout_.nodes; ++node) {
@@ -94,6 +94,17 @@ GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
         .ca_file = layout_.certificates() + "/ca.crt", .cert_file = stem + ".crt", .key_file = stem + ".key"};
   }
   return options;
+}
+
+void LocalCluster::ReportVersions() const {
+  for (const int node : RunningNodes()) {
+    CommandContext context(ClientOptions({node}));
+    if (!context.PrepareClient().ok()) continue;
+    // A node that was already running may be older than this program.
+    const auto version = context.client().maintenance().Version(0, context.call_options());
+    if (version.ok())
+      report_(fmt::format("node{} at {} runs cairn {}", node, layout_.Endpoint(node), version->server()));
+  }
 }
 
 bool LocalCluster::NeedsPassword() const {

@@ -26,6 +26,8 @@ class LocalCluster {
   // Options for reaching `nodes`. Ignores the user's endpoints and credentials, which may be another
   // cluster's.
   GlobalOptions ClientOptions(const std::vector<int>& nodes) const;
+  // Reports each member's name and cairn's version. `endpoint status` shows that of the etcd API.
+  void ReportVersions() const;
   // True once a user has enabled authentication on a cluster without certificates.
   bool NeedsPassword() const;
 
@@ -48,5 +50,8 @@ class LocalCluster {
   ClusterLayout layout_;
   Report report_;
 };
+
+// Fails if a server listens on this port of 127.0.0.1. Does not connect to it.
+absl::Status CheckLocalPort(int port);
 
 }  // namespace cairn::ctl

@@ -220,4 +220,13 @@ std::string HexBytes(std::string_view bytes) {
 
 std::string Base64(std::string_view bytes) { return absl::Base64Escape({bytes.data(), bytes.size()}); }
 
+std::string QuotedUnlessPlain(std::string_view bytes) {
+  const std::string quoted = Quoted(bytes);
+  const bool plain =
+      quoted.size() == bytes.size() + 2 && bytes != "-" && bytes.find(' ') == std::string_view::npos;
+  return plain ? std::string(bytes) : quoted;
+}
+
+std::string KeyCount(std::int64_t keys) { return fmt::format("{} {}", keys, keys == 1 ? "key" : "keys"); }
+
 }  // namespace cairn::ctl

@@ -14,6 +14,8 @@ namespace cairn::ctl {
 
 // Like Go's %q: adds double quotes, escapes unprintable characters, and keeps other UTF-8.
 std::string Quoted(std::string_view bytes);
+// Quotes all but a plain word, so that a name cannot pass for other columns.
+std::string QuotedUnlessPlain(std::string_view bytes);
 
 // For a terminal: control characters and bytes that are not UTF-8 are escaped as by Quoted(), without quotes.
 std::string Printable(std::string_view bytes);
@@ -38,6 +40,9 @@ std::string GoDuration(std::int64_t nanoseconds);
 
 // "20 kB", "1.5 MB": powers of 1000, two digits.
 std::string HumanBytes(std::uint64_t bytes);
+
+// "1 key", "2 keys".
+std::string KeyCount(std::int64_t keys);
 
 // Each byte as \x and two digits.
 std::string HexBytes(std::string_view bytes);

@@ -11,9 +11,11 @@ std::string Printer::TxnOp(const pb::ResponseOp& op) const {
 
 std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options) {
   const bool hex_ids = options.hex && options.dialect == Dialect::kEtcd36;
+  if (options.format == "simple" && options.pretty) return MakePrettyPrinter(options);
   if (options.format == "simple") return MakeSimplePrinter(options.hex, options.value_only, options.dialect);
   if (options.format == "fields") return MakeFieldsPrinter(options.dialect, hex_ids);
   if (options.format == "json") return MakeJsonPrinter(options.dialect, hex_ids);
+  if (options.format == "jsonl") return MakeJsonLinesPrinter(options);
   if (options.format == "table") return MakeTablePrinter(options.dialect);
   if (options.format == "protobuf") return MakeProtobufPrinter();
   return nullptr;

@@ -99,18 +99,22 @@ enum class Dialect : std::uint8_t { kCairn, kEtcd36 };
 
 struct PrinterOptions {
   std::string format = "simple";
-  bool hex = false;                   // Simple format only: prints keys and values as \x61\x62.
-  bool value_only = false;            // Simple format only: omits keys.
+  bool hex = false;         // Simple format only: prints keys and values as \x61\x62.
+  bool value_only = false;  // Simple format only: omits keys.
+  bool keys_only = false;   // The response has no values, which jsonl and `pretty` do not show as empty ones.
+  bool pretty = false;      // Simple format only: decodes, indents and escapes values.
   Dialect dialect = Dialect::kCairn;  // With kEtcd36, `hex` also applies to IDs in fields and JSON.
 };
 
 // Null for an unknown format.
 std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options);
 
-// Defined in printer_FORMAT.cc.
+// Defined in printer_FORMAT.cc, each variant beside the format that it extends.
 std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only, Dialect dialect = Dialect::kCairn);
+std::unique_ptr<Printer> MakePrettyPrinter(const PrinterOptions& options);
 std::unique_ptr<Printer> MakeFieldsPrinter(Dialect dialect = Dialect::kCairn, bool hex_ids = false);
 std::unique_ptr<Printer> MakeJsonPrinter(Dialect dialect = Dialect::kCairn, bool hex_ids = false);
+std::unique_ptr<Printer> MakeJsonLinesPrinter(const PrinterOptions& options);
 std::unique_ptr<Printer> MakeTablePrinter(Dialect dialect = Dialect::kCairn);
 std::unique_ptr<Printer> MakeProtobufPrinter();
 

@@ -4,6 +4,7 @@
 
 #include "cmd/cairnctl/output/go_json.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
 #include "cmd/cairnctl/output/printer.h"
 
 namespace cairn::ctl {
@@ -49,7 +50,7 @@ std::string MembersWithHexIds(const pb::MemberListResponse& response) {
   return json.dump() + "\n";
 }
 
-class JsonPrinter final : public Printer {
+class JsonPrinter : public Printer {
  public:
   JsonPrinter(Dialect dialect, bool hex_ids) : dialect_(dialect), hex_ids_(hex_ids) {}
 
@@ -151,10 +152,68 @@ class JsonPrinter final : public Printer {
   const bool hex_ids_;
 };
 
+// The jsonl format: a line for each key or event, as text. Responses without keys are printed as by -w json.
+class JsonLinesPrinter final : public JsonPrinter {
+ public:
+  explicit JsonLinesPrinter(const PrinterOptions& options)
+      : JsonPrinter(options.dialect, /*hex_ids=*/false), keys_only_(options.keys_only) {}
+
+  std::string Get(const pb::RangeResponse& response) const override {
+    std::string out;
+    for (const mvccpb::KeyValue& kv : response.kvs())
+      out +=
+          keys_only_ ? JsonLine().Bytes("key", kv.key()).Metadata(kv).Line() : JsonLine().KeyValue(kv).Line();
+    return out;
+  }
+
+  std::string Put(const pb::PutResponse& response) const override {
+    JsonLine line = Outcome(response.header());
+    if (response.has_prev_kv()) line.Raw("previous", JsonLine().KeyValue(response.prev_kv()).Object());
+    return line.Line();
+  }
+
+  std::string Del(const pb::DeleteRangeResponse& response) const override {
+    std::string out = Outcome(response.header()).Number("deleted", response.deleted()).Line();
+    for (const mvccpb::KeyValue& kv : response.prev_kvs()) out += JsonLine().KeyValue(kv).Line();
+    return out;
+  }
+
+  std::string Txn(const pb::TxnResponse& response) const override {
+    std::string out =
+        Outcome(response.header()).Raw("succeeded", fmt::to_string(response.succeeded())).Line();
+    for (const pb::ResponseOp& op : response.responses()) out += TxnOp(op);
+    return out;
+  }
+
+  std::string Watch(const pb::WatchResponse& response) const override {
+    if (response.events().empty() && !response.canceled())
+      return Outcome(response.header()).Bytes("type", "PROGRESS").Line();
+    std::string out;
+    for (const mvccpb::Event& event : response.events()) {
+      JsonLine line;
+      line.Bytes("type", mvccpb::Event::EventType_Name(event.type())).KeyValue(event.kv());
+      if (event.has_prev_kv()) line.Raw("previous", JsonLine().KeyValue(event.prev_kv()).Object());
+      out += line.Line();
+    }
+    return out;
+  }
+
+ private:
+  static JsonLine Outcome(const pb::ResponseHeader& header) {
+    return JsonLine().Number("revision", header.revision());
+  }
+
+  const bool keys_only_;
+};
+
 }  // namespace
 
 std::unique_ptr<Printer> MakeJsonPrinter(Dialect dialect, bool hex_ids) {
   return std::make_unique<JsonPrinter>(dialect, hex_ids);
+}
+
+std::unique_ptr<Printer> MakeJsonLinesPrinter(const PrinterOptions& options) {
+  return std::make_unique<JsonLinesPrinter>(options);
 }
 
 }  // namespace cairn::ctl

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/pretty_value.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
 
@@ -10,7 +11,7 @@ namespace cairn::ctl {
 namespace {
 
 // The default format: keys and values on separate lines.
-class SimplePrinter final : public Printer {
+class SimplePrinter : public Printer {
  public:
   SimplePrinter(bool hex, bool value_only, Dialect dialect)
       : hex_(hex), value_only_(value_only), dialect_(dialect) {}
@@ -148,10 +149,49 @@ class SimplePrinter final : public Printer {
   const Dialect dialect_;
 };
 
+// For --pretty. Values are indented below their keys, so that no line of a value can pass for a key.
+class PrettyPrinter final : public SimplePrinter {
+ public:
+  explicit PrettyPrinter(const PrinterOptions& options)
+      : SimplePrinter(options.hex, options.value_only, options.dialect), options_(options) {}
+
+  std::string Get(const pb::RangeResponse& response) const override {
+    std::string out;
+    for (const mvccpb::KeyValue& kv : response.kvs()) {
+      if (!options_.value_only) out += QuotedUnlessPlain(kv.key()) + "\n";
+      if (!options_.keys_only) out += PrettyValue(kv.value(), options_.value_only ? "" : "    ");
+    }
+    return out;
+  }
+
+  std::string Watch(const pb::WatchResponse& response) const override {
+    std::string out;
+    for (const mvccpb::Event& event : response.events()) {
+      const mvccpb::KeyValue& kv = event.kv();
+      out += fmt::format("{} {} (revision {})\n", mvccpb::Event::EventType_Name(event.type()),
+                         QuotedUnlessPlain(kv.key()), kv.mod_revision());
+      if (event.type() == mvccpb::Event::PUT) {
+        out += event.has_prev_kv() ? PrettyChange(event.prev_kv().value(), kv.value())
+                                   : PrettyValue(kv.value(), "    ");
+      } else if (event.has_prev_kv()) {
+        out += PrettyValue(event.prev_kv().value(), "  - ");
+      }
+    }
+    return out;
+  }
+
+ private:
+  const PrinterOptions options_;
+};
+
 }  // namespace
 
 std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only, Dialect dialect) {
   return std::make_unique<SimplePrinter>(hex, value_only, dialect);
+}
+
+std::unique_ptr<Printer> MakePrettyPrinter(const PrinterOptions& options) {
+  return std::make_unique<PrettyPrinter>(options);
 }
 
 }  // namespace cairn::ctl

@@ -9,10 +9,21 @@ cairn_test(cairnctl_test
   PCH client
   LABELS cmd)
 
-# The parser alone, without the client behind it.
-set(put_line_sources cli/exit_code.cc cli/line_reader.cc output/go_text.cc commands/kv/put_line.cc)
-list(TRANSFORM put_line_sources PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
-cairn_fuzzer(put_line_fuzzer SOURCES commands/kv/put_line_fuzzer.cc ${put_line_sources} DEPS cairn_base absl::strings PCH grpc)
+# Each parser alone, without the client behind it. PARTS are sources of cmd/cairnctl.
+function(cairnctl_fuzzer source)
+  cmake_parse_arguments(ARG "" "" "PARTS;DEPS" ${ARGN})
+  list(APPEND ARG_PARTS cli/exit_code.cc output/go_text.cc)
+  list(TRANSFORM ARG_PARTS PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
+  cmake_path(GET source STEM name)
+  cairn_fuzzer(${name} SOURCES ${source} ${ARG_PARTS} DEPS cairn_base absl::strings ${ARG_DEPS} PCH grpc)
+endfunction()
+cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands/kv/put_line.cc)
+cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config cairn_kv_model)
+cairnctl_fuzzer(commands/record_reader_fuzzer.cc
+  PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
+  DEPS cairn_kv_model cairn_proto_etcd nlohmann_json::nlohmann_json)
+cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc output/line_diff.cc output/pretty_value.cc
+  DEPS cairn_proto_etcd nlohmann_json::nlohmann_json)
 
 # Needs Debian's etcdctl, and its etcd for the first; without them it is skipped with a note. The first shows that cairnctl is like etcdctl,
 # the second that the two of them see no difference in cairnd either.

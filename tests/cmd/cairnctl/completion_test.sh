@@ -2,13 +2,14 @@
 # Loads what `cairnctl completion bash` prints into this shell and asks it as bash would. Argument: the program.
 set -u
 source <("$1" completion bash)
+PATH=$(dirname "$1"):$PATH
 failed=0
 
 # expect "words so far" "offers": the last word is the one under the cursor; an empty one is written as @.
 expect() {
   read -ra COMP_WORDS <<<"$1"
-  COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
-  [[ "${COMP_WORDS[COMP_CWORD]}" == "@" ]] && COMP_WORDS[COMP_CWORD]=""
+  COMP_LINE=${1%@}
+  COMP_POINT=${#COMP_LINE}
   COMPREPLY=()
   __cairnctl
   local got
@@ -25,9 +26,9 @@ expect "cairnctl -w json endpoint st" "status"
 expect "cairnctl endpoint status --cl" "--cluster"
 expect "cairnctl get --so" "--sort-by"
 expect "cairnctl get --sort-by V" "VALUE VERSION"
-expect "cairnctl get --sort-by = V" "VALUE VERSION"
-expect "cairnctl get -w @" "fields json protobuf simple table"
-expect "cairnctl completion @" "bash"
+expect "cairnctl get --sort-by=V" "VALUE VERSION"
+expect "cairnctl get -w @" "fields json jsonl protobuf simple table"
+expect "cairnctl completion @" "bash fish zsh"
 expect "cairnctl get some-key @" ""
 expect "cairnctl put --ignore" "--ignore-lease --ignore-value"
 expect "cairnctl lease @" "grant keep-alive list revoke timetolive"

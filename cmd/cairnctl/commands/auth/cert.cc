@@ -57,8 +57,8 @@ constexpr Usage kCertInitUsage = {
         "missing.\n"
         "Members do not need ca.key.",
     .examples =
-        "cairnctl cert init --hosts 10.0.0.1,10.0.0.2,10.0.0.3\n"
-        "cairnctl cert init --hosts n4.example.com --days 90   one more member, signed by the same CA",
+        "cairnctl cert init --hosts n1.example,n2.example,n3.example\n"
+        "cairnctl cert init --hosts n4.example --days 90   one more member, signed by the same CA",
 };
 
 class CertInitCommand final : public CertCommand {
@@ -144,7 +144,7 @@ constexpr Usage kCertRenewUsage = {
         "remove revoked ones from the directory first.",
     .examples =
         "cairnctl cert renew\n"
-        "cairnctl cert renew web 10.0.0.1 --days 90",
+        "cairnctl cert renew web n1.example --days 90",
 };
 
 class CertRenewCommand final : public CertCommand {

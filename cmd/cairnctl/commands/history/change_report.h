@@ -4,18 +4,27 @@
 #include <string>
 #include <string_view>
 
+#include "cmd/cairnctl/cli/buffered_output.h"
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/history/difference_spool.h"
 #include "kv/model/stamp.h"
 
 namespace cairn::ctl {
 
-// Streams the output of history, diff and undo, as lines of escaped text or as one JSON object.
+// Streams the output of history, diff and undo, as lines of escaped text, as JSON lines or as one JSON
+// object.
 class ChangeReport {
  public:
-  ChangeReport(CommandContext& context, bool full_values) : context_(context), full_values_(full_values) {}
+  struct Style {
+    bool full_values = false;
+    bool pretty = false;  // Shows decoded values, or their changed lines, below the keys.
+  };
+
+  ChangeReport(CommandContext& context, Style style) : context_(context), style_(style), out_(context) {}
 
   [[nodiscard]] bool json() const { return context_.options().format == "json"; }
+  [[nodiscard]] bool json_lines() const { return context_.options().format == "jsonl"; }
+  [[nodiscard]] bool pretty() const { return style_.pretty; }
   [[nodiscard]] bool empty() const { return empty_; }
 
   // These two appear only in JSON. A list ends where the next field or list begins.
@@ -24,13 +33,14 @@ class ChangeReport {
   // Appears only in text.
   void Line(std::string_view text);
 
-  absl::Status Change(const mvccpb::KeyValue& kv, const kv::Stamp& stamp);
+  // Only the pretty style uses `previous`, which is empty if the version before is unknown.
+  absl::Status Change(const mvccpb::KeyValue& kv, const kv::Stamp& stamp, const mvccpb::KeyValue& previous);
   absl::Status Difference(const KeyDifference& difference);
   // Appears only in JSON.
   void Gap(kv::Revision after, kv::Revision through);
   absl::Status Skipped(std::string_view key, std::string_view reason, std::string_view explanation);
 
-  absl::Status Flush();
+  absl::Status Flush() { return out_.Flush(); }
   absl::Status Finish();
 
  private:
@@ -40,8 +50,8 @@ class ChangeReport {
   [[nodiscard]] std::string Content(const mvccpb::KeyValue& kv, std::size_t focus = 0) const;
 
   CommandContext& context_;
-  const bool full_values_;
-  std::string buffer_;
+  const Style style_;
+  BufferedOutput out_;
   bool empty_ = true;
   std::string_view before_field_ = "{";
   std::string_view before_item_;

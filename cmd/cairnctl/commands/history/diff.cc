@@ -16,6 +16,7 @@ constexpr Usage kDiffUsage = {
         "A moment is a revision, an RFC 3339 time, or a duration before now.",
     .examples =
         "cairnctl diff /app/ --prefix --from 10m\n"
+        "cairnctl diff /app/config --from 10m --pretty   the changed lines\n"
         "cairnctl diff /app/config --from 1200 --to 2026-03-01T14:05:00Z\n"
         "cairnctl diff /app/ --prefix --from 2d --archive s3://bucket/prod",
 };

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -18,15 +19,54 @@ constexpr Usage kHistoryUsage = {
         "A moment is a revision, an RFC 3339 time, or a duration before now.",
     .examples =
         "cairnctl history /app/config\n"
-        "cairnctl history /app/ --prefix --from 1h -w json\n"
+        "cairnctl history /app/ --prefix --from 1h -w jsonl\n"
+        "cairnctl history /app/config --pretty   the changed lines of each version\n"
         "cairnctl history /app/config --archive s3://bucket/prod",
+};
+
+// Finds the version that each change replaced, for --pretty.
+class PreviousVersions {
+ public:
+  // `cluster` is asked for what has not been listed. It is null for an archive, where that would unpack a
+  // backup.
+  explicit PreviousVersions(CommandContext* cluster) : cluster_(cluster) {}
+
+  // Remembers `change`, and returns the version before it, or an empty message if that is unknown.
+  mvccpb::KeyValue Exchange(const mvccpb::KeyValue& change) {
+    if (bytes_ > kBytesMax) {
+      listed_.clear();
+      bytes_ = 0;
+    }
+    const auto [entry, added] = listed_.try_emplace(change.key());
+    mvccpb::KeyValue previous = std::exchange(entry->second, change);
+    bytes_ += change.ByteSizeLong() + (added ? sizeof(*entry) + change.key().size() : 0);
+    bytes_ -= previous.ByteSizeLong();
+    if (change.version() <= 1) return {};
+    if (previous.create_revision() == change.create_revision() && previous.version() + 1 == change.version())
+      return previous;
+    if (cluster_ == nullptr) return {};
+    pb::RangeRequest request;
+    request.set_key(change.key());
+    request.set_revision(change.mod_revision() - 1);
+    const auto found = cluster_->client().kv().Get(request, cluster_->call_options());
+    // If that revision is compacted, the report shows the whole value.
+    return found.ok() && !found->kvs().empty() ? found->kvs(0) : mvccpb::KeyValue();
+  }
+
+ private:
+  static constexpr std::size_t kBytesMax = 32 << 20;
+
+  CommandContext* const cluster_;
+  std::map<std::string, mvccpb::KeyValue> listed_;
+  std::size_t bytes_ = 0;
 };
 
 // Lists all changes that are kept. A single key starts, also after a gap, with the version that it had.
 class KeptChanges {
  public:
-  KeptChanges(CommandContext& context, Timeline& past, const KeySelection& keys, ChangeReport& report)
-      : context_(context), past_(past), keys_(keys), report_(report) {}
+  KeptChanges(CommandContext& context, Timeline& past, const KeySelection& keys, ChangeReport& report,
+              Timeline::ChangeVisitor list)
+      : context_(context), past_(past), keys_(keys), report_(report), list_(list) {}
 
   absl::Status List(kv::Revision to) {
     std::vector<Timeline::Gap> missing;
@@ -74,13 +114,14 @@ class KeptChanges {
 
   absl::Status ListChange(const mvccpb::KeyValue& kv, const kv::Stamp& stamp) {
     listed_ = kv.mod_revision();
-    return report_.Change(kv, stamp);
+    return list_(kv, stamp);
   }
 
   CommandContext& context_;
   Timeline& past_;
   const KeySelection& keys_;
   ChangeReport& report_;
+  const Timeline::ChangeVisitor list_;
   std::int64_t listed_ = 0;  // The last revision in the report.
 };
 
@@ -113,11 +154,12 @@ class HistoryCommand final : public TimelineCommand {
     report.Field("from", from.value());
     report.Field("to", to.value());
     report.BeginList("changes");
-    const auto list = [&report](const mvccpb::KeyValue& kv, const kv::Stamp& stamp) {
-      return report.Change(kv, stamp);
+    PreviousVersions previous(timelines.cluster != nullptr ? &context : nullptr);
+    const auto list = [&](const mvccpb::KeyValue& kv, const kv::Stamp& stamp) {
+      return report.Change(kv, stamp, report.pretty() ? previous.Exchange(kv) : mvccpb::KeyValue());
     };
     CAIRN_RETURN_IF_ERROR(query.from ? past.ForEachChange(query.keys, from, to, list)
-                                     : KeptChanges(context, past, query.keys, report).List(to));
+                                     : KeptChanges(context, past, query.keys, report, list).List(to));
     if (report.empty()) context.Err(query.keys.HintIfNothingFound());
     return report.Finish();
   }

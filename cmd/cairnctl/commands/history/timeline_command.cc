@@ -32,7 +32,8 @@ void TimelineCommand::AddTimelineFlags(FlagSet& flags, std::string from_help, st
   archive_.AddTo(flags);
   flags.Add("from", &from_, std::move(from_help))
       .Add("to", &to_, std::move(to_help))
-      .Add("full-values", &full_values_, "do not shorten the long values of a range");
+      .Add("full-values", &full_values_, "do not shorten the long values of a range")
+      .Add("pretty", &pretty_, "show the changed lines, with JSON indented and Kubernetes' objects decoded");
 }
 
 absl::StatusOr<std::optional<kv::Moment>> TimelineCommand::MomentOf(std::string_view flag,
@@ -124,11 +125,15 @@ int TimelineCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed)
       ShowKeptSpan(context, timelines->past());
     return code;
   }
-  ChangeReport report(context, full_values_ || query->keys.span.end.empty());
-  if (!report.json() && context.options().format != "simple")
-    return context.Fail(
-        BadFeature(fmt::format("{} supports the output formats simple and json", usage().path)));
-  const absl::Status status = Execute(context, *query, report);
+  ChangeReport report(context,
+                      {.full_values = full_values_ || query->keys.span.end.empty(), .pretty = pretty_});
+  if (!report.json() && context.options().format != "simple" &&
+      !(report.json_lines() && prints_json_lines())) {
+    return context.Fail(BadFeature(fmt::format("{} supports the output formats simple and json{}",
+                                               usage().path, prints_json_lines() ? " or jsonl" : "")));
+  }
+  absl::Status status = pretty_ ? CheckPrettyAllowed(context.options()) : absl::OkStatus();
+  if (status.ok()) status = Execute(context, *query, report);
   if (status.ok()) return kSuccess;
   if (!report.json()) report.Flush().IgnoreError();
   return context.Fail(status);

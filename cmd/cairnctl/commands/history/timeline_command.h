@@ -39,6 +39,7 @@ class TimelineCommand : public Command {
 
   void AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help);
   [[nodiscard]] absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, bool needs_cluster) const;
+  [[nodiscard]] virtual bool prints_json_lines() const { return true; }
   virtual absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) = 0;
 
  private:
@@ -53,6 +54,7 @@ class TimelineCommand : public Command {
   std::string from_;
   std::string to_;
   bool full_values_ = false;
+  bool pretty_ = false;
 };
 
 }  // namespace cairn::ctl

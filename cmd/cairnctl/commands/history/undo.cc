@@ -114,6 +114,8 @@ class UndoCommand final : public TimelineCommand {
   }
 
  private:
+  [[nodiscard]] bool prints_json_lines() const override { return false; }
+
   absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
     if (!query.to)
       return BadArguments("undo needs --to: a revision, an RFC 3339 time, or a duration such as 10m");

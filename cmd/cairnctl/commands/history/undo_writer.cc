@@ -3,6 +3,7 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include "cmd/cairnctl/commands/history/known_leases.h"
+#include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/errors.h"
@@ -29,12 +30,6 @@ pb::TxnRequest GuardedWrite(const KeyDifference& write) {
   put.set_value(write.after.value());
   put.set_lease(write.after.lease());
   return request;
-}
-
-bool ExceedsMemberLimits(const absl::Status& status) {
-  return status.message() == kv::errors::TooManyOps().message() ||
-         status.message() == kv::errors::RequestTooLarge().message() ||
-         MessageOf(status).find("message larger than max") != std::string_view::npos;
 }
 
 }  // namespace

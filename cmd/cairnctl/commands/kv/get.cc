@@ -1,8 +1,12 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -24,7 +28,8 @@ constexpr Usage kGetUsage = {
         "cairnctl get --prefix \"\" --keys-only  all keys, without values\n"
         "cairnctl get greeting --rev 7         as it was at revision 7\n"
         "cairnctl get --prefix app/ --sort-by MODIFY --order DESCEND --limit 1\n"
-        "cairnctl get greeting -w json         with revisions and version\n"
+        "cairnctl get greeting -w jsonl        as text in JSON, with revisions and version\n"
+        "cairnctl get app/config --pretty      with JSON indented\n"
         "cairnctl get --stream --prefix app/   more than fits in one response",
 };
 
@@ -36,7 +41,8 @@ class GetCommand final : public Command {
   const Usage& usage() const override { return kGetUsage; }
   void AddFlags(FlagSet& flags) override {
     flags_.AddTo(flags);
-    flags.Add("stream", &stream_, "for results of any size: print them while they arrive");
+    flags.Add("stream", &stream_, "for results of any size: print them while they arrive")
+        .Add("pretty", &pretty_, "indent JSON, decode Kubernetes' objects, and escape unprintable bytes");
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
@@ -46,17 +52,32 @@ class GetCommand final : public Command {
       return context.Fail(
           BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`"));
     }
-    if (absl::Status status = context.Prepare(flags_.value_only); !status.ok()) {
+    if (absl::Status status = context.Prepare(
+            {.value_only = flags_.value_only, .keys_only = flags_.keys_only, .pretty = pretty_});
+        !status.ok()) {
       return context.Fail(status);
     }
     if (stream_) return Stream(context, *request);
     const absl::StatusOr<pb::RangeResponse> response =
         context.client().kv().Get(*request, context.call_options());
     if (!response.ok()) return context.Fail(response.status());
+    if (response->count() == 0 && request->range_end().empty()) MaybeHintAtPrefix(context, *request);
     return context.Out(context.printer().Get(*response));
   }
 
  private:
+  static void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request) {
+    if (!CommandContext::OnTerminal() || context.options().has_etcd_name()) return;
+    request.set_range_end(kv::client::PrefixEnd(request.key()));
+    request.set_count_only(true);
+    const absl::StatusOr<pb::RangeResponse> below =
+        context.client().kv().Get(request, context.call_options());
+    if (!below.ok() || below->count() == 0) return;
+    context.Err(
+        fmt::format("There is no such key, but it is the prefix of {}. Add --prefix, or try `ls {}`.\n",
+                    KeyCount(below->count()), kv::ShellWord(request.key())));
+  }
+
   static int Stream(CommandContext& context, const pb::RangeRequest& request) {
     kv::client::CallOptions options = context.call_options();
     options.timeout = std::max(options.timeout, kStreamTimeout);
@@ -72,6 +93,7 @@ class GetCommand final : public Command {
 
   GetFlags flags_;
   bool stream_ = false;
+  bool pretty_ = false;
 };
 
 }  // namespace

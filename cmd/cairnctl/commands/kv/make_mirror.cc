@@ -17,10 +17,11 @@ constexpr Usage kMakeMirrorUsage = {
         "copied.\n"
         "Leases are not copied. Keys that only the destination has are left alone.",
     .examples =
-        "cairnctl make-mirror 10.0.0.7:2379\n"
-        "cairnctl make-mirror --prefix app/ --dest-prefix copy/ 10.0.0.7:2379   app/x becomes copy/x\n"
-        "cairnctl make-mirror --prefix app/ --no-dest-prefix 10.0.0.7:2379      app/x becomes x\n"
-        "cairnctl make-mirror --rev 1234 10.0.0.7:2379                          only changes, from there on",
+        "cairnctl make-mirror standby.example:2379\n"
+        "cairnctl make-mirror --prefix app/ --dest-prefix copy/ standby.example:2379   app/x becomes copy/x\n"
+        "cairnctl make-mirror --prefix app/ --no-dest-prefix standby.example:2379      app/x becomes x\n"
+        "cairnctl make-mirror --rev 1234 standby.example:2379                          only changes, from "
+        "there on",
 };
 
 class MakeMirrorCommand final : public Command {

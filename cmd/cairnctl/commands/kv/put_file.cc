@@ -3,13 +3,12 @@
 #include <absl/functional/function_ref.h>
 #include <fmt/format.h>
 
-#include <cerrno>
 #include <deque>
 #include <utility>
 
+#include "cmd/cairnctl/cli/input_file.h"
 #include "cmd/cairnctl/commands/kv/put_line.h"
 #include "kv/client/pipeline.h"
-#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -18,22 +17,11 @@ namespace {
 using kv::client::Pipeline;
 namespace v1 = kv::client::v1;
 
-struct CloseInput {
-  void operator()(std::FILE* file) const {
-    if (file != stdin) std::fclose(file);
-  }
-};
-using InputFile = std::unique_ptr<std::FILE, CloseInput>;
-
 struct Progress {
   std::deque<std::uint64_t> in_flight;  // Line numbers; bounded by the pipeline's window.
   std::uint64_t written = 0;
   absl::Status rejected;  // The first rejected line; later lines may have been written.
 };
-
-absl::Status InputError(std::string_view what) {
-  return BadArguments(fmt::format("cannot {}: {}", what, ErrnoText(errno)));
-}
 
 absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,
                         absl::FunctionRef<absl::Status(std::uint64_t number, const PutLine& put)> take) {
@@ -46,33 +34,14 @@ absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,
   return reader.status().ok() ? absl::OkStatus() : BadArguments(std::string(MessageOf(reader.status())));
 }
 
-// A pipe cannot be read twice, and may hold more than fits in memory.
-absl::StatusOr<InputFile> CopyToTemporaryFile(std::FILE* pipe) {
-  InputFile copy(std::tmpfile());
-  if (copy == nullptr) return InputError("create a temporary file");
-  char buffer[64 << 10];
-  while (std::feof(pipe) == 0) {
-    const std::size_t count = std::fread(buffer, 1, sizeof buffer, pipe);
-    if (std::ferror(pipe) != 0) return InputError("read the input");
-    if (std::fwrite(buffer, 1, count, copy.get()) != count) return InputError("write a temporary file");
-  }
-  if (std::fseek(copy.get(), 0, SEEK_SET) != 0) return InputError("write a temporary file");
-  return copy;
-}
-
 absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mode mode) {
-  InputFile file(path == "-" ? stdin : std::fopen(path.c_str(), "rbe"));
-  if (file == nullptr) return InputError("open " + path);
-  if (mode == LineReader::Mode::kRaw) return file;
-  if (std::ftell(file.get()) < 0) {
-    CAIRN_ASSIGN_OR_RETURN(file, CopyToTemporaryFile(file.get()));
-  }
-  const auto start = std::ftell(file.get());
+  if (mode == LineReader::Mode::kRaw) return InputFile::Open(path);
+  CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(path));
   const absl::Status status =
       ForEachPut(file.get(), mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
   if (!status.ok())
     return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
-  if (std::fseek(file.get(), start, SEEK_SET) != 0) return InputError("read the input again");
+  CAIRN_RETURN_IF_ERROR(file.Rewind());
   return file;
 }
 

@@ -6,6 +6,7 @@
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/kv.h"
+#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -181,6 +182,12 @@ absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {
   pb::MemberListRequest request;
   request.set_linearizable(consistency == "l");
   return request;
+}
+
+bool ExceedsMemberLimits(const absl::Status& status) {
+  return status.message() == kv::errors::TooManyOps().message() ||
+         status.message() == kv::errors::RequestTooLarge().message() ||
+         MessageOf(status).find("message larger than max") != std::string_view::npos;
 }
 
 }  // namespace cairn::ctl

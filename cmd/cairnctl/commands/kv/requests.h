@@ -71,4 +71,7 @@ struct KeySpan {
 KeySpan PrefixSpan(const std::string& key);
 KeySpan FromKeySpan(const std::string& key);
 
+// Whether a request was rejected for its size or its number of operations.
+bool ExceedsMemberLimits(const absl::Status& status);
+
 }  // namespace cairn::ctl

@@ -31,6 +31,8 @@ constexpr Usage kWatchUsage = {
         "progress.",
     .examples =
         "cairnctl watch greeting\n"
+        "cairnctl watch --prefix app/ -w jsonl        a line of JSON for each event\n"
+        "cairnctl watch app/config --pretty --prev-kv   the changed lines\n"
         "cairnctl watch --prefix app/ --endpoints 127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379\n"
         "cairnctl watch greeting --rev 7              from revision 7 on\n"
         "cairnctl watch greeting -- sh -c 'echo $ETCD_WATCH_KEY changed'",
@@ -55,7 +57,7 @@ class WatchRunner {
       if (absl::IsDeadlineExceeded(response.status())) continue;
       if (!response.ok()) return ReportEnd(response.status());
       std::string text;
-      if (response->events().empty()) {
+      if (response->events().empty() && context_.options().format != "jsonl") {
         text = fmt::format("progress notify: {}\n", response->header().revision());
       }
       if (context_.Out(text + context_.printer().Watch(*response)) != kSuccess) return absl::AbortedError("");
@@ -161,7 +163,9 @@ class WatchCommand final : public Command {
  public:
   const Usage& usage() const override { return kWatchUsage; }
   void AddFlags(FlagSet& flags) override {
-    flags.Add("interactive", &interactive_, "take watches from standard input", {}, 'i');
+    flags.Add("interactive", &interactive_, "take watches from standard input", {}, 'i')
+        .Add("pretty", &pretty_,
+             "indent JSON and decode Kubernetes' objects; with --prev-kv, show the changed lines");
     flags_.AddTo(flags);
   }
 
@@ -170,12 +174,13 @@ class WatchCommand final : public Command {
     if (!environment.ok()) return context.Fail(environment.status());
     if (interactive_) {
       context.ReserveStdin();
-      if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+      if (absl::Status status = context.Prepare({.pretty = pretty_}); !status.ok())
+        return context.Fail(status);
       return InteractiveWatch(context, *std::move(environment)).Run();
     }
     absl::StatusOr<WatchPlan> plan = MakeWatchPlan(flags_, parsed, *environment);
     if (!plan.ok()) return context.Fail(plan.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.Prepare({.pretty = pretty_}); !status.ok()) return context.Fail(status);
     plan->options.first_open_timeout = context.options().command_timeout;
     WatchRunner runner(context, *std::move(plan));
     const absl::Status end = runner.Run();
@@ -199,6 +204,7 @@ class WatchCommand final : public Command {
 
   WatchFlags flags_;
   bool interactive_ = false;
+  bool pretty_ = false;
 };
 
 }  // namespace

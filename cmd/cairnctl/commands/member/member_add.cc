@@ -16,7 +16,7 @@ constexpr Usage kMemberAddUsage = {
         "a\n"
         "new member in the place of an old one, see `member replace`.",
     .examples =
-        "cairnctl member add n4 --peer-urls=http://10.0.0.4:2380 --learner\n"
+        "cairnctl member add n4 --peer-urls=http://n4.example:2380 --learner\n"
         "cairnctl member promote 40b1a58b25ee520b",
 };
 

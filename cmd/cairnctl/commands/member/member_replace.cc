@@ -30,8 +30,8 @@ constexpr Usage kMemberReplaceUsage = {
         "have lost its disk; in that case the new one may have its URL. Stop it at any time: called again\n"
         "with the same arguments it resumes.",
     .examples =
-        "cairnctl member replace n3 http://10.0.0.4:2380\n"
-        "cairnctl member replace 8e9e05c52164694d http://10.0.0.3:2380 --timeout 2h   its disk was lost",
+        "cairnctl member replace n3 http://n4.example:2380\n"
+        "cairnctl member replace 8e9e05c52164694d http://n3.example:2380 --timeout 2h   its disk was lost",
 };
 
 // Each awaited step takes seconds at least.

@@ -11,7 +11,7 @@ constexpr Usage kMemberUpdateUsage = {
     .details =
         "The others reach it at its new peer URLs from now on. Restart it with the same ones: "
         "--listen-peer-urls.",
-    .examples = "cairnctl member update 8e9e05c52164694d --peer-urls=http://10.0.0.7:2380",
+    .examples = "cairnctl member update 8e9e05c52164694d --peer-urls=http://n7.example:2380",
 };
 
 class MemberUpdateCommand final : public Command {

@@ -13,7 +13,7 @@
 namespace cairn::ctl {
 namespace {
 
-// Returns "n1=http://10.0.0.1:2380,n2=…". `name_of` names the other members.
+// Returns "n1=http://n1.example:2380,n2=…". `name_of` names the other members.
 std::string InitialCluster(const NewMember& member, const MemberViews& members,
                            const std::function<std::string(const pb::Member&)>& name_of) {
   std::string list;

@@ -22,7 +22,7 @@ constexpr Usage kMigrateCheckUsage = {
         "Changes nothing, but reads every key of every member, and needs the root role.\n"
         "Exit code 0: no problem. 6: the members differ. 7: another problem. 1: etcd could not be examined.",
     .examples =
-        "cairnctl --endpoints 10.0.1.1:2379 migrate check --way live\n"
+        "cairnctl --endpoints etcd1.example:2379 migrate check --way live\n"
         "cairnctl migrate check -w json -- --config-file /etc/etcd/etcd.yaml",
 };
 

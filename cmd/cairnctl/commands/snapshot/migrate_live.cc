@@ -38,7 +38,7 @@ constexpr Usage kMigrateCutoverUsage = {
         "Waits for the end, without a limit unless --command-timeout is given. The cut-over continues\n"
         "if this command is interrupted, and the command can be repeated.\n"
         "The cluster cancels a cut-over that cannot finish, and removes the fence.",
-    .examples = "cairnctl --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 migrate cutover",
+    .examples = "cairnctl --endpoints n1.example:2379,n2.example:2379,n3.example:2379 migrate cutover",
 };
 
 constexpr Usage kMigrateAbortUsage = {
@@ -48,7 +48,7 @@ constexpr Usage kMigrateAbortUsage = {
     .details =
         "cairn goes on following etcd and forwarding writes. Fails once cairn is the authority.\n"
         "Waits for the end, without a limit unless --command-timeout is given.",
-    .examples = "cairnctl --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 migrate abort",
+    .examples = "cairnctl --endpoints n1.example:2379,n2.example:2379,n3.example:2379 migrate abort",
 };
 
 constexpr std::chrono::milliseconds kMigrationPollInterval{50};

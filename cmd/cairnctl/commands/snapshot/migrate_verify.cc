@@ -24,7 +24,7 @@ constexpr Usage kMigrateVerifyUsage = {
         "value,\n"
         "revisions, version and lease, then what each user and role may do. Exits with 6 if they differ,\n"
         "or if the members of an etcd differ from each other.",
-    .examples = "cairnctl --endpoints 10.0.1.1:2379 migrate verify 10.0.0.1:2379 --rev 6189",
+    .examples = "cairnctl --endpoints etcd1.example:2379 migrate verify n1.example:2379 --rev 6189",
 };
 
 class MigrateVerifyCommand final : public Command {

@@ -35,8 +35,9 @@ constexpr Usage kSnapshotRestoreUsage = {
         "cairnctl snapshot restore --archive s3://bucket/prod --to 2026-03-01T14:05:00Z --data-dir restored\n"
         "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
         "    --initial-cluster-token 2026-12 \\\n"
-        "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"
-        "    --initial-advertise-peer-urls http://10.0.0.1:2380",
+        "    --initial-cluster n1=http://n1.example:2380,n2=http://n2.example:2380,n3=http://n3.example:2380 "
+        "\\\n"
+        "    --initial-advertise-peer-urls http://n1.example:2380",
 };
 
 class SnapshotRestoreCommand final : public Command {

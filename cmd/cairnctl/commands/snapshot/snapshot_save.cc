@@ -28,7 +28,7 @@ constexpr Usage kSnapshotSaveUsage = {
         "Under the name etcdctl, the program saves etcd's format.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
-        "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this member",
+        "cairnctl --endpoints n2.example:2379 snapshot save backup.db   of this member",
 };
 
 // The member first syncs its own files, which can be slow.

@@ -157,6 +157,7 @@ TEST(GlobalOptions, IncludeAllFlagsOfEtcdctl) {
   options.AddTo(set);
   std::set<std::string> names;
   for (const FlagSet::Flag& flag : set.flags()) names.insert(flag.name);
+  EXPECT_EQ(names.erase("context"), 1U);  // Ours.
   // Of etcdctl 3.4 to 3.6 (etcdctl/ctlv3/ctl.go).
   EXPECT_EQ(names, (std::set<std::string>{"cacert",
                                           "cert",
@@ -191,12 +192,15 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "get",
        .names = {"consistency", "count-only", "from-key", "keys-only", "limit", "max-create-rev",
                  "max-mod-rev", "min-create-rev", "min-mod-rev", "order", "prefix", "print-value-only", "rev",
-                 "sort-by", "stream"}},  // The last is ours.
-      // The file is ours.
-      {.path = "put", .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv", "raw"}},
+                 "sort-by", "stream", "pretty"}},  // The last two are ours.
+      // The file, the TTL and the conditions are ours.
+      {.path = "put",
+       .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv", "raw", "ttl", "if-absent",
+                 "if-rev", "if-value"}},
       {.path = "del", .names = {"from-key", "prefix", "prev-kv", "range"}},
       {.path = "txn", .names = {"interactive"}},
-      {.path = "watch", .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev"}},
+      // The last is ours.
+      {.path = "watch", .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev", "pretty"}},
       {.path = "compaction", .names = {"physical"}},
       {.path = "lease grant", .names = {"id"}},  // Ours; etcdctl leaves the choice to the server.
       {.path = "lease revoke", .names = {}},

@@ -1,0 +1,52 @@
+#include "cmd/cairnctl/cli/input_file.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+
+#include "cmd/cairnctl/cli/exit_code.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+absl::Status InputError(std::string_view what) {
+  return BadArguments(fmt::format("cannot {}: {}", what, ErrnoText(errno)));
+}
+
+}  // namespace
+
+absl::StatusOr<InputFile> InputFile::Open(const std::string& path) {
+  InputFile file(path == "-" ? stdin : std::fopen(path.c_str(), "rbe"));
+  if (file.get() == nullptr) return InputError("open " + path);
+  return file;
+}
+
+absl::StatusOr<InputFile> InputFile::OpenRewindable(const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(InputFile file, Open(path));
+  file.start_ = std::ftell(file.get());
+  if (file.start_ >= 0) return file;
+  InputFile copy(std::tmpfile());
+  if (copy.get() == nullptr) return InputError("create a temporary file");
+  char buffer[64 << 10];
+  while (std::feof(file.get()) == 0) {
+    const std::size_t count = std::fread(buffer, 1, sizeof buffer, file.get());
+    if (std::ferror(file.get()) != 0) return InputError("read the input");
+    if (std::fwrite(buffer, 1, count, copy.get()) != count) return InputError("write a temporary file");
+  }
+  if (std::fseek(copy.get(), 0, SEEK_SET) != 0) return InputError("write a temporary file");
+  return copy;
+}
+
+absl::Status InputFile::Rewind() {
+  return std::fseek(get(), start_, SEEK_SET) == 0 ? absl::OkStatus() : InputError("read the input again");
+}
+
+std::uint64_t InputFile::size() const {
+  struct stat status{};
+  return fstat(fileno(get()), &status) == 0 ? static_cast<std::uint64_t>(status.st_size - start_) : 0;
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cmd/cairnctl/cli/command.h"
+
+namespace cairn::ctl {
+
+using Commands = std::vector<std::unique_ptr<Command>>;
+
+// The command line, split into the command's name and the remaining arguments.
+struct Invocation {
+  std::string path;  // Words that name a command or a group of them.
+  std::vector<std::string> rest;
+  std::optional<std::string> unknown;  // The first word that is not part of a command's name.
+  bool help = false;
+  bool version = false;
+
+  [[nodiscard]] std::string PathWith(const std::string& word) const {
+    return path.empty() ? word : path + " " + word;
+  }
+};
+
+// Null if there is none.
+Command* FindCommand(const Commands& commands, std::string_view path);
+
+// The words that can follow `path` in a command's name. The path may be empty.
+std::vector<std::string> NextWords(const Commands& commands, const std::string& path);
+
+// Flags may appear before, between and after the words of a command's name.
+Invocation SplitInvocation(const Commands& commands, const FlagSet& global, bool abbreviations,
+                           const std::vector<std::string>& arguments);
+
+}  // namespace cairn::ctl

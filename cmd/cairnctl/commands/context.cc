@@ -1,0 +1,208 @@
+#include <absl/functional/function_ref.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/contexts/context_file.h"
+#include "cmd/cairnctl/contexts/select_cluster.h"
+#include "cmd/cairnctl/launcher/launcher_command.h"
+#include "cmd/cairnctl/launcher/small_file.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
+#include "kv/model/text.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/files.h"
+#include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
+
+namespace cairn::ctl {
+namespace {
+
+// Rewrites the file atomically, under a lock that keeps concurrent commands from losing a change.
+absl::Status ChangeContextFile(absl::FunctionRef<absl::Status(ContextFile&)> change) {
+  if (ContextFile::Path().empty())
+    return BadArguments("HOME is not set; name a file in CAIRNCTL_CONTEXTS_FILE");
+  CAIRN_ASSIGN_OR_RETURN(const std::filesystem::path path, ResolvedPath(ContextFile::Path()));
+  if (std::error_code error; std::filesystem::is_other(path, error))
+    return BadArguments(path.string() + " is not a regular file");
+  const std::string directory = path.parent_path();
+  CAIRN_RETURN_IF_ERROR(EnsureDirectory(directory));
+  const UniqueFd lock(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!lock.valid() || flock(lock.get(), LOCK_EX) != 0)
+    return absl::UnavailableError(fmt::format("cannot lock {}: {}", directory, ErrnoText(errno)));
+  CAIRN_ASSIGN_OR_RETURN(ContextFile file, ContextFile::Load());
+  CAIRN_RETURN_IF_ERROR(change(file));
+  return files::Replace(directory, path.filename(), file.Text());
+}
+
+constexpr Usage kContextAddUsage = {
+    .path = "context add",
+    .arguments = "<name>",
+    .summary = "Saves endpoints, certificates and a user under a name",
+    .details =
+        "Takes them from the global flags and their variables, and replaces a context of that name.\n"
+        "No password is stored: commands ask for it, or read CAIRNCTL_PASSWORD. The file is\n"
+        "$CAIRNCTL_CONTEXTS_FILE, or else cairn/contexts.yaml in $XDG_CONFIG_HOME or ~/.config.",
+    .examples =
+        "cairnctl context add prod --endpoints n1.example:2379,n2.example:2379 --cacert ca.crt --user alice\n"
+        "cairnctl --context prod ls",
+};
+
+class ContextAddCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kContextAddUsage; }
+  void AddFlags(FlagSet& flags) override { flags_ = &flags; }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (arguments.size() != 1) return BadArguments("context add needs one name, and --endpoints");
+    const std::string& name = arguments[0];
+    const GlobalOptions& options = context.options();
+    CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, options.tls.Load());
+    if (const auto endpoints = kv::client::ParseEndpoints(options.endpoints, tls); !endpoints.ok())
+      return BadArguments(std::string(MessageOf(endpoints.status())));
+    const ContextSettings settings = GivenSettings();
+    CAIRN_RETURN_IF_ERROR(CheckContext(name, settings));
+    bool added = false;
+    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
+      added = file.contexts.insert_or_assign(name, settings).second;
+      return absl::OkStatus();
+    }));
+    if (!options.password.empty() || options.user.find(':') != std::string::npos)
+      context.Err("The password is not stored. Commands ask for it, or read CAIRNCTL_PASSWORD.\n");
+    return context.Write(fmt::format("Context {} {}. To make it the default: cairnctl context use {}\n",
+                                     Quoted(name), added ? "added" : "replaced", kv::ShellWord(name)));
+  }
+
+  [[nodiscard]] ContextSettings GivenSettings() const {
+    ContextSettings settings;
+    for (const FlagSet::Flag& flag : flags_->flags()) {
+      std::string value = flag.Text();
+      if (!flag.set || value.empty() || std::ranges::count(kContextFlags, flag.name) == 0) continue;
+      if (flag.name == "user") value = value.substr(0, value.find(':'));
+      // Links stay unresolved, because renewing a certificate often redirects one.
+      if (std::error_code error; std::ranges::count(kContextPathFlags, flag.name) > 0)
+        value = std::filesystem::absolute(value, error);
+      settings[flag.name] = value;
+    }
+    return settings;
+  }
+
+  const FlagSet* flags_ = nullptr;
+};
+
+constexpr Usage kContextUseUsage = {
+    .path = "context use",
+    .arguments = "<context>",
+    .summary = "Makes a context the default for later commands",
+    .details =
+        "Flags and variables win over a context. Without any of the three, cairnctl uses the cluster that\n"
+        "`cluster up` started, or else 127.0.0.1:2379.",
+    .examples =
+        "cairnctl context use prod\n"
+        "cairnctl context use --none",
+};
+
+class ContextUseCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kContextUseUsage; }
+  void AddFlags(FlagSet& flags) override { flags_ = &flags.Add("none", &none_, "use no context"); }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (arguments.size() != (none_ ? 0U : 1U)) return BadArguments("context use needs one name, or --none");
+    const std::string name = none_ ? "" : arguments[0];
+    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
+      file.current = name;
+      return none_ ? absl::OkStatus() : file.Find(name).status();
+    }));
+    if (flags_->IsSet("context") && context.options().context != name)
+      context.Err(
+          fmt::format("Warning: CAIRNCTL_CONTEXT still selects {}\n", Quoted(context.options().context)));
+    if (none_) return context.Write("No context is in use.\n");
+    WarnIfVariableOverrides(context, *flags_, name);
+    return context.Write(fmt::format("Context {} is in use.\n", Quoted(name)));
+  }
+
+  const FlagSet* flags_ = nullptr;
+  bool none_ = false;
+};
+
+constexpr Usage kContextListUsage = {
+    .path = "context list",
+    .arguments = "",
+    .summary = "Lists the contexts, and marks the one in use",
+    .details = "",
+    .examples =
+        "cairnctl context list\n"
+        "cairnctl context list -w jsonl",
+};
+
+class ContextListCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kContextListUsage; }
+  void AddFlags(FlagSet& flags) override { flags_ = &flags; }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (!arguments.empty()) return BadArguments("context list takes no arguments");
+    const bool json = context.options().format == "jsonl";
+    if (!json && context.options().format != "simple")
+      return BadFeature("context list supports the output formats simple and jsonl");
+    CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
+    const std::string& current = flags_->IsSet("context") ? context.options().context : file.current;
+    if (file.contexts.empty()) context.Hint("There are no contexts; `cairnctl context add` makes one.\n");
+    if (!current.empty()) WarnIfVariableOverrides(context, *flags_, current);
+    for (const auto& [name, settings] : file.contexts) {
+      std::string text = fmt::format("{} {:<12}", name == current ? '*' : ' ', QuotedUnlessPlain(name));
+      JsonLine object;
+      object.Bytes("name", name).Raw("current", fmt::to_string(name == current));
+      for (const char* flag : kContextFlags) {
+        if (!settings.contains(flag)) continue;
+        text += fmt::format(" --{}={}", flag, kv::ShellWord(settings.at(flag)));
+        object.Bytes(flag, settings.at(flag));
+      }
+      CAIRN_RETURN_IF_ERROR(context.Write(json ? object.Line() : text + "\n"));
+    }
+    return current.empty() ? absl::OkStatus() : file.Find(current).status();
+  }
+
+  const FlagSet* flags_ = nullptr;
+};
+
+constexpr Usage kContextRemoveUsage = {
+    .path = "context remove",
+    .arguments = "<context>",
+    .summary = "Removes a context",
+    .details = "Its certificate files are kept. If it was in use, none is afterwards.",
+    .examples = "cairnctl context remove prod",
+};
+
+class ContextRemoveCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kContextRemoveUsage; }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (arguments.size() != 1) return BadArguments("context remove needs one name");
+    const std::string& name = arguments[0];
+    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&name](ContextFile& file) {
+      if (file.current == name) file.current.clear();
+      return file.contexts.erase(name) > 0 ? absl::OkStatus() : file.Find(name).status();
+    }));
+    return context.Write(fmt::format("Context {} removed.\n", Quoted(name)));
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewContextAddCommand() { return std::make_unique<ContextAddCommand>(); }
+std::unique_ptr<Command> NewContextUseCommand() { return std::make_unique<ContextUseCommand>(); }
+std::unique_ptr<Command> NewContextListCommand() { return std::make_unique<ContextListCommand>(); }
+std::unique_ptr<Command> NewContextRemoveCommand() { return std::make_unique<ContextRemoveCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,114 @@
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/cli/buffered_output.h"
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/kv/key_levels.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kLsUsage = {
+    .path = "ls",
+    .arguments = "[prefix]",
+    .summary = "Lists one level of keys, with the number of keys below each entry",
+    .details =
+        "An entry is a key, marked with a dash, or a prefix up to the next separator. The listing is of one\n"
+        "revision, and has the keys that the user may read. Names with spaces or unprintable bytes are "
+        "quoted.",
+    .examples =
+        "cairnctl ls\n"
+        "cairnctl ls /app/\n"
+        "cairnctl ls /app/ --recursive   as a tree\n"
+        "cairnctl ls /app/ -w jsonl      for scripts",
+};
+
+// Bounds the recursion. A tree lists the keys below this level without splitting them further.
+constexpr std::int64_t kTreeDepthMax = 64;
+
+class LsCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kLsUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("recursive", &recursive_, "draw all levels as a tree", {}, 'r')
+        .Add("depth", &depth_, "draw a tree of this many levels")
+        .Add("separator", &separator_, "the text that ends a level")
+        .Add("rev", &revision_, "the revision to list; 0: the current one")
+        .Add("prefix", &prefix_flag_, "accepted as by get; the argument is always a prefix");
+  }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (arguments.size() > 1) return BadArguments("ls takes at most one prefix");
+    if (depth_ < 0 || revision_ < 0) return BadArguments("--depth and --rev must not be negative");
+    json_ = context.options().format == "jsonl";
+    hex_ = context.options().hex;
+    if (!json_ && context.options().format != "simple")
+      return BadFeature("ls supports the output formats simple and jsonl");
+    recursive_ = recursive_ || depth_ > 0;
+    std::string prefix = arguments.empty() ? "" : arguments[0];
+    CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+    CAIRN_ASSIGN_OR_RETURN(KeyLevels levels, KeyLevels::Open(context, prefix, revision_));
+    if (levels.restricted()) context.Hint("Only the keys that this user may read are listed.\n");
+    if (levels.total() == 0) {
+      context.Hint(prefix.empty() ? "There are no keys.\n"
+                                  : fmt::format("No key begins with {}.\n", Quoted(prefix)));
+      return absl::OkStatus();
+    }
+    // `ls /app` means `ls /app/`, unless that would hide a key such as /apple.
+    if (!prefix.ends_with(separator_)) {
+      CAIRN_ASSIGN_OR_RETURN(const std::int64_t below, levels.Count(prefix + separator_));
+      if (below == levels.total()) prefix += separator_;
+    }
+    BufferedOutput out(context);
+    if (recursive_ && !json_) out.Append(TreeLabel(prefix, levels.total()));
+    absl::Status status = List(levels, prefix, 1, "", out);
+    status.Update(out.Flush());
+    return status;
+  }
+
+  absl::Status List(KeyLevels& levels, const std::string& prefix, std::int64_t depth,
+                    const std::string& margin, BufferedOutput& out) const {
+    return levels.List(
+        prefix, depth < kTreeDepthMax ? separator_ : "", [&](const LevelEntry& entry) -> absl::Status {
+          CAIRN_RETURN_IF_ERROR(out.Write(Line(entry, prefix, margin)));
+          if (!recursive_ || entry.keys == 0 || depth == depth_) return absl::OkStatus();
+          return List(levels, entry.name, depth + 1, margin + (entry.last ? "    " : "│   "), out);
+        });
+  }
+
+  [[nodiscard]] std::string Line(const LevelEntry& entry, const std::string& prefix,
+                                 const std::string& margin) const {
+    if (json_ && entry.keys == 0) return JsonLine().Bytes("key", entry.name).Line();
+    if (json_) return JsonLine().Bytes("prefix", entry.name).Number("keys", entry.keys).Line();
+    if (!recursive_)
+      return fmt::format("{:>8}  {}\n", entry.keys == 0 ? "-" : std::to_string(entry.keys), Name(entry.name));
+    const std::size_t shown_above = prefix.ends_with(separator_) ? prefix.size() : 0;
+    return margin + (entry.last ? "└── " : "├── ") + TreeLabel(entry.name.substr(shown_above), entry.keys);
+  }
+
+  [[nodiscard]] std::string TreeLabel(std::string_view name, std::int64_t keys) const {
+    return keys == 0 ? Name(name) + "\n" : fmt::format("{} ({})\n", Name(name), KeyCount(keys));
+  }
+
+  [[nodiscard]] std::string Name(std::string_view name) const {
+    if (name.empty()) return Quoted(name);
+    return hex_ ? HexBytes(name) : QuotedUnlessPlain(name);
+  }
+
+  bool recursive_ = false;
+  std::int64_t depth_ = 0;
+  std::string separator_ = "/";
+  std::int64_t revision_ = 0;
+  bool prefix_flag_ = true;
+  bool json_ = false;
+  bool hex_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewLsCommand() { return std::make_unique<LsCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,161 @@
+#include <absl/container/flat_hash_map.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/commands/transfer/progress_bar.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kExportUsage = {
+    .path = "export",
+    .arguments = "<prefix>",
+    .summary = "Prints the keys with a prefix as lines of JSON, which `import` reads",
+    .details =
+        "All keys are of one revision. Bytes that are not UTF-8 appear as key_base64 or value_base64.\n"
+        "A leased key has its lease and the seconds that are left. History, users and roles are not\n"
+        "included; `snapshot save` makes a full backup.",
+    .examples =
+        "cairnctl export /app/ > app.jsonl\n"
+        "cairnctl export \"\" --dry-run   counts all keys\n"
+        "cairnctl export /app/ --dest-prefix /copy/ | cairnctl import",
+};
+
+constexpr std::int64_t kExportPageBytes = 4 << 20;
+constexpr std::int64_t kExportPageKeysMax = 1000;
+constexpr std::size_t kExportLeasesCached = 1 << 16;
+
+// Streams a range. Continues in pages if the server cannot stream, as etcd, or if the stream breaks.
+// REQUIRES: `request` has a revision.
+absl::Status ReadWholeRange(CommandContext& context, const pb::RangeRequest& request,
+                            kv::client::Kv::TakePiece take) {
+  pb::RangeRequest rest = request;
+  absl::Status taken;
+  const auto advance = [&](const pb::RangeResponse& piece) {
+    if (!piece.kvs().empty()) rest.set_key(piece.kvs().rbegin()->key() + '\0');
+    return taken = take(piece);
+  };
+  absl::Status streamed = context.client().kv().Stream(request, context.call_options(), advance);
+  if (!taken.ok() || !(absl::IsUnimplemented(streamed) || absl::IsAborted(streamed))) return streamed;
+  // A request cannot limit bytes, so each page's size is estimated from the one before.
+  for (rest.set_limit(8);;) {
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page,
+                           context.client().kv().Get(rest, context.call_options()));
+    CAIRN_RETURN_IF_ERROR(advance(page));
+    if (!page.more() || page.kvs().empty()) return absl::OkStatus();
+    const std::int64_t fitting =
+        rest.limit() * kExportPageBytes / static_cast<std::int64_t>(page.ByteSizeLong());
+    rest.set_limit(std::min({fitting + 1, 2 * rest.limit(), kExportPageKeysMax}));
+  }
+}
+
+class ExportCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kExportUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags_ = &flags;
+    flags.Add("rev", &revision_, "the revision to export; 0: the current one")
+        .Add("prefix", &prefix_flag_, "accepted as by get; the argument is always a prefix")
+        .Add("dest-prefix", &destination_, "replace the prefix by this one")
+        .Add("dry-run", &dry_run_, "print only the number of keys and the size of the export");
+  }
+
+ private:
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    if (arguments.size() != 1)
+      return BadArguments("export needs one prefix, or \"\" for all keys, and prints to standard output");
+    if (revision_ < 0) return BadArguments("--rev must not be negative");
+    prefix_ = arguments[0];
+    if (!flags_->IsSet("dest-prefix")) destination_ = prefix_;
+    if (absl::Status status = Export(context); !status.ok()) {
+      // Without this line, `import` would take the lines so far for a whole export.
+      if (!dry_run_ && isatty(STDOUT_FILENO) == 0)
+        context.Write(JsonLine().Bytes("error", "the export is incomplete").Line()).IgnoreError();
+      return status;
+    }
+    const std::string summary =
+        fmt::format("{} ({}) of revision {}{}.\n", KeyCount(keys_), HumanBytes(bytes_), revision_,
+                    leased_ == 0 ? "" : fmt::format(", {} with a lease", leased_));
+    if (dry_run_) return context.Write("Would export " + summary);
+    context.Err("Exported " + summary);
+    return absl::OkStatus();
+  }
+
+  absl::Status Export(CommandContext& context) {
+    CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+    const GetFlags count{
+        .order = "", .sort_by = "", .revision = revision_, .prefix = true, .count_only = true};
+    CAIRN_ASSIGN_OR_RETURN(pb::RangeRequest request, count.Request({prefix_}));
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse total,
+                           context.client().kv().Get(request, context.call_options()));
+    if (revision_ == 0) revision_ = total.header().revision();
+    request.set_revision(revision_);
+    request.set_count_only(false);
+    const bool prints_to_terminal = !dry_run_ && isatty(STDOUT_FILENO) != 0;
+    ProgressBar bar("Exporting", prints_to_terminal ? 0 : static_cast<std::uint64_t>(total.count()));
+    CAIRN_RETURN_IF_ERROR(ReadWholeRange(context, request, [&](const pb::RangeResponse& piece) {
+      bar.Show(static_cast<std::uint64_t>(keys_));
+      return Print(context, piece);
+    }));
+    if (keys_ == total.count()) return absl::OkStatus();
+    return absl::DataLossError(
+        fmt::format("the server counted {}, but sent {}", KeyCount(total.count()), keys_));
+  }
+
+  absl::Status Print(CommandContext& context, const pb::RangeResponse& piece) {
+    std::string lines;
+    for (const mvccpb::KeyValue& kv : piece.kvs()) {
+      if (!kv.key().starts_with(prefix_))
+        return absl::DataLossError("the server sent a key outside the prefix");
+      const std::string key = destination_ + kv.key().substr(prefix_.size());
+      if (key.empty())
+        return BadArguments(fmt::format("the key {} is empty without its prefix", Quoted(kv.key())));
+      JsonLine line;
+      line.Bytes("key", key).Bytes("value", kv.value());
+      if (kv.lease() != 0) {
+        CAIRN_ASSIGN_OR_RETURN(const std::int64_t ttl, SecondsLeft(context, kv.lease()));
+        line.Lease(kv.lease()).Number("ttl", ttl);
+        ++leased_;
+      }
+      lines += line.Line();
+    }
+    keys_ += piece.kvs_size();
+    bytes_ += lines.size();
+    return dry_run_ ? absl::OkStatus() : context.Write(lines);
+  }
+
+  absl::StatusOr<std::int64_t> SecondsLeft(CommandContext& context, std::int64_t lease) {
+    if (const auto known = seconds_left_.find(lease); known != seconds_left_.end()) return known->second;
+    if (seconds_left_.size() == kExportLeasesCached) seconds_left_.clear();
+    CAIRN_ASSIGN_OR_RETURN(const auto left,
+                           context.client().lease().TimeToLive(lease, kv::client::AttachedKeys::kLeaveOut,
+                                                               context.call_options()));
+    // The server rounds down, and reports -1 for a lease that has ended.
+    return seconds_left_[lease] = left.ttl() < 0 ? 0 : std::max<std::int64_t>(left.ttl(), 1);
+  }
+
+  const FlagSet* flags_ = nullptr;
+  std::string prefix_;
+  std::string destination_;
+  std::int64_t revision_ = 0;
+  bool prefix_flag_ = true;
+  bool dry_run_ = false;
+  std::int64_t keys_ = 0;
+  std::int64_t leased_ = 0;
+  std::uint64_t bytes_ = 0;
+  absl::flat_hash_map<std::int64_t, std::int64_t> seconds_left_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewExportCommand() { return std::make_unique<ExportCommand>(); }
+
+}  // namespace cairn::ctl

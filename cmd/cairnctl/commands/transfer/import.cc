@@ -1,0 +1,162 @@
+#include <absl/functional/function_ref.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/input_file.h"
+#include "cmd/cairnctl/commands/transfer/import_writer.h"
+#include "cmd/cairnctl/commands/transfer/progress_bar.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kImportUsage = {
+    .path = "import",
+    .arguments = "[file]",
+    .summary = "Writes the keys of a file that `export` made",
+    .details =
+        "Reads objects such as {\"key\":\"a\",\"value\":\"b\"}, one after another or in an array, from the "
+        "file or\n"
+        "from standard input. Checks all of them first, and then writes them in order, in several "
+        "transactions.\n"
+        "Overwrites existing keys and deletes none; `undo` takes an import back.\n"
+        "A leased key keeps its lease if the cluster has it. Otherwise it gets a new one, which expires "
+        "after\n"
+        "the time that was left at the export.",
+    .examples =
+        "cairnctl import app.jsonl --dry-run   lists what would change\n"
+        "cairnctl import app.jsonl\n"
+        "cairnctl import app.jsonl --prefix /app/ --dest-prefix /copy/",
+};
+
+class ImportCommand final : public StatusCommand {
+ public:
+  const Usage& usage() const override { return kImportUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags_ = &flags;
+    flags.Add("dry-run", &dry_run_, "list the keys to create (+) and change (~), and write nothing")
+        .Add("pretty", &pretty_, "with --dry-run: show the changed lines")
+        .Add("prefix", &prefix_, "import only the keys with this prefix")
+        .Add("dest-prefix", &destination_,
+             "replace --prefix by this one; without --prefix, put it before each key")
+        .Add("leases", &leases_,
+             "keep: leased keys expire; drop: they become permanent; skip: they are left out",
+             {"keep", "drop", "skip"});
+  }
+
+ private:
+  absl::Status CheckUsage(const std::string& format, const std::vector<std::string>& arguments) const {
+    if (arguments.size() > 1 || (arguments.empty() && isatty(STDIN_FILENO) != 0))
+      return BadArguments("import needs one file, or its input from a pipe");
+    if (leases_ != "keep" && leases_ != "drop" && leases_ != "skip")
+      return BadFeature("--leases takes keep, drop or skip");
+    if (pretty_ && !dry_run_) return BadArguments("--pretty needs --dry-run");
+    // Elsewhere --prefix is a switch, so `--prefix --dry-run` is an easy mistake.
+    if (prefix_ == "--dry-run" || destination_ == "--dry-run")
+      return BadArguments("--prefix and --dest-prefix need a value");
+    if (format == "simple" || (!dry_run_ && format.starts_with("json"))) return absl::OkStatus();
+    return BadFeature("import supports the output formats simple, json and jsonl, and a dry run only simple");
+  }
+
+  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+    CAIRN_RETURN_IF_ERROR(CheckUsage(context.options().format, arguments));
+    if (!flags_->IsSet("dest-prefix")) destination_ = prefix_;
+    CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(arguments.empty() ? "-" : arguments[0]));
+    KeyRecord largest;
+    const absl::Status checked = ForEachRecord(file, "Checking", [&largest](KeyRecord& record) {
+      if (record.key.size() + record.value.size() > largest.key.size() + largest.value.size())
+        largest = record;
+      return absl::OkStatus();
+    });
+    if (!checked.ok()) return BadInput(fmt::format("{}. Nothing was written", MessageOf(checked)));
+
+    context.ReserveStdin();
+    CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+    ChangeReport report(context, {.pretty = pretty_});
+    ImportWriter writer(context, dry_run_ ? &report : nullptr);
+    if (!largest.key.empty()) CAIRN_RETURN_IF_ERROR(writer.CheckSize(largest));
+    absl::Status status = ForEachRecord(file, dry_run_ ? "" : "Importing", [&writer](KeyRecord& record) {
+      return writer.Add(std::move(record));
+    });
+    if (status.ok()) status = writer.Flush();
+    if (!status.ok())
+      context.Err(fmt::format("The import stopped at line {}. It can be repeated.\n", writer.pending_line()));
+    status.Update(report.Flush());
+    status.Update(context.Write(context.options().format == "simple" ? Summary(writer.totals())
+                                                                     : JsonSummary(writer.totals())));
+    return status;
+  }
+
+  // Visits the records that the flags select, as they are to be written. An empty `step` shows no progress.
+  absl::Status ForEachRecord(InputFile& file, std::string_view step,
+                             absl::FunctionRef<absl::Status(KeyRecord&)> visit) {
+    CAIRN_RETURN_IF_ERROR(file.Rewind());
+    ProgressBar bar(step, step.empty() ? 0 : file.size());
+    RecordReader reader(file.get());
+    unselected_ = 0;
+    while (true) {
+      CAIRN_ASSIGN_OR_RETURN(std::optional<KeyRecord> record, reader.Next());
+      if (!record) return absl::OkStatus();
+      bar.Show(reader.bytes_read());
+      if (!record->key.starts_with(prefix_) || (leases_ == "skip" && (record->lease != 0 || record->ttl))) {
+        ++unselected_;
+        continue;
+      }
+      if (record->key.replace(0, prefix_.size(), destination_).empty())
+        return BadInput(fmt::format("line {}: the key is empty without its prefix", record->line));
+      if (leases_ == "drop") {
+        record->lease = 0;
+        record->ttl.reset();
+      }
+      CAIRN_RETURN_IF_ERROR(visit(*record));
+    }
+  }
+
+  [[nodiscard]] std::string Summary(const ImportWriter::Totals& totals) const {
+    std::string text = fmt::format("{} {}", dry_run_ ? "Would import" : "Imported", KeyCount(totals.written));
+    if (dry_run_) {
+      text += fmt::format(": {} new, {} changed, {} unchanged", totals.created, totals.changed,
+                          totals.written - totals.created - totals.changed);
+    } else if (totals.first_revision != totals.last_revision) {
+      text += fmt::format(" in revisions {} to {}", totals.first_revision, totals.last_revision);
+    } else if (totals.written > 0) {
+      text += fmt::format(" in revision {}", totals.first_revision);
+    }
+    text += ".\n";
+    for (const auto& [keys, note] :
+         {std::pair(totals.with_new_lease, "With a new lease, which nobody renews"),
+          std::pair(totals.expired, "Left out, because the lease is gone (see --leases)"),
+          std::pair(unselected_, "Left out by --prefix or --leases")}) {
+      if (keys > 0) text += fmt::format("{}: {}.\n", note, KeyCount(keys));
+    }
+    return text;
+  }
+
+  [[nodiscard]] std::string JsonSummary(const ImportWriter::Totals& totals) const {
+    return JsonLine()
+        .Number("written", totals.written)
+        .Number("skipped", totals.expired + unselected_)
+        .Number("first_revision", totals.first_revision)
+        .Number("last_revision", totals.last_revision)
+        .Line();
+  }
+
+  const FlagSet* flags_ = nullptr;
+  bool dry_run_ = false;
+  bool pretty_ = false;
+  std::string prefix_;
+  std::string destination_;
+  std::string leases_ = "keep";
+  std::int64_t unselected_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewImportCommand() { return std::make_unique<ImportCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,123 @@
+#include "cmd/cairnctl/contexts/select_cluster.h"
+
+#include <absl/strings/str_split.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "cmd/cairnctl/contexts/context_file.h"
+#include "cmd/cairnctl/launcher/launcher_command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/environment.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+bool NamesCluster(const FlagSet& flags) { return flags.IsSet("endpoints") || flags.IsSet("discovery-srv"); }
+
+std::set<std::string> AddressesIn(const std::string& endpoints) {
+  std::set<std::string> addresses;
+  for (const absl::string_view endpoint : absl::StrSplit(endpoints, ',')) {
+    const std::size_t scheme = endpoint.find("://");
+    addresses.emplace(scheme == absl::string_view::npos ? endpoint : endpoint.substr(scheme + 3));
+  }
+  return addresses;
+}
+
+// A relative path starts at the file's directory.
+std::string PathInContext(const std::string& path) {
+  if (path.starts_with("~/")) return kv::Getenv("HOME").value_or("~") + path.substr(1);
+  return ContextFile::Path().parent_path() / path;
+}
+
+absl::Status SetUnsetFlags(ContextSettings settings, FlagSet& flags) {
+  if (NamesCluster(flags)) {
+    settings.erase("endpoints");
+    settings.erase("discovery-srv");
+  }
+  for (const auto& [flag, value] : settings) {
+    const bool is_path = std::ranges::count(kContextPathFlags, flag) > 0;
+    if (!flags.IsSet(flag)) CAIRN_RETURN_IF_ERROR(flags.Set(flag, is_path ? PathInContext(value) : value));
+  }
+  return absl::OkStatus();
+}
+
+// Given endpoints get the current context's certificates and user only if they are among its own. A script
+// that names another cluster neither sends a login there nor depends on the file.
+ContextSettings CurrentContextFor(const GlobalOptions& options) {
+  const ContextFile file = ContextFile::Load().value_or(ContextFile());
+  const ContextSettings settings = file.Find(file.current).value_or(ContextSettings());
+  const bool own =
+      options.discovery_srv.empty() && settings.contains("endpoints") &&
+      std::ranges::includes(AddressesIn(settings.at("endpoints")), AddressesIn(options.endpoints));
+  return own ? settings : ContextSettings();
+}
+
+// Empty if the default endpoint applies.
+//
+// Whatever works with the default endpoint keeps its result. So another server on that port wins over the
+// local cluster, and while node 1 has the port, commands that act on each endpoint act only on it.
+ContextSettings LocalClusterSettings(std::string_view command) {
+  const int default_port = ClusterLayout().client_port(1);
+  const absl::StatusOr<std::filesystem::path> directory = DefaultClusterDirectory();
+  if (!directory.ok()) return {};
+  const std::optional<ClusterLayout> layout =
+      ClusterLayout::Load(*directory, default_port).value_or(std::nullopt);
+  if (!layout) return {};
+  const LocalCluster cluster(*layout, [](const std::string&) {});
+  std::vector<int> nodes = cluster.RunningNodes();
+  if (nodes.empty()) return {};
+  const bool has_default = nodes.front() == 1 && layout->port == default_port;
+  if (!has_default && !CheckLocalPort(default_port).ok()) return {};
+  // A stopped node may come back during a watch, unless another server has taken its port.
+  for (int node = 1; node <= layout->nodes; ++node) {
+    if (std::ranges::count(nodes, node) == 0 && CheckLocalPort(layout->client_port(node)).ok())
+      nodes.push_back(node);
+  }
+  if (has_default && (command.starts_with("endpoint ") || command == "defrag")) nodes.resize(1);
+  const GlobalOptions local = cluster.ClientOptions(nodes);
+  if (!layout->secure) return {{"endpoints", local.endpoints}};
+  const kv::client::TlsOptions& tls = local.tls.options;
+  return {{"endpoints", local.endpoints},
+          {"cacert", tls.ca_file},
+          {"cert", tls.cert_file},
+          {"key", tls.key_file}};
+}
+
+}  // namespace
+
+absl::Status SelectCluster(CommandContext& context, std::string_view command, const GlobalOptions& options,
+                           FlagSet& flags) {
+  const bool named = flags.IsSet("context");
+  if (!named && options.has_etcd_name()) return absl::OkStatus();
+  if (!named && NamesCluster(flags)) return SetUnsetFlags(CurrentContextFor(options), flags);
+  CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
+  if (!named && file.current.empty()) {
+    ContextSettings local = LocalClusterSettings(command);
+    // A caller with TLS flags of its own must not become root by surprise.
+    if (options.tls.options != kv::client::TlsOptions()) {
+      local.erase("cert");
+      local.erase("key");
+    }
+    return SetUnsetFlags(local, flags);
+  }
+  const std::string& name = named ? options.context : file.current;
+  CAIRN_ASSIGN_OR_RETURN(const ContextSettings settings, file.Find(name));
+  WarnIfVariableOverrides(context, flags, name);
+  return SetUnsetFlags(settings, flags);
+}
+
+void WarnIfVariableOverrides(CommandContext& context, const FlagSet& flags, std::string_view name) {
+  for (const FlagSet::Flag& flag : flags.flags()) {
+    if ((flag.name != "endpoints" && flag.name != "discovery-srv") || !flag.set || !flag.given.empty())
+      continue;
+    context.Err(
+        fmt::format("Warning: CAIRNCTL_{0} or ETCDCTL_{0} overrides the context {1}, so commands go to {2}\n",
+                    flag.name == "endpoints" ? "ENDPOINTS" : "DISCOVERY_SRV", Quoted(name), flag.Text()));
+  }
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <string_view>
+
+#include "cmd/cairnctl/cli/command_context.h"
+#include "cmd/cairnctl/cli/flags.h"
+
+namespace cairn::ctl {
+
+// Sets the connection flags that neither the command line nor a variable has set: from --context, or else
+// from the current context, or else from the running cluster of `cluster up`.
+// REQUIRES: `flags` is parsed and bound to `options`. `command` is the path of the command that runs.
+absl::Status SelectCluster(CommandContext& context, std::string_view command, const GlobalOptions& options,
+                           FlagSet& flags);
+
+// Warns if a variable redirects commands from the context `name`, because a variable is easily forgotten.
+void WarnIfVariableOverrides(CommandContext& context, const FlagSet& flags, std::string_view name);
+
+}  // namespace cairn::ctl

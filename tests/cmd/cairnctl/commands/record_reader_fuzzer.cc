@@ -1,0 +1,39 @@
+// The input of `import`: no bytes crash the reader, and any bytes survive `export` and `import`.
+
+#include "cmd/cairnctl/commands/transfer/record_reader.h"
+#include "cmd/cairnctl/output/json_line.h"
+#include "raft/base/assert.h"
+
+namespace {
+
+// The records before the first error.
+std::vector<cairn::ctl::KeyRecord> ReadRecords(std::string text) {
+  std::FILE* const file = fmemopen(text.data(), text.size(), "r");
+  cairn::ctl::RecordReader reader(file);
+  std::vector<cairn::ctl::KeyRecord> records;
+  while (const auto record = reader.Next().value_or(std::nullopt)) records.push_back(*record);
+  std::fclose(file);
+  return records;
+}
+
+void CheckRoundTrip(const std::string& key, const std::string& value, std::int64_t lease) {
+  const std::string line = cairn::ctl::JsonLine().Bytes("key", key).Bytes("value", value).Lease(lease).Line();
+  const auto read = ReadRecords(line + line);
+  CAIRN_ASSERT(read.size() == 2 && read[1].line == 2, "rejected: {}", line);
+  CAIRN_ASSERT(read[1].key == key && read[1].value == value && read[1].lease == lease, "misread: {}", line);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size == 0) return 0;
+  const std::string bytes(data, data + size);
+  CheckRoundTrip(bytes, bytes.substr(1), 0);
+  // The valid beginnings let a short run reach the checks of the fields.
+  for (const char* start : {"", R"([{"key":"k","value_base64":")", R"({"key":"k","value":"","lease":")",
+                            R"({"key":"k","value":"","ttl":)"}) {
+    for (const auto& record : ReadRecords(start + bytes))
+      CheckRoundTrip(record.key, record.value, record.lease);
+  }
+  return 0;
+}

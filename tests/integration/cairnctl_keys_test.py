@@ -1,0 +1,241 @@
+"""ls, readable values, conditional puts, edit, export and import, in a pipe and on a terminal, against cairn and etcd."""
+
+import collections
+import json
+import pathlib
+import random
+import re
+import subprocess
+
+import isolated
+from cluster import wait_for
+from everyday import EverydayTest, field
+
+ODD = {b"/odd/\x1b[2J\nforged": b"\x1b]0;title\x07", b"/odd/\xff": b"\xc0\x80", b"/odd/\\xff": b"\\u0000\0\"",
+       b"\0": b"", b"\xff\xff": bytes(range(256)), "/odd/é\u202e😀".encode(): b"\xef\xbb\xbf a\r\n"}
+SECOND = "--endpoints 127.0.0.1:2479"
+
+
+def wire(*fields):
+    """A protobuf message of short strings, numbered from 1."""
+    return b"".join(bytes([number << 3 | 2, len(content)]) + content for number, content in enumerate(fields, 1))
+
+
+class CairnTest(EverydayTest):
+    def setUp(self):
+        super().setUp()
+        self.serve()
+
+    def listed(self, arguments):
+        return [(field(entry, "prefix" if "keys" in entry else "key"), entry.get("keys"))
+                for entry in self.records(f"cairnctl ls -w jsonl {arguments}")]
+
+    def test_ls_draws_levels_and_trees(self):
+        self.assertEqual(self.sh("cairnctl ls 2>&1"), "")
+        self.assertEqual(self.terminal("cairnctl ls").finish(), "There are no keys.\n")
+        self.load(dict.fromkeys([b"/a", b"/a/", b"/a/b/c", b"/d/e:f"], b""))
+        self.assertEqual(self.sh("cairnctl ls"), "       -  /a\n       2  /a/\n       1  /d/\n")
+        self.assertEqual(self.sh("cairnctl ls -r").splitlines(), [
+            "/ (4 keys)", "├── a", "├── a/ (2 keys)", '│   ├── ""', "│   └── b/ (1 key)", "│       └── c",
+            "└── d/ (1 key)", "    └── e:f"])
+        self.assertEqual(self.listed("/a --depth 1"), [(b"/a", None), (b"/a/", 2)])
+        self.assertEqual(self.listed("/d --separator :"), [(b"/d/e:", 1)])
+        self.sh("cairnctl del /d/e:f")
+        self.assertEqual(self.listed("/d --prefix --rev 2"), [(b"/d/e:f", None)])
+
+    def test_ls_counts_across_pages(self):
+        rng = random.Random(1)
+        keys = {b"%d/%d" % (size, i) for size in (127, 128, 129, 1500) for i in range(size)} | {b"/" * 5000}
+        keys |= {bytes(rng.choices(b"\0./0\xff", k=rng.randint(1, 6))) for _ in range(3000)}
+        self.load(dict.fromkeys(keys, b""))
+        level = collections.Counter(b"".join(key.partition(b"/")[:2]) for key in sorted(keys))
+        self.assertEqual(self.listed(""), [(name, count if name.endswith(b"/") else None) for name, count in level.items()])
+        self.assertEqual([name for name, count in self.listed("-r") if not count], sorted(keys))
+
+    def test_a_user_lists_what_it_may_read(self):
+        self.load(dict.fromkeys([b"/a/1", b"/a/2", b"/a/3", b"/b/x/1", b"/b/y", b"/secret/1", b"/z"], b""))
+        self.sh("cairnctl user add root:r; cairnctl user add al:p; cairnctl role add r; cairnctl user grant-role al r")
+        for grant in ("read /a/1", "read /a/3", "read /b/ --prefix", "readwrite /b/x/ --prefix", "write /secret/ --prefix",
+                      "read /y --from-key"):
+            self.sh(f"cairnctl role grant-permission r {grant}")
+        self.sh("cairnctl auth enable")
+        self.assertEqual(self.listed("--user al:p"), [(b"/a/", 2), (b"/b/", 2), (b"/z", None)])
+        self.assertIn("permission denied", self.sh("cairnctl ls /secret/ --user al:p", code=1))
+        self.assertIn("permission denied", self.sh("cairnctl export / --user al:p >part", code=1))
+        self.assertIn("incomplete", self.sh("cairnctl import part", code=3))
+        lines = b'{"key":"/b/x/long","value":""}\n{"key":"/c","value":""}'
+        self.assertRegex(self.sh("cairnctl import --user al:p", code=1, stdin=lines), r"at line 2.*\n.*permission denied")
+
+    def test_jsonl_is_lossless_and_nothing_controls_the_terminal(self):
+        self.load(ODD)
+        self.assertEqual(self.stored(), ODD)
+        found = self.records("cairnctl get '' --prefix -w jsonl")
+        self.assertEqual({field(each, "key"): field(each, "value") for each in found}, ODD)
+        self.assertNotIn("value", self.sh("cairnctl get '' --prefix --keys-only -w jsonl"))
+        for command in ("ls /odd", "ls -r", "get / --prefix --pretty", "get / --prefix -w jsonl", "export /"):
+            screen = self.terminal(f"cairnctl {command}").finish()
+            self.assertIn("forged", screen)
+            self.assertNotRegex(screen, "[\x1b\x07\u202e\ufffd]|\nforged")
+
+    def test_watch_is_readable(self):
+        self.sh("""cairnctl put k '{"a":1}'; cairnctl put k '{"a":2}'; cairnctl del k""")
+        lines = self.terminal("cairnctl watch k --rev 2 -w jsonl")
+        lines.expect('{"type":"DELETE","key":"k","revision":4}\n')
+        self.assertEqual([json.loads(line).get("value") for line in lines.screen().splitlines()], ['{"a":1}', '{"a":2}', None])
+        self.terminal("cairnctl watch k --rev 2 --pretty --prev-kv").expect(
+            'PUT k (revision 3)\n    {\n  -   "a": 1\n  +   "a": 2\n    }\nDELETE k (revision 4)\n')
+
+    def test_pretty_keeps_numbers_and_decodes_kubernetes(self):
+        self.load({b"json": rb' {"n":12345678901234567890123,"n":1.50,"s":"\"{,: \\","e":[ ]}',
+                   b"pod": b"k8s\0" + wire(wire(b"v1", b"Pod"), wire(wire(b"web", b"hi", b"shop")) + b"\x10\x07")})
+        self.assertEqual(self.sh("cairnctl get json --pretty --print-value-only").splitlines(), [
+            "{", '  "n": 12345678901234567890123,', '  "n": 1.50,', r'  "s": "\"{,: \\",', '  "e": []', "}"])
+        self.assertEqual(self.sh("cairnctl get pod --pretty --print-value-only"),
+                         'Pod shop/web (v1)\n1 {\n  1: "web"\n  2: "hi"\n  3: "shop"\n}\n2: 7\n')
+        self.assertEqual(self.records("cairnctl get pod -w jsonl")[0]["kubernetes"],
+                         {"apiVersion": "v1", "kind": "Pod", "namespace": "shop", "name": "web"})
+
+    def test_an_empty_get_hints_only_on_a_terminal(self):
+        self.sh("cairnctl put /app/a 1")
+        self.assertIn("prefix of 1 key", self.terminal("cairnctl get /app >/dev/tty").finish())
+        self.assertEqual(self.terminal("cairnctl get /app | cat; cairnctl get /other").finish(), "")
+
+    def test_conditional_and_expiring_puts(self):
+        self.assertEqual(self.sh("cairnctl put k 1 --if-absent; cairnctl put k 2 --if-rev 2"), "OK\nOK\n")
+        for arguments, cause in (("k x --if-absent --ttl 1d", "already exists"), ("k x --if-rev 2", "revision 3, not 2"),
+                                 ("k x --if-value ''", "another value"), ("none x --if-value ''", "does not exist")):
+            self.assertIn(cause, self.sh(f"cairnctl put {arguments}", code=1))
+        for flags in ("--ttl 0", "--ttl ''", "--ttl -5s", "--ttl 5 --lease 1", "--if-absent --if-rev 3"):
+            self.sh(f"cairnctl put k x {flags}", code=128)
+        self.assertEqual(self.sh("cairnctl lease list"), "found 0 leases\n")
+        self.assertEqual(self.sh("cairnctl put k 3 --if-value 2 --prev-kv --ttl 2s"), "OK\nk\n2\n")
+        wait_for(lambda: not self.stored(), "the expiry")
+
+    def test_edit_keeps_the_layout_and_the_lease(self):
+        self.sh("""cairnctl put k '{"a":1}' --ttl 1h; echo a | cairnctl put line; printf '\\377' | cairnctl put binary""")
+        self.sh("EDITOR='sed -i 2s/1/2/' cairnctl edit k --pretty; EDITOR=true cairnctl edit k")
+        self.sh("EDITOR='sed -i s/a/b/' cairnctl edit line; EDITOR='echo new >' cairnctl edit absent")
+        self.assertIn("not text", self.sh("EDITOR=true cairnctl edit binary", code=1))
+        self.assertEqual(list(self.directory.glob("cairnctl-edit-*")), [])
+        self.assertIn("valid JSON", self.sh("EDITOR='echo { >' cairnctl edit k", code=3))
+        self.assertIn("failed", self.sh("EDITOR='false >' cairnctl edit line", code=1))
+        self.assertEqual(self.stored(), {b"k": b'{"a":2}', b"line": b"b\n", b"absent": b"new", b"binary": b"\xff"})
+        self.assertIn('"version":2,"lease"', self.sh("cairnctl get k -w jsonl"))
+
+    def test_edit_overwrites_no_concurrent_change(self):
+        for change, left in (("put k created", {b"k": b"created"}), ("put k theirs", {b"k": b"theirs"}), ("del k", {})):
+            editor = self.terminal("EDITOR='echo editing; head -n 1 >' cairnctl edit k")
+            editor.expect("editing")
+            self.sh(f"cairnctl {change}")
+            editor.type("mine\n")
+            kept = pathlib.Path(re.search("kept in (.*)", editor.finish(code=1))[1])
+            self.assertEqual((self.stored(), kept.read_text(), kept.parent.stat().st_mode & 0o777), (left, "mine\n", 0o700))
+
+    def test_the_round_trip_is_exact_within_lower_limits(self):
+        rng = random.Random(2)
+        pairs = ODD | {rng.randbytes(8): rng.randbytes(size) for size in [*range(300), 1_500_000, 1_500_000]}
+        self.load(pairs)
+        self.serve(2479, "--max-txn-ops 20")
+        self.assertRegex(self.terminal("cairnctl export '' >all").finish(), r"Exporting \[.*%.*Exported 308 keys")
+        self.assertRegex(self.terminal(f"cairnctl import all {SECOND}").finish(), r"Importing \[.*%.*Imported 308 keys")
+        self.assertEqual(self.stored(SECOND), pairs)
+
+    def test_an_export_is_of_one_revision(self):
+        pairs = {b"%03d" % i: b"v" * 50_000 for i in range(200)}
+        self.load(pairs)
+        with subprocess.Popen(["cairnctl", "export", ""], env=self.environment, stdout=subprocess.PIPE) as export:
+            lines = [export.stdout.readline()]
+            self.sh("cairnctl put 199 late")
+            lines += export.stdout
+        self.assertTrue({field(each, "key"): field(each, "value") for each in map(json.loads, lines)} == pairs)
+
+    def test_prefixes_and_dry_runs(self):
+        before = {b"a/1": b"x", b"a/2": b"y", b"a/3": b"z", b"b/1": b"x", b"b/2": b"old"}
+        self.load(before)
+        self.assertRegex(self.sh("cairnctl export a/ --dry-run"), r"^Would export 3 keys .* revision 2\.\n$")
+        self.assertEqual(self.sh("cairnctl export a/ --dest-prefix b/ | cairnctl import --dry-run"),
+                         '~ b/2 "old" -> "y"\n+ b/3 "z"\nWould import 3 keys: 1 new, 1 changed, 1 unchanged.\n')
+        self.sh("cairnctl get '' --prefix -w jsonl | cairnctl import --prefix b/ --dest-prefix ''")
+        self.assertEqual(self.stored(), before | {b"1": b"x", b"2": b"old"})
+
+    def test_leased_keys_still_expire(self):
+        self.sh("cairnctl lease grant 900 --id 7f; cairnctl put a 1 --lease 7f; cairnctl put b 2 --lease 7f")
+        self.sh("cairnctl export '' >all; cairnctl get a -w jsonl >without-ttl")
+
+        def leases(arguments):
+            self.sh(f"cairnctl del '' --prefix; cairnctl import {arguments}")
+            return [each.get("lease") for each in self.records("cairnctl export ''")]
+
+        self.assertEqual(leases("all"), ["000000000000007f"] * 2)
+        self.sh("cairnctl lease revoke 7f; cairnctl import all --dry-run")
+        self.assertEqual(self.sh("cairnctl lease list"), "found 0 leases\n")
+        first, second = leases("all")
+        self.assertEqual(first, second)
+        self.assertRegex(self.sh(f"cairnctl lease timetolive {first}"), r"TTL\((8\d\d|900)s\)")
+        self.assertEqual([leases(each) for each in ("all --leases drop", "all --leases skip", "without-ttl")],
+                         [[None, None], [], []])
+
+    def test_import_reads_files_as_people_save_them(self):
+        records = [{"key": "a", "value": "first"}, {"key": "é", "value": '}"\\'}, {"value": "last", "key": "a"}]
+        lines = [json.dumps(each, ensure_ascii=False) for each in records]
+        for text in ("\ufeff" + "\r\n\r\n\ufeff".join(lines), json.dumps(records), json.dumps(records, indent=2)):
+            self.sh("cairnctl del '' --prefix; cairnctl import -", stdin=text.encode())
+            self.assertEqual(self.stored(), {b"a": b"last", "é".encode(): b'}"\\'})
+
+    def test_a_bad_line_is_named_before_anything_is_written(self):
+        good = b"".join(b'{"key":"%d","value":""}\n' % i for i in range(300))
+        for line, cause in ((b'{"key":"k"}', "needs either"), (b'{"key":"k","value":1}', "must be a string"),
+                            (b'{"key":"","value":""}', "empty"), (b'{"key":"k","value":"', "not closed"),
+                            (b'{"key":"k","value":"","value":""}', "twice"), (b'{"key":"k","value_base64":"*"}', "not base64"),
+                            (b'{"key":"k","value":"\xe9"}', "UTF-8"), ("{}".encode("utf-16"), "UTF-8"),
+                            (b'{"key":"aw==","value":"dg==","mod_revision":2}', "-w json"), (b'{"key":"k",}', "not valid JSON"),
+                            (b'{"key":"k","flags":0,"value":"dg=="}', "unknown field"), (b"k\tv", "expected an object"),
+                            (b'[{"key":"k","value":""}', "inside an array"), (b'{"key":"k","value":"","ttl":-1}', "seconds"),
+                            (b'{"key":"k","value":"%s"}' % (b"v" * 1_600_000), "max-request-bytes"),
+                            (b'{"key":"k","value":"%s"}' % (b"v" * 3_000_000), "max-request-bytes")):
+            with self.subTest(cause):
+                self.assertRegex(self.sh("cairnctl import", code=3, stdin=good + line), f"line 301: .*{cause}")
+        self.assertEqual(self.stored(), {})
+
+
+class EtcdTest(CairnTest):
+    server = isolated.ETCD
+
+
+class OnlyCairnTest(EverydayTest):
+    def test_an_export_outlives_its_member(self):
+        self.addCleanup(self.sh, "cairnctl cluster down")
+        self.sh("cairnctl cluster up")
+        self.load({b"%03d" % i: b"v" * 200_000 for i in range(200)})
+        self.sh("""cairnctl export '' >whole
+            cairnctl export '' | { read -rN 1; cairnctl put 199 late >&2; cairnctl cluster kill 1 >&2; printf {; cat; } >resumed
+            cmp whole resumed""")
+
+    def test_history_and_diff_show_changed_lines(self):
+        self.serve()
+        self.sh("seq 20 | cairnctl put k; seq 20 | sed '3d; s/^15/x/' | cairnctl put k; cairnctl del k")
+        changed = "    1\n    2\n  - 3\n    4\n    5\n  ...\n    13\n    14\n  - 15\n  + x\n    16\n    17\n  ...\n"
+        self.assertEqual(self.sh("cairnctl diff k --from 2 --to 3 --pretty"), "~ k\n" + changed)
+        for flags in ("", "--from 2"):
+            self.assertIn(f" k\n{changed}4 ", self.sh(f"cairnctl history k --pretty {flags}"))
+        self.assertEqual([(each["type"], each["revision"], each.get("value", "")[:6], "time" in each)
+                          for each in self.records("cairnctl history k -w jsonl")],
+                         [("PUT", 2, "1\n2\n3\n", True), ("PUT", 3, "1\n2\n4\n", True), ("DELETE", 4, "", True)])
+        difference, = self.records("cairnctl diff k --from 3 -w jsonl")
+        self.assertEqual((difference["before"]["version"], difference["after"]), (2, None))
+
+    def test_the_manual_prints_what_it_says(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/getting-started/keys.md").read_text(encoding="utf-8")
+        self.addCleanup(self.sh, "cairnctl cluster down")
+        self.environment["EDITOR"] = "sed -i s/20/50/"
+        blocks = re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
+        self.assertTrue(blocks)
+        for script, shown in blocks:
+            if script.startswith("cairnctl watch"):
+                self.terminal(script).expect(shown)
+            else:
+                self.assertIn(shown, self.sh(script))
+
+
+if __name__ == "__main__":
+    isolated.main()
