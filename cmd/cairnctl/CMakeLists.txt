@@ -28,7 +28,7 @@ cairn_library(cairnctl_parts
           commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/quota_report.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
-          cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc
+          cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc commands/member/cluster_finish_upgrade.cc
           commands/migrate_check/cluster_checks.cc commands/migrate_check/migrate_check.cc commands/migrate_check/readiness.cc
           commands/migrate_check/settings_check.cc commands/migrate_check/v2_check.cc
           commands/migrate_check/clients_check.cc commands/migrate_check/host_settings.cc

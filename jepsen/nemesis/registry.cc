@@ -104,7 +104,7 @@ const std::vector<NemesisKind>& NemesisKinds() {
        MakeStaleLeader},
       {"alarm", "NOSPACE is raised, and must survive a restart", kExclusive, {kCairn}, MakeAlarm},
       {"upgrade",
-       "a rolling upgrade to --upgrade-to, and the next time back",
+       "a rolling upgrade to --upgrade-to, and back",
        kExclusive,
        {kThreeNodes, kSecondServer},
        MakeUpgrade},

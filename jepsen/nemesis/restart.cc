@@ -42,11 +42,19 @@ class Restart final : public Nemesis {
 class Upgrade final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
-    const ClusterOptions& options = cluster.options();
-    const bool goes_back = cluster.node(0).program().server == options.upgrade_to;
-    std::string detail = goes_back ? "downgraded" : "upgraded";
+    CAIRN_ASSIGN_OR_RETURN(const std::string up, ReplaceAll(cluster, cluster.options().upgrade_to, rng));
+    CAIRN_ASSIGN_OR_RETURN(const std::string back, ReplaceAll(cluster, cluster.options().server, rng));
+    return FaultRecord{.node = {}, .detail = fmt::format("upgraded{}; downgraded{}", up, back)};
+  }
+
+  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+
+ private:
+  // Returns what happened, for the fault's record.
+  static absl::StatusOr<std::string> ReplaceAll(Cluster& cluster, const std::string& server, Rng& rng) {
+    std::string detail;
     for (std::size_t node = 0; node < cluster.size(); ++node) {
-      CAIRN_RETURN_IF_ERROR(ReplaceServer(cluster, node, goes_back ? options.server : options.upgrade_to));
+      CAIRN_RETURN_IF_ERROR(ReplaceServer(cluster, node, server));
       // Each binary should lead the other one.
       CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kRejoinTimeout));
       TransferLeadership(cluster, leader, node, kUpgradeStep);
@@ -54,12 +62,9 @@ class Upgrade final : public Nemesis {
       CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUpgradeStep));
       CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kRejoinTimeout));
     }
-    return FaultRecord{.node = {}, .detail = detail};
+    return detail;
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
-
- private:
   static absl::Status ReplaceServer(Cluster& cluster, std::size_t node, const std::string& server) {
     CAIRN_RETURN_IF_ERROR(StopGracefully(cluster.node(node)));
     // The first member should need a snapshot, because every possible sender runs the other binary.

@@ -13,4 +13,7 @@ namespace cairn::kv {
 absl::Status CheckMembersSupport(ClusterVersion version, const Members& members, raft::NodeId self,
                                  const raft::TlsCredentialsFor& tls);
 
+// Whether an error of CheckMembersSupport() names a member that responded with a lower version.
+[[nodiscard]] bool NamesAnEarlierRelease(const absl::Status& status);
+
 }  // namespace cairn::kv

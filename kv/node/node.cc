@@ -234,6 +234,7 @@ absl::Status Member::MakeParts() {
   parts_.push_back(std::move(takeover));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
   parts_.push_back(std::move(root_password));
+  parts_.push_back(MakeInitialVersion(context));
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakeQuotas(context));
   parts_.push_back(MakeRepair(context, repairs_));

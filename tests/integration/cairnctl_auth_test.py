@@ -13,6 +13,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from cluster_version_test import wait_for_newest_version
 
 CAIRNCTL = os.environ["CAIRNCTL"]
 BENCH = pathlib.Path(CAIRNCTL).parent / "cairn-bench"
@@ -36,7 +37,8 @@ class Server(Cluster):
         return result.stdout
 
     def add_root(self, password="top"):
-        wait_for(lambda: self.run("user", "add", f"root:{password}").returncode == 0, "the cluster version")
+        wait_for_newest_version(*self.nodes)
+        self.out("user", "add", f"root:{password}")
 
 
 class LikeEtcdctlTest(unittest.TestCase):
@@ -96,7 +98,7 @@ class LoginTest(unittest.TestCase):
         self.assertIn("is healthy", self.server.out("endpoint", "health", "--cluster", ALICE))
         versions = json.loads(self.server.out("endpoint", "status", "--versions", "-w", "json", ALICE))[0]["Versions"]
         self.assertRegex(versions["server"], r"^\d+\.\d+")
-        self.assertEqual((versions["cluster_version"], versions["supported_cluster_version"]), (2, 5))
+        self.assertEqual((versions["cluster_version"], versions["supported_cluster_version"]), (6, 6))
 
     def test_failures_name_their_cause(self):
         for command in ("get app/k", "put app/k w", "watch app/k", "lock app/l true", "lease keep-alive 1", "endpoint status"):

@@ -14,6 +14,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster_version_test import at_first_version
 from pki import Authority, TlsCluster, client_files
 from rpc import Rpc, outcome
 from users import BAD_LOGIN, BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
@@ -76,7 +77,7 @@ class Login(unittest.TestCase):
         self.assertEqual(node.wait(), 0)
 
     def test_cluster_version_and_a_lagging_member(self):
-        self.start(nodes=3)
+        self.cluster = self.enterContext(at_first_version(Cluster(cairnd_from_environment(), extra=FAST)))
         leader = self.cluster.leader()
         follower = next(node for node in self.cluster.nodes if node is not leader)
         rpc = Rpc(leader.client)
@@ -84,7 +85,7 @@ class Login(unittest.TestCase):
         self.assertIn("root user does not exist", outcome(rpc.AuthEnable))
         follower.kill()
         self.assertRegex(outcome(rpc.RoleAdd, name="r"), "^FAILED_PRECONDITION .* needs cluster version 2.* does not respond")
-        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 5))
+        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 6))
         follower.start()
         self.cluster.wait_ready()
         root = enable(leader)

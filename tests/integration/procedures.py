@@ -199,6 +199,8 @@ class Procedures(unittest.TestCase):
         self.run_block(check)
         self.run_everywhere(upgrade)
         self.run_block(verify)
+        [finish] = self.blocks("Finish the upgrade")
+        self.run_block(finish)
 
     def begin_replacement(self, old_id):
         """Step 2. Returns the command, which waits for the new member."""

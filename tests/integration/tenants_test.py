@@ -127,7 +127,6 @@ class TenantsTest(ArchiveCase):
             self.assertIn("--bytes needs", run(node, "quota", "set", "a/", f"--bytes={size}", code=128))
         self.assertIn("1 to 128 bytes", run(node, "quota", "set", "", "--bytes=1", code=1))
         self.assertIn("has no quota", run(node, "quota", "remove", "a/", code=1))
-        self.assertEqual(Rpc(node.client).Version().cluster_version, 1)
         run(node, "put", "a/k", "v")
         self.assertIn("already above", self.at(node, "quota set a/ --bytes 10 --keys 7"))
         for text, size in (("1.5 GiB", 3 << 29), ("2gi", 2 << 30), ("500MB", 500 * 10 ** 6)):

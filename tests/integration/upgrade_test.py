@@ -19,6 +19,7 @@ import suite
 from archive_test import ArchiveCase, now, read_all
 from client import Client, Traveller, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster_version_test import may_raise_version
 from lost_majority_test import LostMajorityCase, start_listening, stop, wipe
 from migration import CAIRNCTL, ETCD, ctl
 from replace_etcd import FENCED, cut_over, follow_flags
@@ -71,6 +72,29 @@ class UpgradeTest(unittest.TestCase):
                 wait_for(lambda: new.metric("etcd_server_proposals_committed_total") > 110, "clock entries", 90)
             wait_for(lambda: "has not responded with --self-managed" in new.log_text(), "the reason for declaring no size", 90)
             self.assertEqual(new.metric("cairn_cluster_version"), 1)
+
+    def test_only_the_command_ends_the_way_back(self):
+        cluster = Cluster(RELEASED)
+        self.addCleanup(cluster.close)
+        first, old, third = cluster.nodes
+        for node in (first, third, old):
+            cluster.binary = RELEASED if node is old else cairnd_from_environment()
+            node.start()
+            if node is not first:
+                cluster.wait_ready([first, node])
+        wait_for(lambda: old.client in run(first, "member", "list"), "the publication")
+        self.assertRegex(run(first, "cluster", "finish-upgrade", code=1), r"\(n2\) supports only version \d: upgrade it")
+        wait_for(lambda: not any(map(may_raise_version, (first, third))), "the first leader to give up")
+        self.replace_binary(cluster, old, cairnd_from_environment(), needs_snapshot=False)
+        self.assertEqual(first.metric("cairn_cluster_version"), 1)
+        self.assertEqual(run(old, "cluster", "finish-upgrade"), "The cluster version is 6\n")
+        stop(old)
+        cluster.binary = RELEASED
+        self.assertRegex(old.start_refused()[1], "format 6|cluster version 6")
+        cluster.binary = cairnd_from_environment()
+        old.start()
+        cluster.wait_ready()
+        run(first, "check", "--cluster")
 
     def test_up_and_back(self):
         with Cluster(RELEASED, extra=["--snapshot-count=50", "--snapshot-catchup-entries=10"]) as cluster:
@@ -257,28 +281,24 @@ class UpgradeTest(unittest.TestCase):
 class ThinLinkUpgradeTest(unittest.TestCase):
     """cairn-torture replaces the binaries over lines of 5 Mbit/s with a round trip of 80 ms, and checks the history."""
 
-    def check_rolling_change(self, before, after):
+    def test_up_and_back(self):
+        before, after = RELEASED, cairnd_from_environment()
         if released_before(RELEASES[-1][0]):
             return  # A skip would hide this file's other results.
         folder = pathlib.Path(tempfile.mkdtemp(prefix="cairn-it-"))
-        # A fault that has begun runs to its end, so one second gives one pass over the members.
+        # A fault that has begun runs to its end, so one second gives one pass up and one back.
         done = subprocess.run([TORTURE, "run", "--server", before, "--upgrade-to", after,
                                "--nemesis=upgrade", "--time=1s", "--line=delay_ms=20,rate=625000,loss=0.0005", "--min-rate=1",
                                "--fixed-sizes", "--server-flags=--snapshot-count=50 --snapshot-catchup-entries=200",
                                "--clients=1", "--max-rate=50", "--out", folder], stdout=subprocess.PIPE,
-                              text=True, timeout=400)
+                              text=True, timeout=800)
         self.assertEqual(done.returncode, 0, done.stdout)
         logs = [(folder / "logs" / f"n{i}.log").read_text() for i in (1, 2, 3)]
         for log in logs:
-            self.assertEqual(re.findall(r"cairnd starts version=(\S+)", log), [release_of(before), release_of(after)], folder)
-        self.assertIn("a snapshot has replaced the state", logs[0].rpartition("cairnd starts")[2])
+            self.assertEqual(re.findall(r"cairnd starts version=(\S+)", log), [*map(release_of, (before, after, before))], folder)
+        for after_start in logs[0].split("cairnd starts")[2:]:
+            self.assertIn("a snapshot has replaced the state", after_start)
         shutil.rmtree(folder)  # After a failure, the history and the logs stay.
-
-    def test_up(self):
-        self.check_rolling_change(RELEASED, cairnd_from_environment())
-
-    def test_back(self):
-        self.check_rolling_change(cairnd_from_environment(), RELEASED)
 
 
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")

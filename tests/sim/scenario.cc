@@ -102,6 +102,8 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   ScenarioResult played;
   cluster.StartAll();
   if (scenario.seed % 3 == 0) cluster.UseAuth();
+  // The time does not depend on the duration, so that a shortened run repeats the start of a longer one.
+  if (Rng upgrade(~scenario.seed); upgrade.Chance(1, 2)) cluster.RaiseVersionAt(upgrade.Below(60 * kSecond));
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kv/membership/sole_membership.h"
+#include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/replica/reconcile.h"
@@ -28,7 +29,8 @@ absl::Status SimMember::Start() {
   if (store_lost_) return absl::DataLossError("the store is damaged");
   if (std::exchange(upgrades_, false)) {
     CAIRN_ASSIGN_OR_RETURN(const kv::OpenedStore store, store_directory_.OpenCurrent());
-    CAIRN_RETURN_IF_ERROR(kv::test::RewriteInFormatTwo(*store.kv));
+    CAIRN_ASSIGN_OR_RETURN(const kv::ClusterVersion version, kv::schema::ReadClusterVersion(*store.kv));
+    if (version == kv::kFirstClusterVersion) CAIRN_RETURN_IF_ERROR(kv::test::RewriteInFormatTwo(*store.kv));
   }
   CAIRN_ASSIGN_OR_RETURN(
       auto database,

@@ -50,7 +50,8 @@ class SimMember {
   absl::Status ForceNewCluster(raft::ClusterId cluster);
   // For damage that may take the recorded commit index.
   void ClearRecoveryBound() { bound_ = {}; }
-  // Makes the next start find a store in the previous format. REQUIRES: the member has run before.
+  // Makes the next start find a store in an old format, if its cluster version allows that. REQUIRES: the
+  // member has run before.
   void UpgradeAtNextStart() { upgrades_ = true; }
   void SetNameAndUrl(const std::string& name, const std::string& peer_url) {
     options_.name = name;

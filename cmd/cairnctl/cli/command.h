@@ -128,6 +128,7 @@ std::unique_ptr<Command> NewClusterKillCommand();
 std::unique_ptr<Command> NewClusterRestartCommand();
 std::unique_ptr<Command> NewClusterLogsCommand();
 std::unique_ptr<Command> NewClusterResizeCommand();
+std::unique_ptr<Command> NewClusterFinishUpgradeCommand();
 std::unique_ptr<Command> NewVersionCommand();
 std::unique_ptr<Command> NewCompletionCommand();
 

@@ -92,6 +92,7 @@ constexpr std::array kCommandFactories = {
     NewClusterRestartCommand,
     NewClusterLogsCommand,
     NewClusterResizeCommand,
+    NewClusterFinishUpgradeCommand,
     NewVersionCommand,
     NewCompletionCommand,
 };

@@ -4,10 +4,13 @@
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <vector>
 
 #include "cmd/cairnctl/output/quota_report.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
@@ -21,6 +24,23 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
   return report.voter() ? "follower" : "learner";
 }
 
+// This is no finding, because an operator may keep the way back open for any time.
+std::string UnfinishedUpgradeText(const v1::DiagnoseResponse& cluster) {
+  std::uint32_t current = 0;
+  std::uint32_t supported = UINT32_MAX;
+  for (const auto& report : cluster.members()) {
+    current = std::max(current, report.version().cluster_version());
+    supported = std::min(supported, report.version().supported_cluster_version());
+  }
+  // Releases that support less lack the command's RPC.
+  if (current == 0 || current >= supported || supported < kv::kClusterVersionWithSizes) return "";
+  return fmt::format(
+      "\nThe cluster version is {}, and all members support {}. Once you will not go back to an earlier "
+      "release,\n"
+      "`cairnctl cluster finish-upgrade` turns on the newer formats.\n",
+      current, supported);
+}
+
 }  // namespace
 
 std::string DoctorText(const v1::DiagnoseResponse& cluster) {
@@ -30,6 +50,7 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
                         kv::EscapeUnprintable(report.member().name()),
                         kv::EscapeUnprintable(kv::diagnosis::ReleaseOf(report)));
   }
+  text += UnfinishedUpgradeText(cluster);
   if (!cluster.quotas().empty()) text += "\n" + QuotaText(cluster.quotas());
   for (const auto& finding : cluster.merged_findings()) {
     text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",

@@ -67,6 +67,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/grpc.health.v1.Health/Watch", kNothing},
     {kClientRpc, "/cairn.v1.Members/Replace", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Resize", kRoot, kAudited},
+    {kClientRpc, "/cairn.v1.Members/RaiseVersion", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Version", kNothing},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kRoot},
     {kClientRpc, "/cairn.v1.History/Resolve", kUser},

@@ -98,6 +98,7 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kClientRpc, "/grpc.health.v1.Health/Watch", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Replace", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Resize", kTakenOver},
+    {kClientRpc, "/cairn.v1.Members/RaiseVersion", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Version", kAlways},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kWithUsers},
     {kClientRpc, "/cairn.v1.History/Resolve", kKeys},

@@ -20,6 +20,12 @@ void Backend::CountForQuota(std::string_view key, const absl::Status& result) co
   if (!result.ok()) ++quota->rejections;
 }
 
+// Users that were imported from etcd may come without an auth revision.
+bool Backend::HasUsedAuth() const {
+  const std::shared_ptr<const auth::State> state = access.state();
+  return state->revision > 1 || state->enabled || !state->users.all().empty() || !state->roles.all().empty();
+}
+
 MemberHealth Backend::health() const {
   return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
           .degradation = deps.degradation->cause(),

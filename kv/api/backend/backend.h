@@ -62,6 +62,8 @@ struct Backend {
   // Whether this member has applied nothing. Its store then says nothing about the cluster's, so even a
   // serializable read needs a read barrier.
   [[nodiscard]] bool IsUninitialized() const;
+  // Whether the cluster has ever had a user or a role, as far as this member knows.
+  [[nodiscard]] bool HasUsedAuth() const;
 
   [[nodiscard]] MemberHealth health() const;
   // Counts a KV request for the quota that covers its first key, if there is one.

@@ -43,7 +43,7 @@ bool NeedsQuorum(const Backend& backend, const MethodInfo& method, std::string_v
     return std::ranges::all_of(backend.deps.members()->members,
                                [](const MemberInfo& member) { return member.client_urls.empty(); });
   }
-  if (method.service == services::kAuth) return backend.deps.cluster.version() >= kClusterVersionWithAuth;
+  if (method.service == services::kAuth) return backend.HasUsedAuth();
   constexpr std::array<std::string_view, 7> kLocal = {"RangeStream", "Watch",  "LeaseLeases", "Hash",
                                                       "Defragment",  "Leader", "Observe"};
   return !method.service.starts_with("cairn.") && std::ranges::count(kLocal, method.name) == 0;

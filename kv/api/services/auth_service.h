@@ -8,7 +8,7 @@ namespace cairn::kv::api {
 
 // A cluster that has never had a user reports "not enabled" even without a quorum; clients ask on connect.
 inline bool HasNoAuthAndNoLeader(const Backend& backend) {
-  return backend.deps.cluster.version() < kClusterVersionWithAuth && !backend.deps.group.has_leader();
+  return !backend.HasUsedAuth() && !backend.deps.group.has_leader();
 }
 
 // auth_login.cc

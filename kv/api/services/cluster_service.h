@@ -16,6 +16,7 @@ Task ServeMemberUpdate(UnaryCall& call);
 Task ServeMemberPromote(UnaryCall& call);
 Task ServeMemberReplace(UnaryCall& call);
 Task ServeResize(UnaryCall& call);
+Task ServeRaiseVersion(UnaryCall& call);
 
 // These read local state.
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend);

@@ -1,8 +1,14 @@
 #include "kv/node/parts/part.h"
 
+#include <algorithm>
+
+#include "cairn/command.pb.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/apply/kv_result.h"
+#include "kv/apply/sender.h"
 #include "kv/integrity/repair/source_search.h"
+#include "kv/membership/version_check.h"
+#include "raft/base/status.h"
 #include "raft/replica/awaited_status.h"
 
 namespace cairn::kv::node {
@@ -29,6 +35,23 @@ absl::Status PartContext::AwaitReadBarrier(const std::stop_token& stop) const {
   const raft::AwaitedStatus current;
   replica.ReadBarrier(current.Setter());
   return AwaitUnlessStopped(current, stop);
+}
+
+absl::Status PartContext::RaiseClusterVersion(ClusterVersion version, const std::stop_token& stop) const {
+  if (database().cluster_version() >= version) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(CheckMembersSupport(version, *database().members(), self(), tls.outbound()));
+  v1::RaiseClusterVersion raise;
+  raise.set_version(version);
+  return ProposeAndWait(
+      AsRoot(*database().auth(), EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString())),
+      stop);
+}
+
+bool PartContext::FoundsCluster() const {
+  const std::shared_ptr<const Members> members = database().members();
+  return members->Find(self()) != nullptr &&
+         std::ranges::none_of(members->members,
+                              [](const MemberInfo& each) { return each.incarnation.has_value(); });
 }
 
 api::MemberPhase PartContext::phase() const {

@@ -34,9 +34,14 @@ struct PartContext {
   // Whether the data is intact, and the phase table admits the job.
   [[nodiscard]] bool Runs(api::BackgroundJob job) const;
   [[nodiscard]] bool CanSelfRepair() const;
-  // These two block until the outcome is known, or `stop` is requested.
+  // Whether this member is one of a cluster's first members, none of which has published itself yet. That
+  // also holds after a restore and after a conversion from etcd. Ask before the replica starts.
+  [[nodiscard]] bool FoundsCluster() const;
+  // These three block until the outcome is known, or `stop` is requested.
   absl::Status ProposeAndWait(Payload command, const std::stop_token& stop) const;
   absl::Status AwaitReadBarrier(const std::stop_token& stop) const;
+  // Fails unless all members confirm that they support the version.
+  absl::Status RaiseClusterVersion(ClusterVersion version, const std::stop_token& stop) const;
 
   const Settings& settings;
   const Resources& resources;

@@ -22,6 +22,8 @@ std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, Member
 absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, MemberChanges& member_changes);
 // With --root-password-file, keeps clients out until it has enabled authentication.
 absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
+// Raises a new cluster to the newest cluster version.
+std::unique_ptr<Part> MakeInitialVersion(const PartContext& member);
 // Recounts the usage of prefixes with a quota, and reports it.
 std::unique_ptr<Part> MakeQuotas(const PartContext& member);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);

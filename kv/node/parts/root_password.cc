@@ -16,7 +16,6 @@
 #include "kv/auth/password.h"
 #include "kv/auth/password_file.h"
 #include "kv/membership/join_credentials.h"
-#include "kv/membership/version_check.h"
 #include "kv/model/errors.h"
 #include "kv/node/auth_variables.h"
 #include "kv/node/parts/parts.h"
@@ -110,13 +109,7 @@ class RootPassword final : public Part {
                        "{} until the takeover is complete",
                        options_.setting));
     }
-    if (database.cluster_version() < kClusterVersionWithAuth) {
-      CAIRN_RETURN_IF_ERROR(CheckMembersSupport(kClusterVersionWithAuth, *database.members(), member_.self(),
-                                                member_.tls.outbound()));
-      v1::RaiseClusterVersion raise;
-      raise.set_version(kClusterVersionWithAuth);
-      CAIRN_RETURN_IF_ERROR(Propose(CommandKind::kRaiseClusterVersion, raise));
-    }
+    CAIRN_RETURN_IF_ERROR(member_.RaiseClusterVersion(kClusterVersionWithAuth, stop_));
     return SetUpRoot();
   }
 

@@ -46,7 +46,7 @@ void CheckVersions(const Reports& all, const Commands& commands, Findings& out) 
   out.push_back({.check = "mixed-versions",
                  .cause = "The members run different versions",
                  .evidence = fmt::format("{}.", fmt::join(groups, "; ")),
-                 .advice = "Finish the upgrade, one member at a time.",
+                 .advice = "Upgrade the remaining members, one at a time.",
                  .command = commands.Ctl("endpoint status --cluster --versions -w table")});
 }
 

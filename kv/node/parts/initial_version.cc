@@ -1,0 +1,71 @@
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <stop_token>
+#include <thread>
+
+#include "kv/membership/version_check.h"
+#include "kv/node/parts/parts.h"
+
+namespace cairn::kv::node {
+namespace {
+
+// Raises a new cluster to the newest cluster version (docs/adr/0022-cluster-version.md).
+//
+// Only the cluster's first leader does that, and only in the run in which it was elected. Any other founder
+// may have started late, in a cluster that an earlier release founded and that must still be able to go back.
+class InitialVersion final : public Part {
+ public:
+  explicit InitialVersion(const PartContext& member) : member_(member) {}
+
+  void Start() override {
+    thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+  }
+  void Stop(Stage stage, bool /*graceful*/) override {
+    if (stage == Stage::kServing) thread_.request_stop();
+    if (stage == Stage::kClientsDrained) thread_ = {};
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  // Returns false if the member stops first.
+  static bool Await(const std::stop_token& stop, const auto& holds) {
+    while (!stop.stop_requested() && !holds()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    return !stop.stop_requested();
+  }
+
+  void Run(const std::stop_token& stop) const {
+    pthread_setname_np(pthread_self(), "cairn-version");
+    if (!Await(stop, [this] { return member_.replica.status().leader.has_value(); })) return;
+    if (!member_.replica.status().is_leader()) return;
+    Clock::time_point retry_at;
+    while (Await(stop, [&] { return Clock::now() >= retry_at && AllVotersHaveStarted(); })) {
+      const absl::Status status = member_.RaiseClusterVersion(kSupportedClusterVersion, stop);
+      if (status.ok() || NamesAnEarlierRelease(status)) return;
+      retry_at = Clock::now() + std::chrono::seconds(1);
+    }
+  }
+
+  // Until then, etcd or a conversion may respond at a member's URL, and would pass for an earlier release.
+  [[nodiscard]] bool AllVotersHaveStarted() const {
+    const std::shared_ptr<const Members> members = member_.database().members();
+    return std::ranges::all_of(members->members, [&](const MemberInfo& each) {
+      return each.incarnation.has_value() || !members->config.IsVoter(each.id);
+    });
+  }
+
+  const PartContext& member_;
+  std::jthread thread_;
+};
+
+}  // namespace
+
+std::unique_ptr<Part> MakeInitialVersion(const PartContext& member) {
+  if (!member.FoundsCluster()) return std::make_unique<Part>();
+  return std::make_unique<InitialVersion>(member);
+}
+
+}  // namespace cairn::kv::node
