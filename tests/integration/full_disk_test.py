@@ -13,6 +13,7 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Writers, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from rpc import Rpc, outcome
 
 MIB = 1 << 20
 CAIRND = cairnd_from_environment()
@@ -57,7 +58,7 @@ def fill(directory, leave):
 class FullAtTheStartTest(unittest.TestCase):
     def test_a_disk_that_is_full_at_the_start(self):
         # Not a byte; not enough for the log; and each time it starts when there is room.
-        for leave in (0, 64 * MIB):
+        for leave in (0, 4 * MIB):
             with self.subTest(leave=leave), contextlib.ExitStack() as stack:
                 cluster = Cluster(CAIRND, nodes=1)
                 stack.callback(cluster.close)
@@ -98,6 +99,31 @@ class FullAtTheStartTest(unittest.TestCase):
             with Client(node) as client:
                 client.kv.DeleteRange(etcdrpc.DeleteRangeRequest(key=b"k"), timeout=20)
             node.kill()
+
+
+class SmallVolumeTest(unittest.TestCase):
+    def test_a_member_that_fills_its_own_volume_rejects_puts_and_recovers(self):
+        for mebibytes in (128, 500):
+            with self.subTest(mebibytes), contextlib.ExitStack() as stack:
+                cluster = Cluster(CAIRND, nodes=1)
+                stack.callback(cluster.close)
+                [node] = cluster.nodes
+                node.data = stack.enter_context(small_disk(cluster.directory / "disk", mebibytes)) / "data"
+                stack.enter_context(cluster)
+                rpc = Rpc(node.client)
+                with self.assertRaisesRegex(grpc.RpcError, "database space exceeded"):
+                    for count in range(4 * mebibytes):
+                        rpc.Put(key=b"k%d" % count, value=os.urandom(MIB // 4))
+                self.assertGreater(count / 4, mebibytes / 2)
+                self.assertEqual(rpc.DeleteRange(key=b"k0").deleted, 1)
+                node.kill()
+                node.start()
+                cluster.wait_ready()
+                rpc = Rpc(node.client)
+                deletion = rpc.DeleteRange(key=b"k", range_end=b"l")
+                self.assertEqual(deletion.deleted, count - 1)
+                rpc.Compact(revision=deletion.header.revision, physical=True)
+                wait_for(lambda: outcome(rpc.Put, key=b"k") == "OK", "free space")
 
 
 class FullDiskTest(unittest.TestCase):

@@ -10,6 +10,16 @@
 #include "raft/log/segmented_log.h"
 
 namespace cairn::kv::node {
+namespace {
+
+// When puts stop, a tenth of a small volume and the reserve file are left (kv/space/disk_monitor.h). All that
+// the member may still write has to fit in there: its memtables and key tables, and the log up to its next
+// release.
+void LimitToPartOf(std::uint64_t volume_bytes, std::uint64_t divisor, std::uint64_t& bytes) {
+  bytes = std::min(bytes, std::max<std::uint64_t>(volume_bytes / divisor, 1 << 20));
+}
+
+}  // namespace
 
 void MemoryBudgets::Lower(std::size_t& bytes, std::size_t smallest_mib, std::size_t requests) const {
   bytes = std::clamp(requests * request_bytes_, resources_.Scale(smallest_mib << 20, bytes), bytes);
@@ -35,6 +45,10 @@ void MemoryBudgets::Fit(DatabaseOptions& options) const {
   Lower(options.store.sort_bytes, 32);  // One sorted stream takes 16.
   Lower(options.feed_bytes, 4);         // As HubOptions::ring_bytes.
   resources_.EnlargeCaches(options.store);
+  LimitToPartOf(resources_.store_volume_bytes, 64, options.store.memtable_bytes);
+  LimitToPartOf(resources_.store_volume_bytes, 64, options.store.key_index_bytes);
+  LimitToPartOf(resources_.store_volume_bytes, 16, options.store.receive_reserve_bytes);
+  LimitToPartOf(resources_.store_volume_bytes, 5, options.store.scratch_reserve_bytes);
 }
 
 void MemoryBudgets::Fit(HubOptions& options) const {
@@ -60,6 +74,8 @@ void MemoryBudgets::Fit(raft::ReplicaOptions& options) const {
   Lower(options.max_pinned_bytes, 64, /*requests=*/4);
   // A snapshot transfer has to finish before throttled writes use up max_pinned_bytes.
   Lower(options.throttled_bytes_per_second, 4);
+  LimitToPartOf(resources_.log_volume_bytes, 16, options.max_log_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 32, options.margin_bytes);
 }
 
 void MemoryBudgets::Fit(raft::TransportOptions& options) const {
@@ -73,7 +89,9 @@ std::uint64_t LogSegmentBytesOf(const Resources& resources) {
     LogWarning("CAIRN_TEST_SEGMENT_KIB is set: log segments are tiny; never do this in production");
     return std::uint64_t{kib} << 10;
   }
-  return std::bit_floor(resources.Scale(16 << 20, raft::LogOptions().segment_bytes));
+  std::uint64_t bytes = resources.Scale(16 << 20, raft::LogOptions().segment_bytes);
+  LimitToPartOf(resources.log_volume_bytes, 64, bytes);
+  return std::bit_floor(bytes);
 }
 
 }  // namespace cairn::kv::node

@@ -12,7 +12,8 @@
 
 namespace cairn::kv::node {
 
-// Fits the default sizes of caches and budgets to the memory limit (docs/operating/sizing.md).
+// Fits the default sizes of caches and budgets to the memory limit and to the volumes
+// (docs/operating/sizing.md).
 //
 // Members differ in memory, so nothing here may decide the result of an applied command
 // (DatabaseOptions::max_session_response_bytes) or the size of what a peer may send
@@ -37,7 +38,8 @@ class MemoryBudgets {
   const std::size_t request_bytes_;
 };
 
-// Returns the log segment size. It scales with memory, because recovery reads whole segments.
+// Returns the log segment size. It scales with memory, because recovery reads whole segments, and with the
+// volume.
 std::uint64_t LogSegmentBytesOf(const Resources& resources);
 
 }  // namespace cairn::kv::node

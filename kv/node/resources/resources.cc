@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <thread>
 
 #include "kv/telemetry/log/log.h"
@@ -26,6 +27,16 @@ int AffinityCores() {
   std::array<cpu_set_t, 8> sets{};  // Linux supports up to 8,192 processors.
   if (::sched_getaffinity(0, sizeof(sets), sets.data()) == 0) return CPU_COUNT_S(sizeof(sets), sets.data());
   return static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
+}
+
+// Before a first start the directory does not exist, so its nearest parent is measured.
+std::uint64_t VolumeBytesAt(const std::string& directory) {
+  std::error_code error;
+  for (auto path = std::filesystem::absolute(directory, error);; path = path.parent_path()) {
+    const std::uintmax_t bytes = std::filesystem::space(path, error).capacity;
+    if (!error) return bytes > 0 ? bytes : UINT64_MAX;
+    if (!path.has_relative_path()) return UINT64_MAX;
+  }
 }
 
 }  // namespace
@@ -79,6 +90,8 @@ Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, 
 
 Resources DetectResources(const Settings& settings) {
   Resources resources = ChooseResources(settings, ReadCgroupLimits(&ReadKernelFile), AffinityCores());
+  resources.store_volume_bytes = VolumeBytesAt(settings.data_directory);
+  resources.log_volume_bytes = VolumeBytesAt(settings.log_directory);
   LogInfo("sizing caches, budgets and threads",
           {{"memory_limit", resources.memory_bytes ? fmt::to_string(*resources.memory_bytes) : "none"},
            {"memory_limit_from", settings.memory_limit ? "flag" : "cgroup"},

@@ -12,7 +12,7 @@
 
 namespace cairn::kv::node {
 
-// The memory and the cores that a member sizes itself for.
+// The memory, the cores and the volumes that a member sizes itself for.
 struct Resources {
   std::optional<std::uint64_t> memory_bytes = {};
   int cores = 1;
@@ -20,6 +20,9 @@ struct Resources {
   // The part of --memory-limit that the budgets leave. A cgroup's limit alone gives none, because other
   // processes may share it, and caches never shrink.
   std::uint64_t spare_bytes = 0;
+  // The sizes of the file systems of the store and of the log. The maximum if unknown.
+  std::uint64_t store_volume_bytes = UINT64_MAX;
+  std::uint64_t log_volume_bytes = UINT64_MAX;
 
   // A budget that is `smallest` at kSmallestMemoryLimit and grows in proportion to the limit, up to `full`.
   [[nodiscard]] std::size_t Scale(std::size_t smallest, std::size_t full) const;
@@ -29,7 +32,7 @@ struct Resources {
 
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);
 
-// Calls ChooseResources() with this process's limits, and logs the result.
+// Calls ChooseResources() with this process's limits, measures the volumes, and logs the result.
 Resources DetectResources(const Settings& settings);
 
 }  // namespace cairn::kv::node
