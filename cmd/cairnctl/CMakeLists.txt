@@ -25,7 +25,7 @@ cairn_library(cairnctl_parts
           commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc cli/deferred_signals.cc
           commands/snapshot/archive.cc output/archive_report.cc
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
-          commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/quota_report.cc
+          commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/quota_report.cc output/store_space.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
           cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc commands/member/cluster_finish_upgrade.cc

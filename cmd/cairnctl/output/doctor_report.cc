@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/output/quota_report.h"
+#include "cmd/cairnctl/output/store_space.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
@@ -50,6 +51,11 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
                         kv::EscapeUnprintable(report.member().name()),
                         kv::EscapeUnprintable(kv::diagnosis::ReleaseOf(report)));
   }
+  std::string dead;
+  for (const auto& report : cluster.members())
+    dead +=
+        DeadBytesText(kv::EscapeUnprintable(kv::diagnosis::DisplayName(report)), report.details().store());
+  if (!dead.empty()) text += "\n" + dead;
   text += UnfinishedUpgradeText(cluster);
   if (!cluster.quotas().empty()) text += "\n" + QuotaText(cluster.quotas());
   for (const auto& finding : cluster.merged_findings()) {
@@ -73,6 +79,8 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
                                {"name", kv::diagnosis::DisplayName(report)},
                                {"role", RaftRoleOf(report)},
                                {"release", kv::diagnosis::ReleaseOf(report)}});
+    if (report.details().has_store())
+      json["members"].back()["store"] = StoreSpaceJson(report.details().store());
   }
   for (const auto& finding : cluster.findings()) {
     json["findings"].push_back(

@@ -69,6 +69,7 @@ struct MaintenanceDependencies {
       open_snapshot = {};
   std::function<absl::Status()> defragment = {};  // May block. Empty: a no-op.
   std::function<std::uint64_t()> disk_free = {};  // In bytes. Empty: unknown.
+  std::function<bool()> archive_pins_history = [] { return false; };
 };
 
 // For /metrics and the diagnosis. Empty or null: those figures stay 0.

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "kv/api/rpc/unary_call.h"
+#include "kv/api/services/sizes/prefix_sizes.h"
 #include "kv/model/text.h"
 #include "kv/tls/source.h"
 
@@ -156,6 +157,7 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   const raft::GroupStatus group = deps.group.status();
   details.set_disk_stalled(group.disk_stalled);
   details.set_quota_bytes(backend.options.quota_bytes);
+  *details.mutable_store() = DescribeStoreSpace(backend);
   details.set_keys(deps.reader.sizes().keys);
   if (deps.maintenance.disk_free) details.set_disk_free_bytes(deps.maintenance.disk_free());
   if (deps.corruption_state != nullptr)

@@ -150,6 +150,11 @@ class NodeArchive::Writer final : public Part {
     archiver_ = std::make_unique<Archiver>(*archive.objects_, *source_, std::move(options));
   }
 
+  void Extend(ApiDependencies& api) override {
+    if (source_ != nullptr)
+      api.maintenance.archive_pins_history = [this] { return source_->holds_snapshots(); };
+  }
+
   absl::Status Step(const Tick& tick) override {
     ready_ = tick.ready;
     if (source_ != nullptr) source_->ReleaseOlderThan(kHoldCompactedHistory);

@@ -96,11 +96,36 @@ void CheckFormerMember(const MemberReport& member, bool is_low, Findings& out) {
        .command = "rm -r " + ShellWord(folder)});
 }
 
+// Reads and the archive pin dead bytes in a healthy cluster too, so that is a finding only when space is
+// short.
+void CheckPinnedSpace(const MemberReport& member, bool is_low, const Commands& commands, Findings& out) {
+  const cairn::v1::StoreSpace& store = member.details().store();
+  if (store.pinned_bytes() <= store.bytes() / 10 ||
+      (!is_low && !IsNearQuota(member.status().dbsize(), member)))
+    return;
+  const std::string name = DisplayName(member);
+  const bool archive = store.pinned_by_archive();
+  out.push_back(
+      {.check = "pinned-space",
+       .members = {name},
+       .cause = fmt::format("{} pins space that {} needs", archive ? "The archive" : "A long read", name),
+       .evidence = fmt::format("Of its store's {}, {} are dead, and {} of those are pinned.",
+                               Mebibytes(store.bytes()), Mebibytes(store.dead_bytes()),
+                               Mebibytes(store.pinned_bytes())),
+       .advice =
+           archive
+               ? "The space returns once the compacted changes are archived, or after a minute. Look for "
+                 "failed uploads."
+               : "The space returns when the read ends. Look for a client that reads a large range slowly.",
+       .command = archive ? commands.Log(member) : "ss -tni state established"});
+}
+
 void CheckDiskSpace(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
   const auto is_low = [&](const MemberReport& each) {
     return HasStatusError(all, fmt::format("memberID:{} low on disk space", each.member().id()));
   };
   CheckFormerMember(member, is_low(member), out);
+  CheckPinnedSpace(member, is_low(member), commands, out);
   if (!is_low(member)) return;
   const auto& details = member.details();
   const auto low_voters =

@@ -7,6 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/store_space.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/usage/size_table.h"
 #include "raft/base/status.h"
@@ -21,6 +22,7 @@ constexpr Usage kDuUsage = {
     .details =
         "Counts keys, live bytes and history bytes, before compression. Slashes separate the levels.\n"
         "A member reads all values below the prefix and the whole history, and sends only sums.\n"
+        "It also reports its dead bytes, which hold compacted history, and who pins them.\n"
         "With authentication, needs read permission for the prefix.",
     .examples =
         "cairnctl du\n"
@@ -49,7 +51,7 @@ std::string DuText(const v1::SizeReport& report) {
   return text + DuLine(report.total(), "(total)");
 }
 
-std::string DuJson(const v1::SizeReport& report) {
+std::string DuJson(const v1::SizeReport& report, const v1::PrefixSizesResponse& last_page) {
   using nlohmann::ordered_json;
   const auto figures = [](const v1::PrefixSize& size) -> ordered_json {
     return {
@@ -60,6 +62,7 @@ std::string DuJson(const v1::SizeReport& report) {
                        {"prefixes", ordered_json::array()}};
   for (const v1::PrefixSize& size : report.largest())
     json["prefixes"].emplace_back(figures(size))["name"] = kv::EscapeInvalidUtf8(size.prefix());
+  if (last_page.has_store()) json["store"] = StoreSpaceJson(last_page.store());
   return json.dump(-1, ' ', /*ensure_ascii=*/true) + "\n";
 }
 
@@ -69,12 +72,14 @@ std::string DuProgress(const v1::PrefixSize& total, const v1::ScanPosition& next
   return fmt::format("Scanning keys: {} so far, {}\n", total.keys(), HumanBytes(total.live_bytes()));
 }
 
-absl::Status ScanSizes(CommandContext& context, v1::PrefixSizesRequest request, kv::usage::SizeTable& table) {
+// Returns the last page.
+absl::StatusOr<v1::PrefixSizesResponse> ScanSizes(CommandContext& context, v1::PrefixSizesRequest request,
+                                                  kv::usage::SizeTable& table) {
   for (auto shown = std::chrono::steady_clock::now();;) {
-    CAIRN_ASSIGN_OR_RETURN(const auto page, CallForUsage(context, kv::client::CallKind::kRead,
-                                                         &v1::Space::Stub::PrefixSizes, request));
+    CAIRN_ASSIGN_OR_RETURN(auto page, CallForUsage(context, kv::client::CallKind::kRead,
+                                                   &v1::Space::Stub::PrefixSizes, request));
     for (const v1::PrefixSize& size : page.sizes()) table.Add(size);
-    if (!page.has_next()) return absl::OkStatus();
+    if (!page.has_next()) return page;
     *request.mutable_from() = page.next();
     if (const auto now = std::chrono::steady_clock::now(); now - shown >= std::chrono::seconds(1)) {
       shown = now;
@@ -105,14 +110,20 @@ class DuCommand final : public Command {
     if (!parsed.arguments.empty()) request.set_prefix(parsed.arguments.front());
     request.set_depth(static_cast<std::uint32_t>(depth_));
     kv::usage::SizeTable table(kMaxDuPrefixes);
-    if (absl::Status status = ScanSizes(context, request, table); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<v1::PrefixSizesResponse> last_page = ScanSizes(context, request, table);
+    if (!last_page.ok()) return context.Fail(last_page.status());
     const v1::SizeReport report =
         table.Largest(limit_ == 0 ? kMaxDuPrefixes : static_cast<std::size_t>(limit_));
     if (report.approximate())
       context.Err(
           fmt::format("Over {} prefixes: only the total is exact. Lower --depth or give a longer prefix.\n",
                       kMaxDuPrefixes));
-    return context.Out(json ? DuJson(report) : DuText(report));
+    if (json) return context.Out(DuJson(report, *last_page));
+    const int code = context.Out(DuText(report));
+    // On stderr, so that the table still ends with the total.
+    context.Err(
+        DeadBytesText(fmt::format("member {:x}", last_page->header().member_id()), last_page->store()));
+    return code;
   }
 
  private:

@@ -156,6 +156,16 @@ absl::StatusOr<PrefixSizesResponse> ReadPrefixSizes(Reader& reader, const Prefix
   return std::move(page).Finish();
 }
 
+cairn::v1::StoreSpace DescribeStoreSpace(const Backend& backend) {
+  const Reader::Sizes sizes = backend.deps.reader.sizes();
+  cairn::v1::StoreSpace space;
+  space.set_bytes(sizes.allocated);
+  space.set_dead_bytes(sizes.allocated - std::min(sizes.allocated, sizes.in_use));
+  space.set_pinned_bytes(std::min(sizes.pinned, space.dead_bytes()));
+  space.set_pinned_by_archive(space.pinned_bytes() > 0 && backend.deps.maintenance.archive_pins_history());
+  return space;
+}
+
 Task ServePrefixSizes(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<PrefixSizesRequest>());
   if (call.backend().IsUninitialized()) return errors::NoLeader();
@@ -163,7 +173,8 @@ Task ServePrefixSizes(UnaryCall& call) {
     return rights.Allows(auth::Access::kRead, KeyRange::FromPrefix(request->prefix()));
   }));
   const auto read = [request, &call](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(const auto page, ReadPrefixSizes(backend.deps.reader, *request, call.cancelled()));
+    CAIRN_ASSIGN_OR_RETURN(auto page, ReadPrefixSizes(backend.deps.reader, *request, call.cancelled()));
+    if (!page.has_next()) *page.mutable_store() = DescribeStoreSpace(backend);
     return ResultOf(page, backend.deps.reader.current_revision());
   };
   return RespondFromWorker(call, call.backend().range_worker, read);

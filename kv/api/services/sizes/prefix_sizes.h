@@ -12,6 +12,8 @@ absl::StatusOr<cairn::v1::PrefixSizesResponse> ReadPrefixSizes(Reader& reader,
                                                                const cairn::v1::PrefixSizesRequest& request,
                                                                const std::atomic<bool>& cancelled);
 
+cairn::v1::StoreSpace DescribeStoreSpace(const Backend& backend);
+
 Task ServePrefixSizes(UnaryCall& call);
 
 }  // namespace cairn::kv::api

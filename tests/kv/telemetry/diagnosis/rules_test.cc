@@ -43,6 +43,17 @@ TEST(Rules, OutliersAreNoFinding) {
   EXPECT_EQ(FindingsWith("details {leader_changes: 3}"), "");
 }
 
+TEST(Rules, PinnedBytesMatterOnlyWhenSpaceIsShort) {
+  const std::string pinned =
+      "status {dbSize: 90} details {store {bytes: 90 dead_bytes: 60 pinned_bytes: 50}} ";
+  EXPECT_EQ(FindingsWith(pinned), "");
+  EXPECT_THAT(FindingsWith(pinned + "details {quota_bytes: 100}"),
+              testing::HasSubstr("warning pinned-space;"));
+  EXPECT_THAT(
+      Diagnosed({pinned + "details {quota_bytes: 100 store {pinned_by_archive: true}}"}).findings(0).cause(),
+      testing::StartsWith("The archive pins"));
+}
+
 TEST(Rules, OverloadNeedsManySlowRequestsOrRejections) {
   EXPECT_EQ(FindingsWith("details {load {total {requests: 1 waiting_seconds: 5}}}"), "");
   EXPECT_EQ(FindingsWith("details {load {total {requests: 50000 waiting_seconds: 500}}}"), "");
