@@ -21,11 +21,12 @@ class AutoCompaction {
   // `current` returns the applied revision. It and `group` must outlive all proposals (ReplicaRuntime::Stop).
   // `is_suspended` is asked only while this member leads, and may be empty.
   AutoCompaction(raft::Group& group, std::function<Revision()> current, const Retention& retention,
-                 std::chrono::steady_clock::time_point start, std::function<bool()> is_suspended = nullptr)
+                 std::chrono::steady_clock::time_point start, std::function<bool()> is_suspended = nullptr,
+                 CompactionSchedule::FindByAge find_by_age = nullptr)
       : group_(group),
         current_(std::move(current)),
         is_suspended_(std::move(is_suspended)),
-        schedule_(retention, start),
+        schedule_(retention, start, std::move(find_by_age)),
         progress_(std::make_shared<Progress>()) {}
 
   // To be called a few times a second.

@@ -1,6 +1,7 @@
 #include "kv/space/compaction_schedule.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace cairn::kv {
 namespace {
@@ -13,13 +14,15 @@ constexpr int kStepsInPause = 10;
 
 }  // namespace
 
-CompactionSchedule::CompactionSchedule(const Retention& retention, Time start) : earliest_(start) {
+CompactionSchedule::CompactionSchedule(const Retention& retention, Time start, FindByAge find_by_age)
+    : start_(start), find_by_age_(std::move(find_by_age)), earliest_(start) {
   if (const auto* keep = std::get_if<KeepFor>(&retention)) {
     step_ = std::max(std::min(keep->period, kLongestPause) / kStepsInPause, milliseconds(1));
     pause_ = kStepsInPause * step_;
     max_samples_ = static_cast<std::size_t>(keep->period / step_) + 1;
     next_sample_ = start;
-    earliest_ = start + keep->period;
+    period_ = keep->period;
+    earliest_ = start + step_;  // After an outage, watchers get this long to resume.
   } else if (const auto* revisions = std::get_if<KeepRevisions>(&retention)) {
     step_ = kRevisionStep;
     revisions_ = revisions->count;
@@ -30,9 +33,10 @@ CompactionSchedule::CompactionSchedule(const Retention& retention, Time start) :
 std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, bool is_leader) {
   if (now < next_sample_) return std::nullopt;
   next_sample_ = now + step_;
-  const std::optional<Revision> target = TargetRevision(current);
+  const std::optional<Revision> target =
+      is_leader && now >= earliest_ ? TargetRevision(now, current) : std::nullopt;
   AddSample(current);
-  if (!is_leader || !target || target == last_ || now < earliest_) return std::nullopt;
+  if (!target || target == last_) return std::nullopt;
   proposed_at_ = now;
   return target;
 }
@@ -42,7 +46,11 @@ void CompactionSchedule::Compacted(Revision revision) {
   earliest_ = proposed_at_ + pause_;
 }
 
-std::optional<Revision> CompactionSchedule::TargetRevision(Revision current) const {
+std::optional<Revision> CompactionSchedule::TargetRevision(Time now, Revision current) const {
+  if (now < start_ + period_) {
+    const Revision found = find_by_age_ ? find_by_age_(period_) : Revision{0};
+    return found > Revision{0} ? std::optional(found) : std::nullopt;
+  }
   if (max_samples_ > 0) return samples_.empty() ? std::nullopt : std::optional(samples_.front());
   if (current.value() <= revisions_) return std::nullopt;
   return Revision{current.value() - revisions_};

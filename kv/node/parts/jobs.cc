@@ -14,11 +14,25 @@
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_reporter.h"
 #include "kv/space/quota.h"
+#include "kv/store/stamps/resolve_time.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
 namespace {
+
+// A new cluster keeps the history that it was restored with for a whole period. A wall clock that is ahead
+// would cost history, so this takes the earlier of the clock now, and the clock at the start plus the time
+// since.
+CompactionSchedule::FindByAge FindByStamps(const PartContext& member) {
+  if (member.FoundsCluster()) return nullptr;
+  return [&reader = member.database().reader(), wall_start = WallTimeNow(),
+          start = std::chrono::steady_clock::now()](std::chrono::milliseconds age) {
+    const std::int64_t elapsed = (std::chrono::steady_clock::now() - start) / std::chrono::milliseconds(1);
+    const WallTime now = std::min(WallTimeNow(), WallTime{wall_start.value() + elapsed});
+    return LastRevisionOlderThan(reader, age, now).value_or(Revision{0});
+  };
+}
 
 class Jobs final : public Part {
  public:
@@ -29,7 +43,7 @@ class Jobs final : public Part {
         member_changes_(member_changes),
         auto_compaction_(
             as_root_, [this] { return database_.reader().current_revision(); }, settings_.retention, now,
-            [this] { return KeepsEtcdHistory(); }) {}
+            [this] { return KeepsEtcdHistory(); }, FindByStamps(member)) {}
 
   absl::Status Step(const Tick& tick) override {
     using enum api::BackgroundJob;

@@ -48,6 +48,11 @@ class MomentResolver {
                     text, has_earlier ? Next(found.first) : oldest_, last, last));
   }
 
+  [[nodiscard]] absl::StatusOr<Revision> LastKnownAt(WallTime time) const {
+    CAIRN_ASSIGN_OR_RETURN(const RevisionCandidates found, Search(time));
+    return found.first;
+  }
+
  private:
   [[nodiscard]] bool IsFuture(WallTime time) const {
     return now_ != kUntrustedReading && time.value() > now_.value() + kClockToleranceMs;
@@ -106,6 +111,10 @@ absl::StatusOr<Revision> ResolveMoment(Reader& reader, const Moment& moment, Wal
     return absl::OutOfRangeError(
         "the member's clock has just stepped: give a time or a revision, not a duration");
   return resolver.Resolve(TimeOfMoment(moment, now));
+}
+
+absl::StatusOr<Revision> LastRevisionOlderThan(Reader& reader, std::chrono::milliseconds age, WallTime now) {
+  return MomentResolver(reader, now).LastKnownAt(WallTime{now.value() - age.count()});
 }
 
 }  // namespace cairn::kv

@@ -14,4 +14,7 @@ inline constexpr std::string_view kClusterWasEmpty = "the cluster was empty";
 // time next to a revision without a known time is an error, never an estimate.
 absl::StatusOr<Revision> ResolveMoment(Reader& reader, const Moment& moment, WallTime now);
 
+// Returns the last revision whose known time is at least `age` before `now`, or 0 if none is kept.
+absl::StatusOr<Revision> LastRevisionOlderThan(Reader& reader, std::chrono::milliseconds age, WallTime now);
+
 }  // namespace cairn::kv

@@ -98,6 +98,20 @@ TEST(CompactionSchedule, ANewLeaderUsesItsEarlierSamples) {
   EXPECT_EQ(run.To(minutes(157)), "9360: 5400") << "at the next look, and all but the last 66 minutes";
 }
 
+TEST(CompactionSchedule, ARestartDoesNotResetThePeriod) {
+  std::int64_t now = 1000;  // Also the revision.
+  CompactionSchedule schedule(KeepFor{seconds(100)}, CompactionSchedule::Time(seconds(now)),
+                              [&](milliseconds age) { return Revision{now - age / seconds(1)}; });
+  std::string compactions;
+  for (; now < 1250; ++now) {
+    const auto target = schedule.Step(CompactionSchedule::Time(seconds(now)), Revision{now}, true);
+    if (!target) continue;
+    compactions += fmt::format("{}: {}; ", now, target->value());
+    schedule.Compacted(*target);
+  }
+  EXPECT_EQ(compactions, "1010: 910; 1110: 1000; 1210: 1100; ");
+}
+
 TEST(CompactionSchedule, KeepsANumberOfRevisions) {
   Timeline run(KeepRevisions{1000});
   EXPECT_EQ(run.To(minutes(21)), "1200: 200")
