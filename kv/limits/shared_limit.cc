@@ -66,10 +66,12 @@ void SharedLimit::Release::operator()(Account* connection) const {
   for (Account* account = connection; account != nullptr;) {
     CAIRN_ASSERT(account->held >= amount, "{} of {} released", amount, account->held);
     account->held -= amount;
+    if (account->held == 0 && account == limit->reclaim_from_) limit->reclaim_from_ = nullptr;
     Account* const parent = account->parent;
     if (account->held == 0 && parent != nullptr) parent->parts.erase(parent->parts.find(account->name));
     account = parent;
   }
+  limit->to_reclaim_ = limit->reclaim_from_ == nullptr ? 0 : std::min(limit->to_reclaim_, limit->Excess());
 }
 
 SharedLimit::Share SharedLimit::TryTake(const Holder& holder, std::size_t amount, raft::Priority priority) {
@@ -81,6 +83,58 @@ SharedLimit::Share SharedLimit::TryTake(const Holder& holder, std::size_t amount
   }
   CountRejection(holder);
   return nullptr;
+}
+
+const SharedLimit::Account& SharedLimit::Heaviest(const Account& account) {
+  return std::ranges::max_element(account.parts, {}, [](const auto& part) { return part.second.held; })
+      ->second;
+}
+
+// A few clients fit in the margin without any cost to others.
+std::size_t SharedLimit::Excess() const {
+  return ordinary_.held - std::min(ordinary_.held, limit_ + limit_ / 64);
+}
+
+// Compares the holder's user with the other users, then its host with that user's other hosts, then its
+// connection. The result holds an eighth of the limit, and four times as much as the holder, so equals take
+// nothing from each other. It is narrowed to a host or connection that holds most of it, to spare that user's
+// other applications.
+const SharedLimit::Account* SharedLimit::FarHeavierThan(const Holder& holder) const {
+  const Account* account = &ordinary_;
+  for (const std::string& name : AccountNames(holder)) {
+    const Account* heavy = &Heaviest(*account);
+    if (heavy->held < limit_ / 8) break;
+    const auto own = account->parts.find(name);
+    if (own == account->parts.end() || heavy->held > 4 * own->second.held) {
+      while (!heavy->parts.empty() && Heaviest(*heavy).held > heavy->held / 2) heavy = &Heaviest(*heavy);
+      return heavy;
+    }
+    account = &own->second;
+  }
+  return nullptr;
+}
+
+void SharedLimit::ReclaimFor(const Holder& holder) {
+  const absl::MutexLock lock(&mu_);
+  if (Excess() == 0) return;
+  if (const Account* const heavy = FarHeavierThan(holder)) {
+    reclaim_from_ = heavy;
+    to_reclaim_ = std::min(to_reclaim_ + 1, Excess());
+  }
+}
+
+bool SharedLimit::is_reclaiming() const {
+  const absl::MutexLock lock(&mu_);
+  return to_reclaim_ > 0;
+}
+
+bool SharedLimit::Reclaims(const Share& share) {
+  const absl::MutexLock lock(&mu_);
+  const Account* account = share.get();
+  while (account != nullptr && account != reclaim_from_) account = account->parent;
+  if (account == nullptr || to_reclaim_ == 0) return false;
+  --to_reclaim_;
+  return true;
 }
 
 SharedLimit::Share SharedLimit::Take(const Holder& holder, std::size_t amount) {
@@ -107,13 +161,9 @@ LimitState SharedLimit::state() const {
   const absl::MutexLock lock(&mu_);
   // Whoever caused the last rejection has released its share by then.
   if (ordinary_.held <= limit_ / 2) return state;
-  const auto heaviest = [](const Account& account) -> const Account& {
-    return std::ranges::max_element(account.parts, {}, [](const auto& part) { return part.second.held; })
-        ->second;
-  };
-  const Account& user = heaviest(ordinary_);
-  const Account& host = heaviest(user);
-  const Account& connection = heaviest(host);
+  const Account& user = Heaviest(ordinary_);
+  const Account& host = Heaviest(user);
+  const Account& connection = Heaviest(host);
   const bool is_one_connection = connection.held > host.held / 2;
   state.nearly_full = ordinary_.held >= limit_ - limit_ / 10;
   state.user = user.name;

@@ -67,6 +67,14 @@ class SharedLimit {
   [[nodiscard]] Share TryTake(const Holder& holder, std::size_t amount,
                               raft::Priority priority = raft::Priority::kOrdinary);
 
+  // For a resource that can be taken back; call it after TryTake(), whatever that returned. If the margin
+  // above the limit is being used up, and another client holds far more than `holder`, that client has to
+  // give up one unit.
+  void ReclaimFor(const Holder& holder);
+  [[nodiscard]] bool is_reclaiming() const;
+  // Whether the caller must release `share`, which then counts as given up. REQUIRES: it has one unit.
+  [[nodiscard]] bool Reclaims(const Share& share);
+
   // For a resource whose owner decides by itself.
   [[nodiscard]] Share Take(const Holder& holder, std::size_t amount);
   [[nodiscard]] double FractionOfHost(const Holder& holder) const;  // Of all that is held.
@@ -85,6 +93,9 @@ class SharedLimit {
   };
 
   static bool Admits(const Account& total, std::size_t limit, const Holder& holder, std::size_t amount);
+  static const Account& Heaviest(const Account& account);  // REQUIRES: it has parts.
+  [[nodiscard]] const Account* FarHeavierThan(const Holder& holder) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] std::size_t Excess() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Share Charge(Account& total, const Holder& holder, std::size_t amount);
 
   const std::size_t limit_;
@@ -92,6 +103,8 @@ class SharedLimit {
   mutable absl::Mutex mu_;
   Account ordinary_ ABSL_GUARDED_BY(mu_);
   Account reserve_ ABSL_GUARDED_BY(mu_);
+  const Account* reclaim_from_ ABSL_GUARDED_BY(mu_) = nullptr;
+  std::size_t to_reclaim_ ABSL_GUARDED_BY(mu_) = 0;  // Invariant: at most Excess(), and 0 without an account.
 };
 
 }  // namespace cairn::kv

@@ -31,9 +31,9 @@ def frame(stream, kind, flags, body):
 class Hog:
     """An HTTP/2 client that gives its responses no window, and closes nothing."""
 
-    def __init__(self, test, node):
+    def __init__(self, test, node, user="hog"):
         self.test, self.node, self.next_stream = test, node, 1
-        self.rpc = users.login(node, "hog")
+        self.rpc = users.login(node, user)
         self.socket = self.connect()
         threading.Thread(target=self.discard, daemon=True).start()
 
@@ -125,6 +125,25 @@ class SharedLimitsTest(DoctorCase):
         self.assertIn(f"its limit on {limit}", as_root)
         self.assertIn(f"Client {HOST}", as_root)
         self.assertNotIn(HOST, as_app)
+
+    def test_leaked_watches_are_taken_back_for_other_users(self):
+        [node] = self.start(nodes=1, extra=["--memory-limit=256MiB", "--bcrypt-cost=4"])
+        root = users.enable(node)
+
+        def watch(name, streams):
+            users.add_user(root, name)
+            Hog(self, node, name).call("Watch", streams, create_request={"key": f"{name}/k".encode()})
+
+        def ended(code):
+            return node.metric('grpc_server_handled_total{grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",'
+                               f'grpc_method="Watch",grpc_code="{code}"}}') or 0
+
+        watch("hog", 8192)
+        wait_for(lambda: node.metric("etcd_debugging_mvcc_watcher_total") == 8192, "the limit")
+        for count in range(1, 7):
+            watch(f"app{count}", 400)
+            wait_for(lambda: ended("Canceled") == 400 * count - 8192 // 64, lambda: f"resets, but got {ended('Canceled')}")
+        self.assertEqual(ended("ResourceExhausted"), 0)
 
     def check(self, limit, exhaust):
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

@@ -112,6 +112,7 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   quiet_.Advance(raft::MonotonicTime{static_cast<std::uint64_t>(milliseconds)});
   http2_.Tick(now);
   CancelStalledResponses(now);
+  if (backend_.limits.streams.is_reclaiming()) NotifyStreams(&StreamObserver::OnStreamsReclaimed);
   ReauthorizeStreams();
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
       !backend_.CheckHasKeys().ok() || backend_.deps.degradation->rejects_requests())

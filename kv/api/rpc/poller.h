@@ -26,6 +26,7 @@ class StreamObserver {
   virtual void OnServiceLimited() = 0;
   virtual void OnAuthChanged() = 0;
   virtual void OnServerStopping() = 0;
+  virtual void OnStreamsReclaimed() = 0;
   virtual void OnLoadDue() = 0;                       // Every second.
   [[nodiscard]] virtual bool is_working() const = 0;  // It waits for this member, not for its client.
 

@@ -69,6 +69,7 @@ void ServerCall::Authenticate(bool after_barrier) {
   if (!admission.status.ok()) return Finish(admission.status);
   context_.connection->last_user = caller_.principal.user;
   stream_share_ = backend().limits.streams.TryTake(holder(), 1, Methods()[method_].priority());
+  backend().limits.streams.ReclaimFor(holder());
   if (stream_share_ == nullptr) return Finish(errors::TooManyRequests());
   backend().access.Record(RuleFor(method_), caller_, context_.connection->address, absl::OkStatus());
   StartDriver();
@@ -249,6 +250,16 @@ bool ServerCall::MustEndForDrain() {
 
 void ServerCall::OnServerStopping() {
   if (MustEndForDrain()) Abort(errors::Stopped());
+}
+
+// Only watches are ended: they change nothing, and can resume. Ending another stream could cost its client a
+// lease, or hide the outcome of a write.
+void ServerCall::OnStreamsReclaimed() {
+  if (aborted_ || finish_called_ || done_ || Methods()[method_].service != services::kWatch) return;
+  if (!backend().limits.streams.Reclaims(stream_share_)) return;
+  backend().limits.streams.CountRejection(holder());
+  // A status would wait behind a response that the client may never read.
+  writing_ ? stream_.Cancel() : Abort(errors::TooManyRequests());
 }
 
 void ServerCall::CountLoad(const usage::Load& load) {

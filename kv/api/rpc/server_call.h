@@ -96,6 +96,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   void OnServiceLimited() override;
   void OnAuthChanged() override;
   void OnServerStopping() override;
+  void OnStreamsReclaimed() override;
   void OnLoadDue() override;
   [[nodiscard]] bool is_working() const override {
     return !aborted_ && !finish_called_ && !done_ && !reading_ && !writing_;

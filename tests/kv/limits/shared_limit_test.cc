@@ -38,6 +38,30 @@ TEST_F(SharedLimitTest, ManyConnectionsLeaveAShareForOtherHostsAndManyHostsForOt
   EXPECT_GT(TakeAll({"v", "a:1"}), 40U);
 }
 
+TEST_F(SharedLimitTest, OthersGetTheirShareBackFromTheConnectionThatHoldsFarMore) {
+  const SharedLimit::Share of_same_user = limit_.TryTake({"leaky", "a:2"}, 1);
+  TakeAll({"leaky", "a:1"});
+  std::vector<SharedLimit::Share> others;
+  for (int i = 0; i < 1000; ++i) {
+    const std::string user = std::to_string(i / 25);
+    ASSERT_NE(others.emplace_back(limit_.TryTake({user, "a:3"}, 1)), nullptr) << i;
+    limit_.ReclaimFor({user, "a:3"});
+    ASSERT_FALSE(limit_.Reclaims(others.front()) || limit_.Reclaims(of_same_user));
+    while (limit_.Reclaims(shares_.back())) shares_.pop_back();
+  }
+  EXPECT_EQ(limit_.used(), kLimit + kLimit / 64);
+  EXPECT_FALSE(limit_.is_reclaiming());
+}
+
+TEST_F(SharedLimitTest, EqualsTakeNothingFromEachOther) {
+  for (std::size_t i = 0; i < 2 * kLimit; ++i) {
+    const std::string user = std::to_string(i % 3);
+    shares_.push_back(limit_.TryTake({user, "a:1"}, 1));
+    limit_.ReclaimFor({user, "a:1"});
+    ASSERT_FALSE(limit_.is_reclaiming());
+  }
+}
+
 TEST_F(SharedLimitTest, APoolOfConnectionsLeavesAShareForItsNeighbour) {
   for (std::uint32_t i = 0; i < 24; ++i) TakeAll({"", "a:1", i}, raft::Priority::kUrgent);
   EXPECT_GT(TakeAll({"", "a:2"}), 0U);
