@@ -247,7 +247,7 @@ class OnePortServer final : public ApiServer {
 
   Backend backend_;
   api::Diagnostics diagnostics_{backend_};
-  HttpRoutes routes_{backend_};
+  HttpRoutes routes_{backend_, api::HttpPort::kClient};
   api::ProfileRoutes profiles_{backend_};
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<Gateway> gateway_;

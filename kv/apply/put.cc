@@ -109,8 +109,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPutAgainstState(context.writer, *put));
   if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
   QuotaCheck quotas(context.writer);
-  CAIRN_RETURN_IF_ERROR(quotas.Add(*put));
-  if (quotas.exceeded()) return RejectedResult(context, errors::NoSpace());
+  quotas.Add(*put);
+  CAIRN_ASSIGN_OR_RETURN(rejection, quotas.Decide());
+  if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecutePut(context, *put, out));
   return FinishResult(context, std::move(out));

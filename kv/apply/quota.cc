@@ -31,24 +31,56 @@ absl::Status CheckQuotaChange(const QuotaTable& table, const v1::ChangeQuota& ch
 
 }  // namespace
 
-absl::Status QuotaCheck::Add(const PutFields& put) {
+void QuotaCheck::Add(const PutFields& put) {
   const PrefixQuota* const quota = writer_.quotas().Covering(put.key);
-  if (quota == nullptr) return absl::OkStatus();
-  auto* demand = std::ranges::find(demands_, quota, &Demand::quota);
-  if (demand == demands_.end()) demand = &demands_.emplace_back(Demand{.quota = quota});
-  demand->bytes += VersionBytes(put.key, put.value);
-  if (put.ignore_value || quota->max_keys > 0) {
-    CAIRN_ASSIGN_OR_RETURN(const auto live, writer_.view().Lookup(put.key, writer_.before_request()));
-    if (!live && quota->max_keys > 0) exceeded_ |= quota->keys + ++demand->keys > quota->max_keys;
-    if (live && put.ignore_value) {
-      CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, writer_.view().RecordOf(*live));
-      const std::optional<KeyValueView> kv = DecodeKeyValue(record.bytes());
-      if (!kv) return schema::MalformedRecord(live->id);
-      demand->bytes += std::ssize(kv->value);
-    }
+  if (quota == nullptr) return;
+  auto* group = std::ranges::find(groups_, quota, &Group::quota);
+  if (group == groups_.end()) group = &groups_.emplace_back(Group{.quota = quota});
+  group->puts.push_back(put);
+}
+
+void QuotaCheck::AddDeletion(std::string_view key) {
+  if (writer_.quotas().Covering(key) != nullptr) deleted_.insert(key);
+}
+
+absl::StatusOr<std::int64_t> QuotaCheck::LiveBytesOf(std::string_view key) const {
+  CAIRN_ASSIGN_OR_RETURN(const auto live, writer_.view().Lookup(key, writer_.before_request()));
+  if (!live) return std::int64_t{0};
+  return writer_.VersionBytesOf(key, *live);
+}
+
+absl::StatusOr<bool> QuotaCheck::Admits(const Group& group) const {
+  const PrefixUsage usage = group.quota->usage();
+  // Most requests would fit even if all their keys were new, and need no lookup.
+  PrefixDemand at_most;
+  for (const PutFields& put : group.puts)
+    at_most.AddPut(VersionBytes(put.key, put.value), /*replaced_bytes=*/0, /*has_lease=*/false);
+  if (std::ranges::none_of(group.puts, &PutFields::ignore_value) && usage.Admits(at_most)) return true;
+
+  PrefixDemand demand;
+  for (const PutFields& put : group.puts) {
+    CAIRN_ASSIGN_OR_RETURN(const std::int64_t replaced, LiveBytesOf(put.key));
+    demand.AddPut(put.ignore_value ? replaced : VersionBytes(put.key, put.value), replaced,
+                  put.lease != LeaseId{0});
   }
-  exceeded_ |= quota->bytes + demand->bytes > quota->max_bytes;
-  return absl::OkStatus();
+  if (usage.Admits(demand)) return true;
+  if (!usage.live_bytes) return false;
+  const std::string& prefix = group.quota->prefix;
+  for (auto key = deleted_.lower_bound(prefix); key != deleted_.end() && key->starts_with(prefix); ++key) {
+    CAIRN_ASSIGN_OR_RETURN(const std::int64_t replaced, LiveBytesOf(*key));
+    if (replaced > 0) demand.AddDeletion(*key, replaced);
+  }
+  return usage.Admits(demand);
+}
+
+absl::StatusOr<Rejection> QuotaCheck::Decide() const {
+  for (const Group& group : groups_) {
+    CAIRN_ASSIGN_OR_RETURN(const bool admitted, Admits(group));
+    if (admitted) continue;
+    ++group.quota->unreported_rejections;
+    return Rejection{errors::NoSpace()};
+  }
+  return Rejection{};
 }
 
 bool IgnoresQuotas(const ApplyContext& context, std::string_view txn) {
@@ -85,6 +117,7 @@ Payload EncodeQuotaCorrections(std::span<const QuotaCorrection> corrections) {
     each.set_version(correction.version);
     each.set_bytes(correction.bytes);
     each.set_keys(correction.keys);
+    if (correction.live_bytes) each.set_live_bytes(*correction.live_bytes);
     each.set_counted_at(correction.counted_at.value());
   }
   return EncodeCommand(CommandKind::kCorrectQuotaUsage, command.SerializeAsString());
@@ -95,16 +128,19 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyCorrectQuotaUsage(ApplyContext& c
   const auto command = ParseBody<v1::CorrectQuotaUsage>(body);
   const auto is_plausible = [](const auto& each) {
     constexpr std::int64_t kLargest = std::int64_t{1} << 50;
-    return std::max(each.bytes(), each.keys()) < kLargest && std::min(each.bytes(), each.keys()) > -kLargest;
+    const auto [least, most] = std::minmax({each.bytes(), each.keys(), each.live_bytes()});
+    return most < kLargest && least > -kLargest;
   };
   if (!command || !std::ranges::all_of(command->prefixes(), is_plausible))
     return RejectedResult(context, absl::InvalidArgumentError("the recount cannot be decoded"));
   for (const auto& each : command->prefixes()) {
-    context.writer.CorrectQuota({.prefix = each.prefix(),
-                                 .version = each.version(),
-                                 .bytes = each.bytes(),
-                                 .keys = each.keys(),
-                                 .counted_at = Revision{each.counted_at()}});
+    context.writer.CorrectQuota(
+        {.prefix = each.prefix(),
+         .version = each.version(),
+         .bytes = each.bytes(),
+         .keys = each.keys(),
+         .counted_at = Revision{each.counted_at()},
+         .live_bytes = each.has_live_bytes() ? std::optional(each.live_bytes()) : std::nullopt});
   }
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

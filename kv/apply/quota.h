@@ -2,30 +2,37 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <set>
 #include <span>
 
 #include "kv/apply/request.h"
 
 namespace cairn::kv {
 
-// Adds up the puts of one request, before any is executed. Its deletions make no room for them.
+// Adds up the puts of one request, before any is executed. Where live bytes are limited, its deletions of
+// single keys make room for them. Ranges do not, since a rejected request must stay cheap.
 class QuotaCheck {
  public:
   explicit QuotaCheck(const Writer& writer) : writer_(writer) {}
 
-  absl::Status Add(const PutFields& put);
-  [[nodiscard]] bool exceeded() const { return exceeded_; }
+  void Add(const PutFields& put);          // Its key and value must outlive this object.
+  void AddDeletion(std::string_view key);  // The key must outlive this object.
+  [[nodiscard]] bool empty() const { return groups_.empty(); }
+  // Rejects the request if a quota does not admit it, and counts that for the quota.
+  [[nodiscard]] absl::StatusOr<Rejection> Decide() const;
 
  private:
-  struct Demand {
+  struct Group {
     const PrefixQuota* quota = nullptr;
-    std::int64_t bytes = 0;
-    std::int64_t keys = 0;
+    absl::InlinedVector<PutFields, 1> puts = {};
   };
 
+  [[nodiscard]] absl::StatusOr<bool> Admits(const Group& group) const;
+  [[nodiscard]] absl::StatusOr<std::int64_t> LiveBytesOf(std::string_view key) const;  // 0 if it is absent.
+
   const Writer& writer_;
-  absl::InlinedVector<Demand, 2> demands_;
-  bool exceeded_ = false;
+  std::set<std::string_view> deleted_;  // A transaction may delete a key twice.
+  absl::InlinedVector<Group, 1> groups_;
 };
 
 // Whether an encoded transaction asks to be exempt, and its sender is root.

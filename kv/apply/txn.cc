@@ -77,7 +77,9 @@ absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnReques
           CheckReadable(Revision{op.request_range().revision()}, writer.revision(), writer.compacted());
     } else if (op.has_request_put()) {
       CAIRN_ASSIGN_OR_RETURN(rejection, CheckPutAgainstState(writer, FieldsOf(op.request_put())));
-      CAIRN_RETURN_IF_ERROR(quotas.Add(FieldsOf(op.request_put())));
+      quotas.Add(FieldsOf(op.request_put()));
+    } else if (op.has_request_delete_range() && op.request_delete_range().range_end().empty()) {
+      quotas.AddDeletion(op.request_delete_range().key());
     } else if (op.has_request_txn()) {
       CAIRN_ASSIGN_OR_RETURN(rejection, CheckPath(context, op.request_txn(), *nested++, quotas));
     }
@@ -168,7 +170,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
   context.CountOperations();  // etcd counts the comparisons and the branch as two groups.
   QuotaCheck quotas(context.writer);
   CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPath(context, request, path, quotas));
-  if (quotas.exceeded() && !IgnoresQuotas(context, body)) rejection.status.Update(errors::NoSpace());
+  if (rejection.status.ok() && !quotas.empty() && !IgnoresQuotas(context, body)) {
+    CAIRN_ASSIGN_OR_RETURN(rejection, quotas.Decide());
+  }
   if (!rejection.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
     return RejectedResult(context, std::move(rejection.status));
   }

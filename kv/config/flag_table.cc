@@ -210,7 +210,9 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"experimental-distributed-tracing-sampling-rate", kAlias, "", "", "distributed-tracing-sampling-rate"},
     {"experimental-warning-unary-request-duration", kAlias, "", "", "warning-unary-request-duration"},
     {"experimental-warning-apply-duration", kAlias, "", "", "warning-apply-duration"},
-    {"quota-metrics", kSwitch, "", "", "list each prefix with a quota in /metrics, which needs no login"},
+    {"quota-metrics", kSwitch, "", "",
+     "list each prefix with a quota in /metrics, which needs no login; only at --listen-metrics-urls if that "
+     "is set"},
     {"enable-pprof", kSwitch, "", "", "serve CPU and heap profiles below /debug/pprof/ on the client URLs"},
 
     {"feature-gates", kText, "NAME=BOOL,...", "none",

@@ -29,6 +29,14 @@ std::size_t KeyValueSize(const KeyValueView& kv) {
          BytesSize(kv.value) + IntSize(kv.lease.value());
 }
 
+std::size_t ValueSizeIn(std::size_t record_bytes, const KeyValueView& without_value) {
+  const std::size_t others = KeyValueSize(without_value);
+  if (record_bytes < others + 2) return 0;
+  std::size_t size = record_bytes - others - 2;
+  while (others + 1 + wire::VarintSize(size) + size > record_bytes) --size;
+  return size;
+}
+
 std::optional<KeyValueView> DecodeKeyValue(std::string_view bytes) {
   KeyValueView kv;
   wire::Reader reader(bytes);

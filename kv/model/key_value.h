@@ -24,6 +24,8 @@ struct KeyValueView {
 // Appends an encoded mvccpb.KeyValue, identical to protobuf's output.
 void AppendKeyValue(std::string& out, const KeyValueView& kv);
 std::size_t KeyValueSize(const KeyValueView& kv);
+// The size of the value in a record of `record_bytes` whose other fields are those of `without_value`.
+std::size_t ValueSizeIn(std::size_t record_bytes, const KeyValueView& without_value);
 
 // Returns views into `bytes`, or nullopt if they are malformed. Skips unknown fields.
 std::optional<KeyValueView> DecodeKeyValue(std::string_view bytes);

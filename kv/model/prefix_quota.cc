@@ -8,6 +8,70 @@
 #include "raft/base/assert.h"
 
 namespace cairn::kv {
+namespace {
+
+constexpr std::int64_t kSmallGrowthBytes = 1 << 10;
+constexpr std::int64_t kSmallWriteBytes = 32 << 10;
+constexpr std::int64_t kLargestScaledQuota = std::int64_t{1}
+                                             << 47;  // Keeps the products below from overflowing.
+
+}  // namespace
+
+void PrefixDemand::AddPut(std::int64_t version_bytes, std::int64_t replaced_bytes, bool has_lease) {
+  bytes += version_bytes;
+  live_bytes += version_bytes - replaced_bytes;
+  if (replaced_bytes > 0) return;
+  ++keys;
+  may_use_reserve &= has_lease;
+}
+
+void PrefixDemand::AddDeletion(std::string_view key, std::int64_t replaced_bytes) {
+  bytes += VersionBytes(key, {});
+  live_bytes -= replaced_bytes;
+  --keys;
+}
+
+// A write that fits in the quota together with the history is always admitted. Below cluster version 6, no
+// other is.
+//
+// From then on, live data may fill the quota, and the history plus twice the live data may fill 2.5 quotas.
+// Live data counts twice because its deletion, which is never rejected, writes up to as much again. So no
+// deletion raises that sum, and deleting values lowers it at once.
+//
+// A write that barely grows the live data also gets a reserve: an eighth of a quota for live data, and half a
+// quota for the sum. The larger the write, the less of the second it may use, so that a flood leaves space
+// for smaller writes. A new key gets half of each, and only if it has a lease, as a lock has. Kubernetes'
+// Events have leases too, and must leave space for updates.
+bool PrefixUsage::Admits(const PrefixDemand& demand) const {
+  if (max_keys > 0 && demand.keys > 0 && keys + demand.keys > max_keys) return false;
+  if (bytes + demand.bytes <= max_bytes) return true;
+  if (!live_bytes) return false;
+  const std::int64_t quota = std::min(max_bytes, kLargestScaledQuota);
+  std::int64_t reserve = 0;
+  if (demand.live_bytes <= kSmallGrowthBytes && demand.may_use_reserve)
+    reserve = demand.keys > 0 ? quota / 4 : quota / 2;
+  if (demand.live_bytes > 0 && *live_bytes + demand.live_bytes > quota + reserve / 4) return false;
+  const std::int64_t usable =
+      reserve * std::max<std::int64_t>(kSmallWriteBytes - demand.bytes, 0) / kSmallWriteBytes;
+  const std::int64_t added = demand.bytes + demand.live_bytes;
+  return added <= 0 || bytes + *live_bytes + added <= 5 * quota / 2 + usable;
+}
+
+double PrefixUsage::UsedRatio() const {
+  const auto ratio = [](std::int64_t used, std::int64_t limit) {
+    return limit > 0 ? static_cast<double>(used) / static_cast<double>(limit) : 0;
+  };
+  return std::max({ratio(keys, max_keys), ratio(live_bytes.value_or(bytes), max_bytes),
+                   (ratio(bytes, max_bytes) + ratio(live_bytes.value_or(0), max_bytes)) / 2.5});
+}
+
+PrefixUsage PrefixQuota::usage() const {
+  return {.max_bytes = max_bytes,
+          .max_keys = max_keys,
+          .bytes = bytes,
+          .keys = keys,
+          .live_bytes = live == Live::kCounted ? std::optional(live_bytes.load()) : std::nullopt};
+}
 
 std::string PrefixText(std::string_view prefix) {
   std::string doubled;

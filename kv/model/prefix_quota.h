@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,17 +28,49 @@ constexpr std::int64_t VersionBytes(std::string_view key, std::string_view value
   return 64 + std::ssize(key) + std::ssize(value);
 }
 
+// What one request would add to a prefix.
+struct PrefixDemand {
+  // Adds a version of `version_bytes`. `replaced_bytes` is 0 for a new key.
+  void AddPut(std::int64_t version_bytes, std::int64_t replaced_bytes, bool has_lease);
+  void AddDeletion(std::string_view key, std::int64_t replaced_bytes);
+
+  std::int64_t bytes = 0;
+  std::int64_t live_bytes = 0;  // May be negative.
+  std::int64_t keys = 0;
+  bool may_use_reserve = true;  // Not if it creates a key without a lease.
+};
+
+// A prefix's limits and usage at one moment, and the rule that admits writes.
+struct PrefixUsage {
+  static constexpr std::int64_t kMaxMultiple = 3;  // Of `max_bytes`, which `bytes` stays within.
+  static constexpr double kNearlyFull = 0.8;       // Of UsedRatio().
+
+  [[nodiscard]] bool Admits(const PrefixDemand& demand) const;
+  // The part of the tightest limit that is used. At 1, only the reserve is left.
+  [[nodiscard]] double UsedRatio() const;
+
+  std::int64_t max_bytes = 0;
+  std::int64_t max_keys = 0;  // 0: no limit.
+  std::int64_t bytes = 0;     // With history.
+  std::int64_t keys = 0;
+  std::optional<std::int64_t> live_bytes = {};  // Unknown below cluster version 6, and until the first count.
+};
+
 // The limits and the usage of one prefix. Only the applier changes the replicated fields; any thread reads.
 struct PrefixQuota {
   static constexpr Revision kNeverCounted{-2};
 
+  // What `live_bytes` holds: nothing below cluster version 6, then the change until it is counted. Stored.
+  enum class Live : std::uint8_t { kUntracked = 0, kUncounted = 1, kCounted = 2 };
+
   explicit PrefixQuota(std::string key_prefix) : prefix(std::move(key_prefix)) {}
 
-  // Whether `bytes` may differ from what a store with this compact revision holds.
+  // Whether the usage may differ from what a store with this compact revision holds.
   [[nodiscard]] bool NeedsRecount(Revision compacted) const {
     const Revision counted = counted_at;
-    return counted < compacted && counted < last_replaced.load();
+    return live == Live::kUncounted || (counted < compacted && counted < last_replaced.load());
   }
+  [[nodiscard]] PrefixUsage usage() const;
 
   const std::string prefix;
   std::atomic<std::int64_t> max_bytes = 0;
@@ -45,6 +78,8 @@ struct PrefixQuota {
   // Before the first recount, these two are only the change since the quota was set.
   std::atomic<std::int64_t> bytes = 0;
   std::atomic<std::int64_t> keys = 0;
+  std::atomic<std::int64_t> live_bytes = 0;
+  std::atomic<Live> live = Live::kUntracked;
   std::atomic<Revision> counted_at = kNeverCounted;      // The compact revision of the last recount.
   std::atomic<Revision> last_replaced = kFirstRevision;  // No later revision has replaced or deleted a key.
   std::atomic<std::uint64_t> version = 0;                // The log index of its creation or last recount.
@@ -52,6 +87,7 @@ struct PrefixQuota {
   // This member's own, since it opened its store.
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> rejections = 0;
+  mutable std::atomic<std::uint64_t> unreported_rejections = 0;  // The applier's, for all members' clients.
 };
 
 // Printable text that differs for any two prefixes, as the labels of metrics must.

@@ -8,7 +8,8 @@ cairn_library(cairn_preflight
 cairn_library(cairn_node
   SOURCES auth_variables.cc etcd_log_lines.cc node.cc node_auth.cc node_conversion.cc node_options.cc node_storage.cc node_tls.cc
           parts/archive.cc parts/backups.cc parts/initial_version.cc parts/jobs.cc parts/part.cc parts/repair.cc parts/takeover.cc
-          parts/quotas.cc parts/root_password.cc parts/tracing.cc peer_credentials.cc peer_listener.cc resources/memory_budgets.cc storage_details.cc
+          parts/prefix_quota_recount.cc parts/prefix_quota_reports.cc
+          parts/root_password.cc parts/tracing.cc peer_credentials.cc peer_listener.cc resources/memory_budgets.cc storage_details.cc
           supervision/await_admission.cc supervision/enrollment_service.cc
           supervision/found_from_backup.cc supervision/report_exchange.cc supervision/progress_sampler.cc supervision/supervision.cc
   DEPS cairn_swap cairn_resources cairn_tls_dial cairn_repair_runtime cairn_member_lifecycle cairn_api cairn_integrity cairn_profile cairn_watch

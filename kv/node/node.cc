@@ -236,7 +236,8 @@ absl::Status Member::MakeParts() {
   parts_.push_back(std::move(root_password));
   parts_.push_back(MakeInitialVersion(context));
   parts_.push_back(archive_.MakePart(context));
-  parts_.push_back(MakeQuotas(context));
+  parts_.push_back(MakePrefixQuotaRecount(context));
+  parts_.push_back(MakePrefixQuotaReports(context));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));
   return absl::OkStatus();

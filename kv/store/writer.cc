@@ -65,6 +65,7 @@ absl::Status Writer::PutRecord(const KeyValueView& kv, const std::optional<Versi
   if (previous) {
     CAIRN_ASSIGN_OR_RETURN(replaced_hash, HashOfRecord(*previous));
   }
+  CAIRN_RETURN_IF_ERROR(ChargeQuota(kv, /*deletion=*/false, previous));
   const VersionInfo info{.create = kv.create, .version = kv.version, .lease = kv.lease};
   row_.assign(schema::ChangeHead(schema::ChangeKind::kPut, IdOf(previous)));
   const std::size_t head = row_.size();
@@ -85,9 +86,11 @@ absl::Status Writer::PutRecord(const KeyValueView& kv, const std::optional<Versi
 
 absl::Status Writer::Delete(std::string_view key, const VersionInfo& previous) {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t hash, HashOfRecord(previous));
+  const KeyValueView tombstone{.key = key, .value = {}, .mod = Next(state_.revision)};
+  CAIRN_RETURN_IF_ERROR(ChargeQuota(tombstone, /*deletion=*/true, previous));
   row_.assign(schema::ChangeHead(schema::ChangeKind::kDeletion, previous.id));
   const std::size_t head = row_.size();
-  AppendKeyValue(row_, {.key = key, .value = {}, .mod = Next(state_.revision)});
+  AppendKeyValue(row_, tombstone);
   --live_keys_added_;
   Detach(previous.lease, key);
   AppendChange(key, head, {.deletion = true}, previous);
@@ -215,7 +218,6 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const
   if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
   Payload record = Retain(head, checksum);
   const KeyValueView retained = *DecodeKeyValue(record.bytes());
-  generation_->quotas().Charge(retained, info.deletion, previous.has_value());
   Event event{.id = version.id,
               .deletion = info.deletion,
               .record = std::move(record),
@@ -292,6 +294,7 @@ void Writer::RaiseClusterVersion(ClusterVersion version) {
   if (StoreObserver* observer = generation_->options().observer) observer->OnClusterVersion(*this, version);
   schema::PutClusterVersion(version, *batch_);
   digest_parts_.cluster_version = version;
+  if (version >= kClusterVersionWithSizes) generation_->quotas().TrackLiveBytes();
 }
 
 void Writer::SetAuth(auth::State state) {
@@ -303,10 +306,31 @@ void Writer::SetAuth(auth::State state) {
   auth_changed_ = true;
 }
 
+absl::StatusOr<std::int64_t> Writer::VersionBytesOf(std::string_view key, const VersionInfo& info) const {
+  if (const auto bytes = schema::IndexedVersionBytes(key, info)) return *bytes;
+  CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view_.RecordOf(info));
+  const std::optional<KeyValueView> kv = DecodeKeyValue(record.bytes());
+  if (!kv) return schema::MalformedRecord(info.id);
+  return VersionBytes(key, kv->value);
+}
+
+absl::Status Writer::ChargeQuota(const KeyValueView& kv, bool deletion,
+                                 const std::optional<VersionInfo>& previous) {
+  if (quotas().table().empty()) return absl::OkStatus();
+  std::optional<std::int64_t> replaced_bytes;
+  if (previous) replaced_bytes = 0;
+  if (previous && cluster_version() >= kClusterVersionWithSizes && quotas().Covering(kv.key) != nullptr) {
+    CAIRN_ASSIGN_OR_RETURN(replaced_bytes, VersionBytesOf(kv.key, *previous));
+  }
+  generation_->quotas().Charge(kv, deletion, replaced_bytes);
+  return absl::OkStatus();
+}
+
 void Writer::SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
   CAIRN_ASSERT(cluster_version() >= kClusterVersionWithQuotas && !open_, "cluster version {}",
                cluster_version());
   const PrefixQuota& quota = generation_->quotas().Set(prefix, max_bytes, max_keys, state_, *batch_);
+  if (cluster_version() >= kClusterVersionWithSizes) generation_->quotas().TrackLiveBytes();
   if (StoreObserver* observer = generation_->options().observer) observer->OnQuota(*this, prefix, &quota);
 }
 

@@ -113,6 +113,9 @@ class Writer {
   // --- Quotas. The writer only counts. These changes REQUIRE an entry that changes no key. ---
 
   [[nodiscard]] const QuotaLedger& quotas() const { return generation_->quotas(); }
+  // What the version `info` of `key` counts. Reads its record if the index lacks its size.
+  [[nodiscard]] absl::StatusOr<std::int64_t> VersionBytesOf(std::string_view key,
+                                                            const VersionInfo& info) const;
   // REQUIRES: kClusterVersionWithQuotas, and no other quota overlaps.
   void SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
   void RemoveQuota(std::string_view prefix);  // REQUIRES: it exists.
@@ -167,6 +170,7 @@ class Writer {
  private:
   void Attach(LeaseId lease, std::string_view key);
   void Detach(LeaseId lease, std::string_view key);
+  absl::Status ChargeQuota(const KeyValueView& kv, bool deletion, const std::optional<VersionInfo>& previous);
   void CollectEvent(Event event);
   // The record that starts at `head` in `row_`, for the watchers and for later reads of this batch.
   Payload Retain(std::size_t head, std::uint64_t checksum);

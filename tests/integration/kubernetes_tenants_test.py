@@ -7,31 +7,35 @@ import threading
 import unittest
 
 import suite
-from cluster import wait_for
+from cluster_version_test import wait_for_newest_version
 from kubernetes_test import CONFIG_MAPS, PROGRAMS, ApiServer
 from pki import TlsCluster
 from self_managed import run
 from tenants_test import quotas
 
 PAGE = (pathlib.Path(__file__).parents[2] / "docs/operating/tenants.md").read_text()
+EVENTS = "/api/v1/namespaces/default/events"
+PODS = "/api/v1/namespaces/default/pods"
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 
 
 @unittest.skipUnless((PROGRAMS / "kube-apiserver").exists(), "KUBERNETES_BIN has no kube-apiserver")
 class KubernetesTenantsTest(unittest.TestCase):
     def tenant(self, cluster, name):
-        for line in re.search(r"```sh\n(.*?)```", PAGE, re.S)[1].replace("shop", name).replace("2GiB", "8MB").splitlines():
+        for line in re.search(r"```sh\n(.*?)```", PAGE, re.S)[1].replace("shop", name).replace("2GiB", "4MB").splitlines():
             run(cluster.nodes[0], *line.split()[1:])
         certificate, key = cluster.authority.issue(name)
         api = ApiServer(cluster, f"--etcd-prefix=/{name}", "--etcd-compaction-interval=0", f"--etcd-certfile={certificate}",
-                        f"--etcd-keyfile={key}")
+                        f"--etcd-keyfile={key}", "--disable-admission-plugins=ServiceAccount")
         self.addCleanup(api.stop)
         api.restart()
         return api
 
     def test_one_fills_its_quota_and_recovers_while_the_other_has_no_failure(self):
-        flags = ["--auto-compaction-retention=10s", f"--quota-backend-bytes={64 << 20}", "--election-timeout=2000"]
+        flags = [f"--quota-backend-bytes={64 << 20}", "--election-timeout=2000"]
         cluster = self.enterContext(TlsCluster(3, flags, client_name="root"))
         node, stopped = cluster.nodes[0], threading.Event()
+        wait_for_newest_version(node)
         run(node, "user", "add", "root", "--no-password")
         run(node, "auth", "enable")
         greedy, quiet = (self.tenant(cluster, name) for name in ("greedy", "quiet"))
@@ -43,19 +47,25 @@ class KubernetesTenantsTest(unittest.TestCase):
                 quiet.write("POST", CONFIG_MAPS, {"metadata": {"name": f"small-{count}"}})
             return count
 
-        def large(name):
-            return {"metadata": {"name": name}, "data": {"text": "x" * 500_000}}
+        def event(size):
+            return {"metadata": {"generateName": "e"}, "involvedObject": {"namespace": "default"}, "message": "x" * size}
 
+        greedy.write("POST", LEASES, {"metadata": {"name": "node"}, "spec": {"holderIdentity": "node"}})
+        greedy.write("POST", PODS, {"metadata": {"name": "culprit"}, "spec": {"containers": [{"name": "c", "image": "i"}]}})
         with concurrent.futures.ThreadPoolExecutor() as pool:
             created = pool.submit(work)
             try:
-                with self.assertRaisesRegex(OSError, "database space exceeded"):
-                    for number in range(17):
-                        greedy.write("POST", CONFIG_MAPS, large(f"large-{number}"))
-                self.assertEqual({greedy.status(CONFIG_MAPS, large("more")) for _ in range(150)}, {500})
-                self.assertEqual(len(greedy.list(CONFIG_MAPS)["items"]), number)
-                greedy.write("DELETE", CONFIG_MAPS)
-                wait_for(lambda: greedy.status(CONFIG_MAPS, large("more")) == 201, "the automatic compaction", 120)
+                for size in (500_000, 20_000, 400, 1):
+                    with self.assertRaisesRegex(OSError, "database space exceeded"):
+                        for _ in range(1000):
+                            greedy.write("POST", EVENTS, event(size))
+                for turn in range(150):
+                    self.assertEqual(greedy.status(EVENTS, event(500_000)), 500)
+                    greedy.write("PATCH", f"{LEASES}/node", {"spec": {"leaseTransitions": turn}})
+                greedy.write("DELETE", f"{PODS}/culprit")
+                self.assertEqual(greedy.list(PODS)["items"], [])
+                greedy.write("DELETE", EVENTS)
+                greedy.write("POST", EVENTS, event(500_000))
             finally:
                 stopped.set()
         self.assertEqual(len(quiet.list(CONFIG_MAPS)["items"]), created.result())

@@ -2,21 +2,25 @@
 
 import json
 import random
+import re
 
 import grpc
 
 import migration
 import suite
 from archive_test import ArchiveCase
-from cluster import Cluster, cairnd_from_environment, http_get, wait_for
+from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
+from cluster_version_test import at_first_version, wait_for_newest_version
 from ctl import Background, ctl
 from pki import TlsCluster
 from rpc import Rpc, outcome
 from self_managed import run
 from users import FAST, add_user, enable, login, password
+from wrong_clock import shifted_clock
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
 LARGE = bytes(100_000)
+DROPPED = "set these again with 'cairnctl quota set': a/ (200 bytes, 5 keys)"
 IGNORE_QUOTAS = bytes.fromhex("88c7ffff0f01")  # The field that undo adds to a transaction.
 
 
@@ -36,31 +40,35 @@ class TenantsTest(ArchiveCase):
     def shared(self, nodes, *flags):
         """The users a and b have the prefixes a/ and b/."""
         cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes, [*FAST, "--election-timeout=1000", *flags]))
+        wait_for_newest_version(*cluster.nodes)
         root = enable(cluster.nodes[0])
         for name in "ab":
             add_user(root, name)
             run(cluster.nodes[0], "quota", "set", f"{name}/", "--bytes=1MB", as_user("root"))
+        quotas(cluster.nodes[0], as_user("root"))
         return cluster
 
     def test_a_full_tenant_stops_nobody_else_and_recovers(self):
-        first, second, third = self.shared(3, f"--quota-backend-bytes={8 << 20}").nodes
+        first, second, third = self.shared(3, f"--quota-backend-bytes={12 << 20}").nodes
         a, root = login(second, "a"), login(first, "root")
         lease = a.LeaseGrant(TTL=600).ID
         good = a.Put(key=b"a/k", value=LARGE, lease=lease).header.revision
         calls = [a.start("Put", key=b"a/k", value=LARGE + b"x") for _ in range(200)]
-        self.assertEqual(sorted(outcome(call.result) for call in calls), ["OK"] * 8 + [NO_SPACE] * 192)
+        self.assertEqual(sorted(outcome(call.result) for call in calls), ["OK"] * 22 + [NO_SPACE] * 178)
         self.assertIn("database space exceeded", migration.run(
             migration.ETCDCTL, "--endpoints", third.client, "--command-timeout=60s", as_user("a"), "put", "a/k", "x" * len(LARGE),
             code=1).stderr)
         login(second, "b").Put(key=b"b/k", value=LARGE)
         self.assertEqual(list(root.Alarm().alarms), [])
         self.assertEqual(quotas(first, as_user("a")), {"a/": {
-            "prefix": "a/", "bytes": 9 * (64 + 3 + len(LARGE)) + 8, "limit_bytes": 10 ** 6, "keys": 1, "limit_keys": 0,
-            "requests": 202, "rejections": 193, "counting": False}})
+            "prefix": "a/", "bytes": 23 * (64 + 3 + len(LARGE)) + 22, "limit_bytes": 10 ** 6, "keys": 1, "limit_keys": 0,
+            "requests": 202, "rejections": 179, "counting": False, "live_bytes": 64 + 3 + len(LARGE) + 1}})
         self.assertIn("The prefix a/ has used", self.at(first, f"doctor {as_user('root')}", code=7))
         self.assertEqual([each.prefix for each in login(first, "b").Diagnose().quotas], [b"b/"])
         self.assertNotRegex(str(login(first, "b").Diagnose()), r"\ba/")  # The name of a directory may end in "a".
         self.assertEqual(a.LeaseKeepAlive(ID=lease).TTL, 600)
+        wait_for(lambda: first.metric("cairn_prefix_quota_rejections_total") == 179, "the count of rejections")
+        self.assertGreater(first.metric("cairn_prefix_quota_max_used_ratio"), 0.9)
 
         undo = ("undo", "a/", "--prefix", f"--to={good}", "--yes")
         self.assertEqual(outcome(root.Put, key=b"a/k", value=LARGE), NO_SPACE)
@@ -77,6 +85,9 @@ class TenantsTest(ArchiveCase):
         wait_for(lambda: outcome(a.Put, key=b"a/k") == "OK", "room")
         self.assertEqual(quotas(third, as_user("root"))["a/"]["bytes"], 67)
         self.assertIn("permission denied", run(first, "quota", "remove", "a/", as_user("a"), code=1))
+        wait_for(lambda: "in its quota again" in first.log_text(), "the recovery in the log")
+        self.assertEqual(re.findall(r"(rejects writes|quota again).* prefix=(\S+)", first.log_text()),
+                         [("rejects writes", "a/"), ("quota again", "a/")])
         self.assertNotIn("prefix=", http_get(first.client, "/metrics")[1])
         run(first, "check", "--cluster", as_user("root"))
 
@@ -116,7 +127,7 @@ class TenantsTest(ArchiveCase):
         a = login(node, "a")
         good = [a.Put(key=b"a/old%d" % n, value=LARGE) for n in range(4)][-1].header.revision
         a.DeleteRange(key=b"a/", range_end=b"a0")
-        last = [a.Put(key=b"a/new%d" % n, value=LARGE) for n in range(4)][-1].header.revision
+        last = [a.Put(key=b"a/new%d" % (n % 4), value=LARGE) for n in range(16)][-1].header.revision
         run(node, "undo", "a/", "--prefix", f"--to={good}", "--yes", as_user("a"), code=1)
         self.assertEqual(a.Range(key=b"a/").header.revision, last)
         run(node, "undo", "a/new", "--prefix", f"--to={good}", "--yes", as_user("a"))
@@ -145,6 +156,71 @@ class TenantsTest(ArchiveCase):
         run(node, "quota", "remove", b"\xff")
         run(node, "put", b"\xff", "v")
 
+    def test_a_full_tenant_undoes_what_filled_it(self):
+        (node,) = self.shared(1).nodes
+        a = login(node, "a")
+        good = a.Put(key=b"a/old", value=LARGE).header.revision
+        a.DeleteRange(key=b"a/old")
+        self.assertEqual([outcome(a.Put, key=b"a/%d" % n, value=LARGE) for n in range(10)], ["OK"] * 9 + [NO_SPACE])
+        self.assertNotIn("quota", self.at(node, f"undo a/ --prefix --to={good} --yes {as_user('a')}"))
+        a.Put(key=b"a/new", value=LARGE)
+
+    def test_history_counts_in_full_until_the_upgrade_is_finished(self):
+        node = self.enterContext(at_first_version(Cluster(cairnd_from_environment()))).nodes[0]
+        rpc = Rpc(node.client)
+        good = rpc.Put(key=b"other").header.revision
+        run(node, "quota", "set", "a/", "--bytes=150")
+        self.assertEqual([outcome(rpc.Put, key=b"a/k") for _ in range(3)], ["OK", "OK", NO_SPACE])
+        self.assertIn("above its quota", self.at(node, f"undo a/ --prefix --to={good} --yes"))
+        self.assertEqual(outcome(rpc.Put, key=b"a/k"), NO_SPACE)
+        run(node, "cluster", "finish-upgrade")
+        self.assertEqual(quotas(node)["a/"]["live_bytes"], 0)
+        rpc.Put(key=b"a/k")
+
+    def test_a_restart_does_not_delay_the_compaction(self):
+        """The restarted member's clock is ahead by more than the retention, as if it had been down for that long."""
+        cluster = self.enterContext(Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=60s"]))
+        (node,) = cluster.nodes
+        wait_for_newest_version(node)
+        old = [Rpc(node.client).Put(key=b"k") for _ in range(3)][-1].header.revision
+        self.stop(node)
+        with shifted_clock(cluster.directory, 70):
+            self.start(cluster)
+        Rpc(node.client).Put(key=b"k")
+        wait_for(lambda: node.metric("etcd_debugging_mvcc_compact_revision") == old, "the compaction", 50)
+
+    def test_mistakes_in_the_setup_are_reported(self):
+        monitoring = f"127.0.0.1:{free_ports(1)[0]}"
+        (node,) = self.shared(1, "--auto-compaction-retention=0", f"--quota-backend-bytes={20 << 20}", "--quota-metrics",
+                              f"--listen-metrics-urls=http://{monitoring}").nodes
+        root = login(node, "root")
+        add_user(root, "role")
+        root.Put(key=b"/keys/k")
+
+        def findings(rpc):
+            return {each.check: each.evidence for each in rpc.Diagnose().findings if each.check.startswith("prefix")}
+
+        said = self.at(node, f"quota set new/ --bytes=1MB {as_user('root')}")
+        self.assertEqual(re.findall("Warning: ([^,.]*)", said), ["There is no automatic compaction"])
+        self.assertEqual(list(findings(root)), ["prefix-quota-no-compaction"])
+        for typed, meant in (("/role/", "role/"), ("role/\r", "role/"), ("role/*", "role/"), ("Keys// ", "/keys/")):
+            run(node, "quota", "set", typed, "--bytes=1", as_user("root"))
+            self.assertEqual(findings(root)["prefix-quota-unused"], f"'{meant}' does, and has no quota.")
+            self.assertNotIn("prefix-quota-unused", findings(login(node, "role")))
+            run(node, "quota", "remove", typed, as_user("root"))
+        self.assertRegex(self.at(node, f"quota set keys/ --bytes=5MB {as_user('root')}"), "(?s)matches no key.* can take 24 MB")
+        self.assertIn('prefix="a/"', http_get(monitoring, "/metrics")[1])
+        self.assertNotIn("prefix=", http_get(node.client, "/metrics")[1])
+
+    def stop_etcd_and_convert(self, cluster):
+        (node,) = cluster.nodes
+        node.kill()
+        cluster.binary = cairnd_from_environment()
+        node.start()
+        cluster.wait_ready()
+        self.assertIn(DROPPED, node.log_text())
+        self.assertIn("no automatic compaction", self.at(node, "quota set a/ --bytes 200"))
+
     def test_quotas_survive_each_kind_of_restore(self):
         cluster = self.start(self.members(1))
         (node,) = cluster.nodes
@@ -159,11 +235,17 @@ class TenantsTest(ArchiveCase):
         self.stop(node)
         with migration.restore(etcds, Cluster(migration.ETCD, 1)) as etcd:
             migration.ctl(etcd, "put", "a/k", "3")
+            self.stop_etcd_and_convert(etcd)
+        exported = cluster.directory / "exported.db"
+        self.assertIn(DROPPED, self.at(node, f"snapshot export {own} --output {exported}"))
+        self.assertIn(DROPPED, self.at(node, f"snapshot restore {exported} --data-dir {cluster.directory}/1"))
+        self.assertNotIn("quota", self.at(node, f"snapshot restore {etcds} --data-dir {cluster.directory}/2"))
 
         def check(member):
+            wait_for_newest_version(member)
             self.assertEqual([(each["prefix"], each["bytes"], each["limit_keys"]) for each in quotas(member).values()],
                              [("a/", 68, 5)])
-            self.assertEqual([outcome(Rpc(member.client).Put, key=b"a/k") for _ in range(2)], ["OK", NO_SPACE])
+            self.assertEqual([outcome(Rpc(member.client).Put, key=key) for key in (b"a/l", b"a/m")], ["OK", NO_SPACE])
 
         for source in (own, etcds, self.flag):
             with self.subTest(source), migration.restore(source, Cluster(cairnd_from_environment(), 1)) as restored:

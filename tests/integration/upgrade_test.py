@@ -26,6 +26,7 @@ from replace_etcd import FENCED, cut_over, follow_flags
 from rpc import Rpc, outcome
 from self_managed import member_id, resize, run, wait_until_ready
 from snapshot_test import INSTALLED, MIB, MISSED
+from tenants_test import quotas
 from torture_test import TORTURE
 from usage_test import UsageCase
 from users import NO_USER, enable, login
@@ -207,6 +208,14 @@ class UpgradeTest(unittest.TestCase):
                 self.assertIn("database space exceeded", run(node, "put", "a/second", "value", code=1))
                 run(node, "put", "a/first", node.name)
                 run(node, "check", "--cluster")
+        for node in cluster.nodes:
+            self.replace_binary(cluster, node, cairnd_from_environment(), needs_snapshot=False)
+        run(node, "cluster", "finish-upgrade")
+        # The release wrote the last version, so the index lacks its size.
+        self.assertEqual(quotas(node)["a/"]["live_bytes"], 64 + len("a/first" + node.name))
+        run(node, "del", "a/first")
+        self.assertEqual([quotas(each)["a/"]["live_bytes"] for each in cluster.nodes], [0] * 3)
+        run(node, "check", "--cluster")
 
     def test_a_quota_needs_the_support_of_the_release(self):
         with Cluster(RELEASED) as cluster:

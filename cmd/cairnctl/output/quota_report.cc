@@ -3,29 +3,27 @@
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <vector>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/prefix_quota.h"
+#include "kv/telemetry/diagnosis/reports.h"
 
 namespace cairn::ctl {
 
 Rows QuotaRows(const QuotaList& quotas) {
-  Rows rows{.header = {"bytes", "limit", "used", "keys", "key limit", "requests", "rejected", "prefix"},
-            .rows = {}};
-  const auto share_of = [](std::int64_t used, std::int64_t limit) {
-    return limit > 0 ? static_cast<double>(used) / static_cast<double>(limit) : 0;
-  };
+  Rows rows{
+      .header = {"bytes", "limit", "used", "keys", "key limit", "requests", "rejected", "live", "prefix"},
+      .rows = {}};
   for (const v1::QuotaUsage& quota : quotas) {
-    const double share =
-        std::max(share_of(quota.bytes(), quota.limit_bytes()), share_of(quota.keys(), quota.limit_keys()));
+    const double share = kv::diagnosis::UsageOf(quota).UsedRatio();
     rows.rows.push_back(
         {(quota.counting() ? "~" : "") + HumanBytes(static_cast<std::uint64_t>(quota.bytes())),
          HumanBytes(static_cast<std::uint64_t>(quota.limit_bytes())), fmt::format("{:.0f}%", 100 * share),
          fmt::to_string(quota.keys()), quota.limit_keys() > 0 ? fmt::to_string(quota.limit_keys()) : "-",
          fmt::to_string(quota.requests()), fmt::to_string(quota.rejections()),
+         quota.has_live_bytes() ? HumanBytes(static_cast<std::uint64_t>(quota.live_bytes())) : "-",
          kv::PrefixText(quota.prefix())});
   }
   return rows;
@@ -54,6 +52,7 @@ nlohmann::ordered_json QuotaJson(const QuotaList& quotas) {
                     {"requests", quota.requests()},
                     {"rejections", quota.rejections()},
                     {"counting", quota.counting()}});
+    if (quota.has_live_bytes()) json.back()["live_bytes"] = quota.live_bytes();
   }
   return json;
 }

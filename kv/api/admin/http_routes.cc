@@ -106,7 +106,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   }
   if (livez) return Checks(request, {*livez}, std::move(respond));
   if (readyz) return Checks(request, {*readyz}, std::move(respond));
-  respond(MetricsResponse(request, MetricsText(backend_)));
+  respond(MetricsResponse(request, MetricsText(backend_, port_)));
 }
 
 HttpResponse HttpRoutes::Version() const {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/api/admin/metric_families.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/port/http/http_server.h"
 
@@ -13,7 +14,7 @@ namespace cairn::kv::api {
 // 404. Runs on the HTTP server's thread, so that probes succeed while the gRPC pollers are busy.
 class HttpRoutes {
  public:
-  explicit HttpRoutes(Backend& backend) : backend_(backend) {}
+  HttpRoutes(Backend& backend, HttpPort port) : backend_(backend), port_(port) {}
 
   // `post` moves Raft's callbacks to the server's thread. REQUIRES: called before the first Handle().
   void SetPost(HttpServer::Post post) { post_ = std::move(post); }
@@ -38,6 +39,7 @@ class HttpRoutes {
   void AfterReadBarrier(absl::AnyInvocable<void(std::string)> next);
 
   Backend& backend_;
+  const HttpPort port_;
   HttpServer::Post post_;
 };
 

@@ -12,9 +12,15 @@ namespace cairn::kv::api {
 
 using Labels = std::vector<std::pair<std::string, std::string>>;
 
+enum class HttpPort : std::uint8_t { kClient, kMetrics };  // The second is --listen-metrics-urls.
+
 // Collects metric families one after the other, in Prometheus' model.
 class MetricFamilies {
  public:
+  explicit MetricFamilies(HttpPort port = HttpPort::kClient) : port_(port) {}
+
+  [[nodiscard]] HttpPort port() const { return port_; }  // Where they were requested.
+
   void Gauge(const std::string& name, const std::string& help, double value, const Labels& labels = {}) {
     Begin(name, help, prometheus::MetricType::Gauge);
     AddGauge(value, labels);
@@ -38,6 +44,7 @@ class MetricFamilies {
 
  private:
   prometheus::ClientMetric& Add(const Labels& labels);
+  HttpPort port_;
   std::vector<prometheus::MetricFamily> families_;
 };
 

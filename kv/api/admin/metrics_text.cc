@@ -401,8 +401,8 @@ void AddProcess(const Backend& backend, MetricFamilies& out) {
 
 }  // namespace
 
-std::string MetricsText(const Backend& backend) {
-  MetricFamilies out;
+std::string MetricsText(const Backend& backend, HttpPort port) {
+  MetricFamilies out(port);
   AddServer(backend, out);
   AddAuth(backend, out);
   AddDisk(backend, out);

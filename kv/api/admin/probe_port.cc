@@ -19,7 +19,7 @@ bool IsProbePath(std::string_view path) {
 }  // namespace
 
 ProbePort::ProbePort(Backend& backend)
-    : routes_(backend),
+    : routes_(backend, HttpPort::kMetrics),
       http_({.max_connections = std::min(backend.options.max_http_connections, kMaxProbeConnections)},
             [this](const HttpRequest& request, const HttpBody& /*body*/, HttpServer::Exchange exchange) {
               if (!IsProbePath(request.path)) return exchange.Respond(HttpRoutes::NotFound());

@@ -255,11 +255,13 @@ void ServerCall::OnServerStopping() {
 // Only watches are ended: they change nothing, and can resume. Ending another stream could cost its client a
 // lease, or hide the outcome of a write.
 void ServerCall::OnStreamsReclaimed() {
-  if (aborted_ || finish_called_ || done_ || Methods()[method_].service != services::kWatch) return;
+  if (aborted_ || finish_called_ || done_ || Methods()[method_].service != "etcdserverpb.Watch") return;
   if (!backend().limits.streams.Reclaims(stream_share_)) return;
   backend().limits.streams.CountRejection(holder());
   // A status would wait behind a response that the client may never read.
-  writing_ ? stream_.Cancel() : Abort(errors::TooManyRequests());
+  if (!writing_) return Abort(errors::TooManyRequests());
+  aborted_ = true;
+  stream_.Cancel();
 }
 
 void ServerCall::CountLoad(const usage::Load& load) {

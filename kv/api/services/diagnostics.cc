@@ -13,6 +13,7 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/sizes/near_misses.h"
 #include "kv/api/services/sizes/quotas.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/model/errors.h"
@@ -168,6 +169,7 @@ void WithholdOrigins(diagnosis::Reports& reports) {
     usage::WithholdNames(*report.mutable_details()->mutable_load());
     report.mutable_details()->clear_sizes();
     report.mutable_details()->clear_clients_open_peer_port();
+    for (auto& quota : *report.mutable_details()->mutable_quotas()) quota.clear_near_miss();
   }
 }
 
@@ -244,6 +246,7 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   *details.mutable_load() = backend_.load.Report(std::chrono::steady_clock::now());
   AddShortages(backend_.limits, *details.mutable_load());
   *details.mutable_quotas() = DescribeQuotas(backend_);
+  if (IsRoot(client) && details.corruption().empty()) FindNearMisses(backend_, *details.mutable_quotas());
   if (ask_peers) {
     FetchPeerReports(backend_, caller, peers, client, reports);
     if (IsRoot(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);

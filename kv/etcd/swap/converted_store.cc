@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kv/etcd/format/dropped_quotas.h"
 #include "kv/etcd/format/etcd_auth.h"
 #include "kv/etcd/format/import_store.h"
 #include "kv/etcd/swap/compared_data.h"
@@ -73,6 +74,8 @@ absl::StatusOr<v1::DataSummary> ConvertedStore::Build(Snapshot& source, const Ta
                          ChecksOfRelease(settings.previous_etcd_version, source.storage_version()));
   CAIRN_RETURN_IF_ERROR(
       ImportStore(source, directory, {.members = tail.members, .revision_bump = 0}, options.store).status());
+  if (const std::string dropped = WarningOfDroppedQuotas(source.file()); !dropped.empty() && !source.label())
+    LogWarning(dropped);
   const Replay::Options replay{
       .rules = {.auth_revision = auth.revision, .checks = checks},
       .bcrypt_cost = settings.auth.bcrypt_cost,

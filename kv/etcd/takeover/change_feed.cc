@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "kv/etcd/format/dropped_quotas.h"
 #include "kv/etcd/takeover/lease_mirror.h"
 #include "kv/etcd/takeover/snapshot_keys.h"
 #include "kv/etcd/takeover/source_snapshot.h"
@@ -75,6 +76,8 @@ absl::Status ChangeFeed::Load(SourceWatch& watch) {
   CAIRN_ASSIGN_OR_RETURN(Snapshot snapshot, DownloadSnapshot(source_, scratch_, progress));
   LogInfo("loading etcd's snapshot", {{"step", "load"}, {"bytes", fmt::to_string(snapshot.file().bytes())}});
   CAIRN_RETURN_IF_ERROR(auth_.CopyPasswords(snapshot, version).status());
+  if (const std::string dropped = WarningOfDroppedQuotas(snapshot.file()); !dropped.empty())
+    LogWarning(dropped);
   absl::StatusOr<FollowState> loaded = LoadOnce(snapshot, progress);
   // Raft's backpressure is no reason to download again.
   while (raft::RaftErrorOf(loaded.status()) && local_.Sleep(absl::Milliseconds(200)) &&

@@ -24,8 +24,10 @@ absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, Membe
 absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
 // Raises a new cluster to the newest cluster version.
 std::unique_ptr<Part> MakeInitialVersion(const PartContext& member);
-// Recounts the usage of prefixes with a quota, and reports it.
-std::unique_ptr<Part> MakeQuotas(const PartContext& member);
+// Recounts the usage of prefixes with a quota.
+std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);
+// Reports that usage to the API, the metrics and the log.
+std::unique_ptr<Part> MakePrefixQuotaReports(const PartContext& member);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);
 // Serves the peers that repair themselves, and reports this member's past repairs.
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <string>
 
+#include "kv/etcd/format/dropped_quotas.h"
 #include "kv/etcd/format/restore_file.h"
 #include "kv/node/node_options.h"
 #include "kv/recovery/archive/restore_member.h"
@@ -34,6 +35,8 @@ absl::StatusOr<recovery::RestoredMember> RestoreSource(const Settings& settings,
   if (!restore.is_archive()) {
     if (const std::string warning = recovery::WarningOfBackup(restore.source); !warning.empty())
       LogWarning("the backup has a warning", {{"text", warning}});
+    if (const std::string dropped = etcd::WarningOfDroppedQuotas(restore.source); !dropped.empty())
+      LogWarning(dropped);
     const std::int64_t usual_bump = etcd::WasWrittenByEtcd(restore.source) ? 0 : recovery::kRevisionBump;
     return etcd::RestoreFile(settings, restore.source, recovery::BackupDigest::kRequired,
                              restore.revision_bump.value_or(usual_bump), LogRestoreProgress());

@@ -11,13 +11,20 @@
 namespace cairn::kv {
 namespace {
 
-// The usage row takes about 25 bytes for each quota.
+// The usage row takes about 30 bytes for each quota.
 constexpr std::int64_t kUnstoredBytesPerQuota = 4 << 10;
 
 std::uint64_t HashOfQuota(const PrefixQuota& quota) {
-  const std::array<std::int64_t, 5> numbers = {quota.max_bytes, quota.max_keys, quota.bytes, quota.keys,
-                                               static_cast<std::int64_t>(quota.version.load())};
-  return Checksum({reinterpret_cast<const char*>(numbers.data()), sizeof(numbers)}, Checksum(quota.prefix));
+  const std::array<std::int64_t, 6> numbers = {quota.max_bytes,
+                                               quota.max_keys,
+                                               quota.bytes,
+                                               quota.keys,
+                                               static_cast<std::int64_t>(quota.version.load()),
+                                               quota.live_bytes};
+  // Below cluster version 6 the hash must equal that of 0.5.0, which has no live bytes.
+  const std::size_t count = quota.live == PrefixQuota::Live::kUntracked ? 5 : 6;
+  return Checksum({reinterpret_cast<const char*>(numbers.data()), count * sizeof(std::int64_t)},
+                  Checksum(quota.prefix));
 }
 
 }  // namespace
@@ -52,10 +59,10 @@ PrefixQuota* QuotaLedger::Lookup(std::string_view key) const {
   return last_found_;
 }
 
-void QuotaLedger::Charge(const KeyValueView& kv, bool deletion, bool replaces) {
+void QuotaLedger::Charge(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes) {
   if (table_->empty()) return;
-  const auto charge = schema::QuotaCharge::Of(kv, deletion, replaces);
-  unstored_bytes_ += charge.bytes;
+  const auto charge = schema::QuotaCharge::Of(kv, deletion, replaced_bytes);
+  unstored_bytes_ += charge.bytes + replaced_bytes.value_or(0);
   PrefixQuota* const quota = Lookup(kv.key);
   if (quota == nullptr) return;
   // A large deletion comes in key order, so this list stays short.
@@ -63,6 +70,7 @@ void QuotaLedger::Charge(const KeyValueView& kv, bool deletion, bool replaces) {
   schema::QuotaCharge& sum = pending_.back().second;
   sum.bytes += charge.bytes;
   sum.keys += charge.keys;
+  sum.live_bytes += charge.live_bytes;
   sum.replaced = std::max(sum.replaced, charge.replaced);
   if (Sabotaged("quota-counts-half-a-request")) EndEntry();
 }
@@ -96,6 +104,16 @@ const PrefixQuota& QuotaLedger::Set(std::string_view prefix, std::int64_t max_by
   return *quota;
 }
 
+void QuotaLedger::TrackLiveBytes() {
+  for (const auto& quota : table_->all()) {
+    if (quota->live != PrefixQuota::Live::kUntracked) continue;
+    hash_ -= HashOfQuota(*quota);
+    quota->live = PrefixQuota::Live::kUncounted;
+    hash_ += HashOfQuota(*quota);
+    if (!Sabotaged("quota-forgets-the-upgrade")) must_store_ = true;
+  }
+}
+
 void QuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
   QuotaTable table = *table_;
   table.Remove(prefix);
@@ -112,6 +130,10 @@ void QuotaLedger::Correct(const QuotaCorrection& correction, const schema::State
   hash_ -= HashOfQuota(*quota);
   quota->bytes += correction.bytes;
   quota->keys += correction.keys;
+  if (correction.live_bytes && quota->live == PrefixQuota::Live::kUncounted) {
+    quota->live_bytes += *correction.live_bytes;
+    quota->live = PrefixQuota::Live::kCounted;
+  }
   quota->counted_at = correction.counted_at;
   quota->version = Next(state.applied.index).value();
   hash_ += HashOfQuota(*quota);

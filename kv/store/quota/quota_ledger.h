@@ -19,6 +19,7 @@ struct QuotaCorrection {
   std::int64_t bytes = 0;
   std::int64_t keys = 0;
   Revision counted_at;
+  std::optional<std::int64_t> live_bytes = {};
 };
 
 // The quotas of a store, as of the last complete entry. A row for each write would be expensive, so the usage
@@ -33,12 +34,13 @@ class QuotaLedger {
   [[nodiscard]] std::uint64_t hash() const { return hash_; }  // For the state digest; 0 without quotas.
 
   // Notes a change of the current entry. It counts from EndEntry() on, since a crash may roll it back.
-  void Charge(const KeyValueView& kv, bool deletion, bool replaces);
+  void Charge(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes);
   void EndEntry();
 
-  // These three REQUIRE an entry that changes no key. `state` is the one before it.
+  // These four REQUIRE an entry that changes no key. `state` is the one before it.
   const PrefixQuota& Set(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys,
                          const schema::State& state, WriteBatch& batch);
+  void TrackLiveBytes();  // Of the quotas that do not yet. They then need a count.
   void Remove(std::string_view prefix, WriteBatch& batch);
   void Correct(const QuotaCorrection& correction, const schema::State& state);
 

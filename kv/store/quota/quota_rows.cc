@@ -7,6 +7,18 @@
 #include "raft/base/status.h"
 
 namespace cairn::kv::schema {
+namespace {
+
+absl::StatusOr<std::int64_t> ReadVersionBytes(OrderedKv& kv, const KvSnapshot* snapshot, RevisionId id) {
+  CAIRN_ASSIGN_OR_RETURN(const auto row, kv.Get(Family::kRevisions, RevisionKey(id), snapshot));
+  if (row == nullptr) return MissingRecord(id);
+  CAIRN_ASSIGN_OR_RETURN(const Change change, DecodeChange(row->bytes()));
+  const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
+  if (!record) return MalformedRecord(id);
+  return VersionBytes(record->key, record->value);
+}
+
+}  // namespace
 
 std::string QuotaRow(std::string_view prefix) { return std::string(kQuotaRowPrefix).append(prefix); }
 
@@ -39,6 +51,8 @@ std::string EncodeQuotaUsage(const QuotaTable& table, Revision revision) {
     usage.set_counted_at(quota->counted_at.load().value());
     usage.set_last_replaced(quota->last_replaced.load().value());
     usage.set_version(quota->version);
+    usage.set_live_bytes(quota->live_bytes);
+    usage.set_live(static_cast<std::uint32_t>(quota->live.load()));
   }
   return stored.SerializeAsString();
 }
@@ -74,6 +88,10 @@ absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot,
     quota->counted_at = Revision{usage.counted_at()};
     quota->last_replaced = Revision{usage.last_replaced()};
     quota->version = usage.version();
+    if (usage.live() > static_cast<std::uint32_t>(PrefixQuota::Live::kCounted))
+      return absl::DataLossError("store: the usage row has an unknown state");
+    quota->live_bytes = usage.live_bytes();
+    quota->live = static_cast<PrefixQuota::Live>(usage.live());
   }
   if (Sabotaged("quota-forgets-recent-changes")) return table;
   CAIRN_RETURN_IF_ERROR(
@@ -81,16 +99,31 @@ absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot,
   return table;
 }
 
-QuotaCharge QuotaCharge::Of(const KeyValueView& kv, bool deletion, bool replaces) {
-  return {.bytes = VersionBytes(kv.key, kv.value),
-          .keys = (deletion ? 0 : 1) - (replaces ? 1 : 0),
-          .replaced = replaces ? kv.mod : Revision{0}};
+QuotaCharge QuotaCharge::Of(const KeyValueView& kv, bool deletion,
+                            std::optional<std::int64_t> replaced_bytes) {
+  const std::int64_t written = VersionBytes(kv.key, kv.value);
+  return {.bytes = written,
+          .keys = (deletion ? 0 : 1) - (replaced_bytes ? 1 : 0),
+          .live_bytes = (deletion ? 0 : written) - replaced_bytes.value_or(0),
+          .replaced = replaced_bytes ? kv.mod : Revision{0}};
 }
 
 void QuotaCharge::AddTo(PrefixQuota& quota) const {
   quota.bytes += bytes;
   if (keys != 0) quota.keys += keys;
+  if (live_bytes != 0 && quota.live != PrefixQuota::Live::kUntracked) quota.live_bytes += live_bytes;
   if (replaced > quota.last_replaced.load()) quota.last_replaced = replaced;
+}
+
+std::optional<std::int64_t> IndexedVersionBytes(std::string_view key, const VersionInfo& info) {
+  if (info.size == 0) return std::nullopt;
+  const std::size_t value_bytes = ValueSizeIn(info.size, {.key = key,
+                                                          .value = {},
+                                                          .create = info.create,
+                                                          .mod = info.id.main,
+                                                          .version = info.version,
+                                                          .lease = info.lease});
+  return VersionBytes(key, {}) + static_cast<std::int64_t>(value_bytes);
 }
 
 absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision first, Revision last,
@@ -105,8 +138,14 @@ absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision f
     CAIRN_ASSIGN_OR_RETURN(const Change change, DecodeChange(cursor->value()));
     const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
     if (!record) return MalformedRecord(id);
-    if (PrefixQuota* const quota = table.Covering(record->key))
-      QuotaCharge::Of(*record, change.deletion, change.previous.has_value()).AddTo(*quota);
+    PrefixQuota* const quota = table.Covering(record->key);
+    if (quota == nullptr) continue;
+    std::optional<std::int64_t> replaced_bytes;
+    if (change.previous) replaced_bytes = 0;
+    if (change.previous && quota->live != PrefixQuota::Live::kUntracked) {
+      CAIRN_ASSIGN_OR_RETURN(replaced_bytes, ReadVersionBytes(kv, snapshot, *change.previous));
+    }
+    QuotaCharge::Of(*record, change.deletion, replaced_bytes).AddTo(*quota);
   }
   return cursor->status();
 }

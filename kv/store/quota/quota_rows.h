@@ -3,11 +3,13 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "kv/model/key_value.h"
 #include "kv/model/prefix_quota.h"
+#include "kv/store/index/key_table.h"
 #include "kv/store/schema/schema.h"
 
 // The rows of `meta` that cluster version 5 adds.
@@ -30,13 +32,18 @@ absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot,
 
 // What one change adds to its prefix.
 struct QuotaCharge {
-  static QuotaCharge Of(const KeyValueView& kv, bool deletion, bool replaces);
+  // `replaced_bytes` is set if it replaces a version. Its value matters only where live bytes are tracked.
+  static QuotaCharge Of(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes);
   void AddTo(PrefixQuota& quota) const;
 
   std::int64_t bytes = 0;
   std::int64_t keys = 0;
+  std::int64_t live_bytes = 0;
   Revision replaced{0};  // The revision of the change, if it replaces a version.
 };
+
+// What the version `info` of `key` counts. Nullopt if an earlier release wrote the entry, which has no size.
+std::optional<std::int64_t> IndexedVersionBytes(std::string_view key, const VersionInfo& info);
 
 // Charges the changes after `first` and up to `last`. Fails with Cancelled once `stops` returns true.
 absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision first, Revision last,

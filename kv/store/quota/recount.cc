@@ -31,13 +31,13 @@ absl::StatusOr<std::size_t> ChargeRecords(const View& view, std::span<const std:
     const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
     PrefixQuota* const count = record ? counts.Covering(record->key) : nullptr;
     if (count == nullptr) return schema::MalformedRecord(id);
-    schema::QuotaCharge::Of(*record, /*deletion=*/false, /*replaces=*/false).AddTo(*count);
+    schema::QuotaCharge::Of(*record, /*deletion=*/false, /*replaced_bytes=*/std::nullopt).AddTo(*count);
   }
   return rows.size();
 }
 
-absl::Status ChargeKeysAtCompaction(const View& view, const QuotaTable& counts,
-                                    absl::FunctionRef<bool()> stops) {
+absl::Status ChargeKeysAt(const View& view, Revision revision, const QuotaTable& counts,
+                          absl::FunctionRef<bool()> stops) {
   std::vector<std::string> rows;
   const auto read_rows = [&]() -> absl::Status {
     std::ranges::sort(rows);
@@ -53,14 +53,26 @@ absl::Status ChargeKeysAtCompaction(const View& view, const QuotaTable& counts,
   };
   for (const auto& count : counts.all()) {
     KeyBudget unlimited = KeyBudget::Unlimited();
-    RangeIterator keys(view, KeyRange::FromPrefix(count->prefix), schema::EndOf(view.compacted()), unlimited);
+    RangeIterator keys(view, KeyRange::FromPrefix(count->prefix), schema::EndOf(revision), unlimited);
     for (; keys.Valid(); keys.Next()) {
+      if (stops()) return absl::CancelledError("the recount was stopped");
+      if (const auto bytes = schema::IndexedVersionBytes(keys.key(), keys.info())) {
+        schema::QuotaCharge{.bytes = *bytes, .keys = 1, .live_bytes = *bytes}.AddTo(*count);
+        continue;
+      }
       rows.push_back(schema::RevisionKey(keys.info().id));
       if (rows.size() == kRecountSortedRows) CAIRN_RETURN_IF_ERROR(read_rows());
     }
     CAIRN_RETURN_IF_ERROR(keys.status());
   }
   return read_rows();
+}
+
+// Charges the keys at `first`, and the changes from there to `last`.
+absl::Status ChargeFrom(const View& view, Revision first, Revision last, const QuotaTable& counts,
+                        absl::FunctionRef<bool()> stops) {
+  if (first > Revision{0}) CAIRN_RETURN_IF_ERROR(ChargeKeysAt(view, first, counts, stops));
+  return schema::ChargeChanges(view.kv(), view.snapshot(), first, last, counts, stops);
 }
 
 }  // namespace
@@ -79,15 +91,19 @@ absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
   CAIRN_ASSIGN_OR_RETURN(const QuotaTable recorded,
                          schema::ReadQuotas(view.kv(), view.snapshot(), state.revision));
   QuotaTable counts;
+  QuotaTable
+      live_counts;  // Apart, since tracking live bytes through the history would read each version twice.
   for (const auto& quota : recorded.all()) {
-    if (quota->NeedsRecount(view.compacted()) && selects(*quota)) counts.Add(quota->prefix);
+    if (!quota->NeedsRecount(view.compacted()) || !selects(*quota)) continue;
+    counts.Add(quota->prefix);
+    if (quota->live == PrefixQuota::Live::kUncounted)
+      live_counts.Add(quota->prefix).live = PrefixQuota::Live::kCounted;
   }
   std::vector<QuotaCorrection> corrections;
   if (counts.empty()) return corrections;
   const auto stops = [&] { return stop.stop_requested() || generation->retired(); };
-  if (view.compacted() > Revision{0}) CAIRN_RETURN_IF_ERROR(ChargeKeysAtCompaction(view, counts, stops));
-  CAIRN_RETURN_IF_ERROR(
-      schema::ChargeChanges(view.kv(), view.snapshot(), view.compacted(), state.revision, counts, stops));
+  CAIRN_RETURN_IF_ERROR(ChargeFrom(view, view.compacted(), state.revision, counts, stops));
+  CAIRN_RETURN_IF_ERROR(ChargeFrom(view, view.current(), state.revision, live_counts, stops));
   for (const auto& count : counts.all()) {
     const PrefixQuota& quota = *recorded.Find(count->prefix);
     corrections.push_back({.prefix = quota.prefix,
@@ -95,6 +111,8 @@ absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
                            .bytes = count->bytes - quota.bytes,
                            .keys = count->keys - quota.keys,
                            .counted_at = view.compacted()});
+    if (const PrefixQuota* const live = live_counts.Find(quota.prefix))
+      corrections.back().live_bytes = live->live_bytes - quota.live_bytes;
   }
   return corrections;
 }

@@ -11,7 +11,7 @@
 
 namespace cairn::kv {
 
-// Counts the readable versions of each quota that needs it and that `selects` accepts. Reads their values and
+// Counts the readable versions of each quota that needs it and that `selects` accepts. Reads their index and
 // the whole history, from one snapshot. Blocks; any thread.
 absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
     const std::shared_ptr<Generation>& generation, absl::FunctionRef<bool(const PrefixQuota&)> selects,

@@ -58,6 +58,14 @@ bool IsNearQuota(std::int64_t bytes, const MemberReport& member) {
   return quota > 0 && bytes >= quota / 5 * 4;
 }
 
+PrefixUsage UsageOf(const cairn::v1::QuotaUsage& quota) {
+  return {.max_bytes = quota.limit_bytes(),
+          .max_keys = quota.limit_keys(),
+          .bytes = quota.bytes(),
+          .keys = quota.keys(),
+          .live_bytes = quota.has_live_bytes() ? std::optional(quota.live_bytes()) : std::nullopt};
+}
+
 bool IsRunning(const Reports& all, const MemberReport& member) {
   return member.has_version() || member.has_status() ||
          AnyLinkTo(all, member, [](const auto& link) { return link.error().empty(); });

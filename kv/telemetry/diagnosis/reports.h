@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cairn/diagnosis.pb.h"
+#include "kv/model/prefix_quota.h"
 
 // Queries over the member reports, shared by the checks.
 namespace cairn::kv::diagnosis {
@@ -28,6 +29,8 @@ bool HasStatusError(const Reports& all, const std::string& part);
 
 // Whether `bytes` is at least 80 % of the member's quota.
 bool IsNearQuota(std::int64_t bytes, const MemberReport& member);
+
+PrefixUsage UsageOf(const cairn::v1::QuotaUsage& quota);
 
 // Whether the member responded to the client or to a peer.
 bool IsRunning(const Reports& all, const MemberReport& member);

@@ -15,9 +15,9 @@
 namespace cairn::kv::test {
 namespace {
 
-Payload RaiseForQuotas() {
+Payload RaiseForQuotas(ClusterVersion version = kClusterVersionWithQuotas) {
   v1::RaiseClusterVersion raise;
-  raise.set_version(kClusterVersionWithQuotas);
+  raise.set_version(version);
   return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
 }
 
@@ -120,6 +120,92 @@ TEST_F(PrefixQuotas, PrefixesMustNotOverlap) {
   EXPECT_FALSE(Set(std::string(kMaxQuotaPrefixBytes + 1, 'x'), 1).ok());
 }
 
+class LiveQuotas : public PrefixQuotas {
+ protected:
+  static constexpr std::int64_t kQuota = 1 << 20;
+  static constexpr std::int64_t kLease = 7;
+
+  LiveQuotas() {
+    member_.Apply(RaiseForQuotas(kClusterVersionWithSizes));
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(kLease);
+    grant.set_ttl(1000);
+    member_.Apply(EncodeCommand(CommandKind::kLeaseGrant, grant.SerializeAsString()));
+    EXPECT_TRUE(Set("a/", kQuota).ok());
+  }
+
+  bool Accepts(const std::string& key, std::size_t value_bytes, std::int64_t lease = 0) {
+    etcdserverpb::PutRequest put;
+    put.set_key(key);
+    put.set_value(std::string(value_bytes, 'v'));
+    put.set_lease(lease);
+    return member_.Put(put).ok();
+  }
+  void FillWithKeys(std::size_t value_bytes, std::int64_t lease = 0) {
+    while (Accepts(fmt::format("a/{}", ++keys_), value_bytes, lease)) ASSERT_LE(usage().bytes, 3 * kQuota);
+  }
+  void FillWithHistory(const std::string& key, std::size_t value_bytes) {
+    while (Accepts(key, value_bytes)) ASSERT_LE(usage().bytes, 3 * kQuota);
+  }
+  PrefixUsage usage() { return member_.database().quotas()->Find("a/")->usage(); }
+
+  int keys_ = 0;
+};
+
+TEST_F(LiveQuotas, AFullTenantTakesLocksAndUpdatesAndWritesAgainAfterADeletion) {
+  ASSERT_TRUE(Accepts("a/pod", 5000) && Accepts("a/large", 100'000));
+  FillWithKeys(20'000);
+  FillWithKeys(0);
+  EXPECT_LE(usage().live_bytes, kQuota);
+  EXPECT_GT(usage().live_bytes, kQuota - 100);
+  EXPECT_FALSE(Accepts("a/event", 2000, kLease));
+  EXPECT_TRUE(Accepts("a/lock", 100, kLease));
+  FillWithKeys(100, kLease);
+  EXPECT_FALSE(Accepts("a/pod", 7000));
+  EXPECT_TRUE(Accepts("a/pod", 5500));
+  member_.Delete("a/large");
+  EXPECT_TRUE(Accepts("a/new", 20'000));
+}
+
+TEST_F(LiveQuotas, AFloodOfOverwritesLeavesSpaceForSmallerOnes) {
+  ASSERT_TRUE(Accepts("a/lease", 500) && Accepts("a/pod", 5000) && Accepts("a/old", 600'000));
+  FillWithHistory("a/flood", 40'000);
+  for (int i = 0; i < 50; ++i) ASSERT_TRUE(Accepts("a/pod", 5000));
+  FillWithHistory("a/pod", 5000);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(Accepts("a/lease", 500));
+  EXPECT_FALSE(Accepts("a/new", 5000));
+  member_.Delete("a/old");
+  EXPECT_TRUE(Accepts("a/new", 5000));
+}
+
+TEST_F(LiveQuotas, AKeyThatATransactionDeletesMakesRoomOnce) {
+  ASSERT_TRUE(Set("a/", 100 * kOne).ok());
+  ASSERT_TRUE(Accepts("a/1", 1) && Accepts("a/2", 98 * kOne + 1));
+  etcdserverpb::TxnRequest txn = Puts({"a/3", "a/4"});
+  for (const char* key : {"a/1", "a/1", "a/absent"})
+    txn.add_success()->mutable_request_delete_range()->set_key(key);
+  EXPECT_EQ(member_.Txn(txn).status, errors::NoSpace());
+  txn.mutable_success()->DeleteSubrange(0, 1);
+  EXPECT_TRUE(member_.Txn(txn).ok());
+}
+
+// Tombstones are as large as these keys.
+TEST_F(LiveQuotas, WithoutCompactionAPrefixStaysWithinThreeQuotas) {
+  FillWithKeys(0, kLease);
+  FillWithHistory("a/1", 0);
+  for (int key = 1; key < keys_; ++key) member_.Delete(fmt::format("a/{}", key));
+  EXPECT_EQ(usage().live_bytes, 0);
+  EXPECT_LE(usage().bytes, 3 * kQuota);
+  EXPECT_GT(usage().bytes, 3 * kQuota - kQuota / 100);
+}
+
+TEST_F(LiveQuotas, TheIndexGivesTheSizeOfEachValue) {
+  for (const std::size_t size : {0U, 1U, 126U, 127U, 128U, 129U, 16'383U, 16'384U, 16'385U, 0U}) {
+    ASSERT_TRUE(Accepts("a/k", size, size % 2 == 0 ? kLease : 0));
+    EXPECT_EQ(usage().live_bytes, 67 + static_cast<std::int64_t>(size));
+  }
+}
+
 // Three members apply one log at their own pace. The first is on RocksDB; the others crash, or get a
 // snapshot.
 class QuotaCluster {
@@ -130,7 +216,9 @@ class QuotaCluster {
   }
 
   void Run() {
+    std::uint64_t until_upgrade = rng_.Below(400);
     for (const raft::Entry& entry : requests_.Entries(400)) {
+      if (until_upgrade-- == 0) Append(RaiseForQuotas(kClusterVersionWithSizes));
       if (entry.kind == raft::EntryKind::kCommand) Append(entry.payload);
       if (rng_.Chance(1, 12)) ChangeAQuota();
       if (rng_.Chance(1, 25)) CompactRecent();
@@ -147,6 +235,7 @@ class QuotaCluster {
   }
 
   int comparisons = 0;
+  int live_comparisons = 0;
   int rejections = 0;
 
  private:
@@ -243,13 +332,20 @@ class QuotaCluster {
       if (quota->counted_at.load() == PrefixQuota::kNeverCounted) continue;
       std::int64_t bytes = 0;
       std::int64_t keys = 0;
+      std::int64_t live_bytes = 0;
       for (const auto& [key, size] : readable) {
         if (!key.starts_with(quota->prefix)) continue;
         bytes += size;
-        keys += member.Get(key).body.count();
+        const auto now = member.Get(key);
+        keys += now.body.count();
+        for (const auto& kv : now.body.kvs()) live_bytes += 64 + std::ssize(key + kv.value());
       }
       EXPECT_EQ(quota->keys, keys) << quota->prefix << " at entry " << member.applied().value();
       EXPECT_GE(quota->bytes, bytes);
+      if (const auto counted = quota->usage().live_bytes) {
+        EXPECT_EQ(*counted, live_bytes) << quota->prefix << " at entry " << member.applied().value();
+        ++live_comparisons;
+      }
       if (quota->NeedsRecount(member.reader().compacted_revision())) continue;
       EXPECT_EQ(quota->bytes, bytes) << quota->prefix << " at entry " << member.applied().value();
       ++comparisons;
@@ -267,6 +363,7 @@ class QuotaCluster {
 };
 
 TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) {
+  int live_comparisons = 0;
   int comparisons = 0;
   int rejections = 0;
   for (std::uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
@@ -274,9 +371,11 @@ TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) {
     QuotaCluster cluster(seed);
     cluster.Run();
     comparisons += cluster.comparisons;
+    live_comparisons += cluster.live_comparisons;
     rejections += cluster.rejections;
   }
   EXPECT_GT(comparisons, 10'000);
+  EXPECT_GT(live_comparisons, 5000);
   EXPECT_GT(rejections, 50);
 }
 

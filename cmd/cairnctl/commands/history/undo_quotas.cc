@@ -9,30 +9,49 @@
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "kv/model/prefix_quota.h"
+#include "kv/telemetry/diagnosis/reports.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
 
-// Returns the quotas that would reject one of the plan's puts, with their usage after the plan.
-absl::StatusOr<std::map<std::string, v1::QuotaUsage>> QuotasExceededBy(const UndoPlan& plan,
-                                                                       v1::ListQuotasResponse list) {
-  std::map<std::string, v1::QuotaUsage> exceeded;
-  auto& quotas = *list.mutable_quotas();  // In key order.
+struct UndoneUsage {
+  kv::PrefixUsage usage;  // After the plan.
+  bool rejects = false;   // One of the plan's puts.
+};
+
+void AddUndoWrite(const KeyDifference& write, UndoneUsage& result) {
+  const std::string& key = write.before.key();
+  const std::int64_t replaced = IsLive(write.before) ? kv::VersionBytes(key, write.before.value()) : 0;
+  // The plan is written in large transactions, so it cannot count on the reserve for small writes.
+  kv::PrefixDemand demand{.may_use_reserve = false};
+  if (IsLive(write.after)) {
+    demand.AddPut(kv::VersionBytes(key, write.after.value()), replaced, write.after.lease() != 0);
+    result.rejects |= !result.usage.Admits(demand);
+  } else {
+    demand.AddDeletion(key, replaced);
+  }
+  result.usage.bytes += demand.bytes;
+  result.usage.keys += demand.keys;
+  if (result.usage.live_bytes) *result.usage.live_bytes += demand.live_bytes;
+}
+
+// By the prefixes that the plan changes.
+absl::StatusOr<std::map<std::string, UndoneUsage>> UsageAfter(const UndoPlan& plan,
+                                                              const v1::ListQuotasResponse& list) {
+  std::map<std::string, UndoneUsage> changed;
+  const auto& quotas = list.quotas();  // In key order.
   for (const UndoPlan::Step& step : plan.steps) {
     if (step.state != UndoPlan::State::kPending) continue;
     CAIRN_ASSIGN_OR_RETURN(const KeyDifference write, plan.WriteOf(step));
-    const std::string& key = write.before.key();
-    auto quota = std::ranges::upper_bound(quotas, key, {}, &v1::QuotaUsage::prefix);
+    auto quota = std::ranges::upper_bound(quotas, write.before.key(), {}, &v1::QuotaUsage::prefix);
     if (quota == quotas.begin()) continue;
-    if (--quota; !key.starts_with(quota->prefix())) continue;
-    const bool puts = IsLive(write.after);
-    quota->set_bytes(quota->bytes() + kv::VersionBytes(key, write.after.value()));
-    if (puts != step.exists) quota->set_keys(quota->keys() + (puts ? 1 : -1));
-    const bool too_many = !step.exists && quota->limit_keys() > 0 && quota->keys() > quota->limit_keys();
-    if (puts && (too_many || quota->bytes() > quota->limit_bytes())) exceeded[quota->prefix()] = *quota;
+    if (--quota; !write.before.key().starts_with(quota->prefix())) continue;
+    AddUndoWrite(write,
+                 changed.try_emplace(quota->prefix(), UndoneUsage{.usage = kv::diagnosis::UsageOf(*quota)})
+                     .first->second);
   }
-  return exceeded;
+  return changed;
 }
 
 // A member names its clients only to root.
@@ -51,13 +70,16 @@ absl::Status CheckUndoFitsQuotas(CommandContext& context, const UndoPlan& plan) 
   const absl::StatusOr<v1::ListQuotasResponse> list = ListQuotas(context);
   // Older members and those that follow etcd reject the call, and have no quotas.
   if (!list.ok() || list->quotas().empty()) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const auto exceeded, QuotasExceededBy(plan, *list));
+  CAIRN_ASSIGN_OR_RETURN(auto exceeded, UsageAfter(plan, *list));
+  std::erase_if(exceeded,
+                [](const auto& each) { return !each.second.rejects && each.second.usage.UsedRatio() <= 1; });
   if (exceeded.empty()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const bool exempt, IsExemptFromQuotas(context));
-  for (const auto& [prefix, quota] : exceeded) {
-    const std::string cause = fmt::format("the undo takes {} above its quota, to {} bytes and {} keys",
-                                          kv::PrefixText(prefix), quota.bytes(), quota.keys());
-    if (!exempt)
+  for (const auto& [prefix, after] : exceeded) {
+    const std::string cause =
+        fmt::format("the undo takes {} above its quota, to {} bytes with history and {} keys",
+                    kv::PrefixText(prefix), after.usage.bytes, after.usage.keys);
+    if (after.rejects && !exempt)
       return absl::ResourceExhaustedError(cause +
                                           "; nothing was written. Root can run it, or raise the quota");
     context.Err(

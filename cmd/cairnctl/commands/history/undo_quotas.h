@@ -7,7 +7,8 @@
 
 namespace cairn::ctl {
 
-// Fails if a quota would stop the plan, which begins with its deletions. Root is exempt, and gets a warning.
+// Fails if a quota would stop the plan, which begins with its deletions. Root is exempt. Warns if the plan
+// leaves a prefix full.
 absl::Status CheckUndoFitsQuotas(CommandContext& context, const UndoPlan& plan);
 
 }  // namespace cairn::ctl

@@ -40,6 +40,7 @@ class SnapshotExportCommand final : public Command {
         kv::etcd::ExportBackup(parsed.arguments[0], output_, ProgressLines(context, interrupt.token()));
     if (!revision.ok()) return context.Fail(revision.status());
     MaybePrintSnapshotWarning(context, parsed.arguments[0]);
+    WarnOfDroppedQuotas(context, output_);
     return context.Out(
         fmt::format("Exported revision {} to {}\n", revision->value(), PrintableName(output_)));
   }

@@ -67,7 +67,10 @@ class SnapshotRestoreCommand final : public Command {
     const absl::StatusOr<kv::recovery::RestoredMember> member =
         archive_.url.empty() ? Restore(context, parsed.arguments[0]) : RestoreArchive(context);
     if (!member.ok()) return context.Fail(member.status());
-    if (archive_.url.empty()) MaybePrintSnapshotWarning(context, parsed.arguments[0]);
+    if (archive_.url.empty()) {
+      MaybePrintSnapshotWarning(context, parsed.arguments[0]);
+      WarnOfDroppedQuotas(context, parsed.arguments[0]);
+    }
     context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                             member->store.revision.value(), member->identity.member.value(),
                             member->identity.cluster.value()));

@@ -5,6 +5,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <thread>
+#include <utility>
 
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cairn/usage.grpc.pb.h"
@@ -14,6 +15,8 @@
 #include "cmd/cairnctl/output/table.h"
 #include "kv/config/byte_size.h"
 #include "kv/model/prefix_quota.h"
+#include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/checks.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -24,8 +27,11 @@ constexpr Usage kQuotaSetUsage = {
     .arguments = "<prefix>",
     .summary = "Limits the bytes and keys below a prefix",
     .details =
-        "Each version of a key counts its key, its value and 64 bytes, until a compaction removes it.\n"
-        "The first quota needs all members, and rules out a downgrade to 0.4.0. Needs root.",
+        "--bytes limits the live data, in which a key counts its name, its value and 64 bytes. With history, "
+        "the\n"
+        "prefix can take three times as much. Warns of a prefix that looks mistyped. Needs root.\n"
+        "In an upgraded cluster, the first quota needs all members and rules out a downgrade to 0.4.0, and\n"
+        "--bytes includes the history until `cluster finish-upgrade`.",
     .examples =
         "cairnctl quota set /shop/ --bytes 2GiB\n"
         "cairnctl quota set /shop/ --bytes 500MB --keys 100000",
@@ -37,6 +43,7 @@ constexpr Usage kQuotaListUsage = {
     .summary = "Lists the quotas with their usage",
     .details =
         "A user sees the quotas whose whole prefix it may read. ~ marks a size that is being counted.\n"
+        "BYTES includes the history, and LIVE does not. USED is the part of the tightest limit.\n"
         "Requests are those of the members that respond, since each has started.",
     .examples = "cairnctl quota list -w table",
 };
@@ -49,13 +56,16 @@ constexpr Usage kQuotaRemoveUsage = {
     .examples = "cairnctl quota remove /shop/",
 };
 
-// Best effort: otherwise they stay those of the member that responded.
-void AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
-  const auto cluster = CallForUsage(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
-                                    v1::DiagnoseRequest());
-  if (!cluster.ok())
-    return context.Err(
+// Best effort: otherwise they stay those of the member that responded. Returns the diagnosis, or an empty
+// one.
+v1::DiagnoseResponse AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
+  auto cluster = CallForUsage(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
+                              v1::DiagnoseRequest());
+  if (!cluster.ok()) {
+    context.Err(
         fmt::format("Warning: the requests are those of one member: {}\n", MessageOf(cluster.status())));
+    return {};
+  }
   std::map<std::string_view, const v1::QuotaUsage*> sums;
   for (const v1::QuotaUsage& sum : cluster->quotas()) sums[sum.prefix()] = &sum;
   for (v1::QuotaUsage& quota : quotas) {
@@ -64,6 +74,20 @@ void AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
     quota.set_requests(sum->requests());
     quota.set_rejections(sum->rejections());
   }
+  return *std::move(cluster);
+}
+
+void WarnOfQuotaSetup(CommandContext& context, const v1::DiagnoseResponse& cluster,
+                      const std::string& prefix) {
+  const kv::diagnosis::Commands commands(cluster.members(), {});
+  kv::diagnosis::Findings findings;
+  const auto own = std::ranges::find(cluster.quotas(), prefix, &v1::QuotaUsage::prefix);
+  if (own != cluster.quotas().end()) kv::diagnosis::CheckNearMiss(*own, commands, findings);
+  kv::diagnosis::CheckPrefixQuotaSetup(cluster.members(), cluster.quotas(), commands, findings);
+  for (const auto& each : findings)
+    context.Err(
+        kv::EscapeUnprintable(fmt::format("Warning: {}. {} {}", each.cause, each.evidence, each.advice)) +
+        "\n");
 }
 
 int PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& response, const std::string& simple) {
@@ -71,7 +95,7 @@ int PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& response,
   if (format == "protobuf") return context.Out(response.SerializeAsString());
   if (format == "table") return context.Out(DrawTable(QuotaRows(response.quotas())));
   if (format == "fields") return context.Out(QuotaFields(response.quotas()));
-  if (format != "json") return context.Out(simple);
+  if (!format.starts_with("json")) return context.Out(simple);
   return context.Out(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}.dump() + "\n");
 }
 
@@ -101,9 +125,8 @@ class QuotaSetCommand final : public Command {
     absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
     if (!counted.ok())
       return context.Fail(Annotate(counted.status(), "the quota was set, but its usage is unknown"));
-    AddRequestsOfAllMembers(context, *counted->mutable_quotas());
-    const v1::QuotaUsage& quota = counted->quotas(0);
-    if (quota.bytes() > quota.limit_bytes() || (quota.limit_keys() > 0 && quota.keys() > quota.limit_keys()))
+    WarnOfQuotaSetup(context, AddRequestsOfAllMembers(context, *counted->mutable_quotas()), request.prefix());
+    if (kv::diagnosis::UsageOf(counted->quotas(0)).UsedRatio() > 1)
       context.Err("Warning: the prefix is already above this quota, so puts are rejected\n");
     return PrintQuotas(context, *counted, QuotaText(counted->quotas()));
   }
@@ -158,7 +181,7 @@ class QuotaRemoveCommand final : public Command {
     if (!response.ok()) return context.Fail(response.status());
     const std::string prefix = kv::PrefixText(request.prefix());
     if (context.options().format == "protobuf") return context.Out(response->SerializeAsString());
-    if (context.options().format == "json")
+    if (context.options().format.starts_with("json"))
       return context.Out(nlohmann::ordered_json{{"removed", prefix}}.dump() + "\n");
     return context.Out(fmt::format("Quota of {} removed\n", prefix));
   }

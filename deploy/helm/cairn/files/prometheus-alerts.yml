@@ -138,16 +138,33 @@ groups:
           description: Enlarge the disk or the quota, or delete keys and discard the history.
           runbook: docs/operating/runbook.md#reclaim-space
 
-      # Needs --quota-metrics.
+      - alert: CairnTenantNearlyFull
+        expr: max by (job) (cairn_prefix_quota_max_used_ratio{job=~"cairn.*"}) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some prefix of {{ $labels.job }} has used 80 % of its quota."
+          description: Find it with `cairnctl quota list`. Raise the quota, or delete keys.
+          runbook: docs/operating/tenants.md#when-a-tenant-is-full
+
+      - alert: CairnTenantWritesRejected
+        expr: max by (job) (increase(cairn_prefix_quota_rejections_total{job=~"cairn.*"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A prefix quota of {{ $labels.job }} rejects writes."
+          description: The members' logs name the prefix. Raise the quota, or delete keys.
+          runbook: docs/operating/tenants.md#when-a-tenant-is-full
+
+      # Needs --quota-metrics. Members of 0.5.0 do not report the ratio.
       - alert: CairnPrefixNearlyFull
         expr: |
-          max by (job, prefix) (cairn_quota_used_bytes{job=~"cairn.*"} / cairn_quota_limit_bytes) >= 0.8
+          max by (job, prefix) (cairn_quota_used_ratio{job=~"cairn.*"} or cairn_quota_used_bytes{job=~"cairn.*"} / cairn_quota_limit_bytes) >= 0.8
             or max by (job, prefix) (cairn_quota_used_keys{job=~"cairn.*"} / (cairn_quota_limit_keys > 0)) >= 0.8
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The prefix {{ $labels.prefix }} has used 80 % of its quota."
-          description: Raise the quota, or delete keys and wait for a compaction.
+          description: Raise the quota, or delete keys.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
       - alert: CairnAlarm

@@ -57,9 +57,10 @@ interface LoadRow extends Doubles<"requests" | "rejected" | "received_bytes" | "
   name?: Base64;
 }
 
-interface Quota extends Integers<"bytes" | "limit_bytes" | "keys" | "limit_keys" | "requests" | "rejections"> {
+interface Quota extends Integers<"bytes" | "live_bytes" | "limit_bytes" | "keys" | "limit_keys" | "requests" | "rejections"> {
   prefix: Base64;
   counting?: boolean;
+  used_ratio?: number;
 }
 
 interface PrefixSize extends Integers<"keys" | "live_bytes" | "history_bytes"> {prefix?: Base64}

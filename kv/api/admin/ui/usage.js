@@ -36,11 +36,9 @@ function showLoad({load = {}, members = []}) {
 
 /** @param {Partial<Diagnosis>} diagnosis */
 function showQuotas({quotas = []}) {
-  /** @param {Quota} quota */
-  const share = (quota) =>
-    Math.max(number(quota.bytes) / number(quota.limit_bytes), number(quota.keys) / (number(quota.limit_keys) || Infinity));
-  const fullest = [...quotas].sort((a, b) => share(b) - share(a)).slice(0, QUOTAS_SHOWN);
+  const fullest = [...quotas].sort((a, b) => (b.used_ratio ?? 0) - (a.used_ratio ?? 0)).slice(0, QUOTAS_SHOWN);
   update(byId("quotas"), fullest.map((quota) => make("tr", {}, nameCell(quota.prefix), ...numberCells(
+    `${Math.round(100 * (quota.used_ratio ?? 0))} %`, quota.live_bytes ? byteSize(number(quota.live_bytes)) : "–",
     (quota.counting ? "~" : "") + byteSize(number(quota.bytes)), byteSize(number(quota.limit_bytes)), count(number(quota.keys)),
     quota.limit_keys ? count(number(quota.limit_keys)) : "–", count(number(quota.requests)), count(number(quota.rejections))))));
   byId("quotas-section").hidden = quotas.length === 0;

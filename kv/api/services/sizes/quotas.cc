@@ -40,6 +40,9 @@ QuotaList DescribeQuotas(const Backend& backend) {
     usage.set_limit_keys(quota->max_keys);
     usage.set_bytes(quota->bytes);
     usage.set_keys(std::max<std::int64_t>(quota->keys, 0));
+    const PrefixUsage figures = quota->usage();
+    if (figures.live_bytes) usage.set_live_bytes(*figures.live_bytes);
+    usage.set_used_ratio(figures.UsedRatio());
     usage.set_requests(quota->requests);
     usage.set_rejections(quota->rejections);
   }

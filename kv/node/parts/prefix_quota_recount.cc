@@ -16,13 +16,9 @@ namespace cairn::kv::node {
 namespace {
 
 // The leader recounts the quotas that are new, or that a compaction has passed.
-class Quotas final : public Part {
+class PrefixQuotaRecount final : public Part {
  public:
-  explicit Quotas(const PartContext& member) : member_(member) {}
-
-  void Extend(ApiDependencies& api) override {
-    api.prefix_quotas = [&database = member_.database()] { return database.quotas(); };
-  }
+  explicit PrefixQuotaRecount(const PartContext& member) : member_(member) {}
 
   absl::Status Step(const Tick& /*tick*/) override {
     const std::shared_ptr<const QuotaTable> table = member_.database().quotas();
@@ -31,9 +27,15 @@ class Quotas final : public Part {
       return absl::OkStatus();
     // An earlier recount would return space that is still in use, and its snapshot would keep that on disk.
     const Revision removed = member_.database().removed_revision();
+    // A tenant that is short of space does not wait for that, since the removal depends on its neighbours.
+    // But with the tombstones of earlier cluster versions, the snapshot would keep the space long after the
+    // recount.
+    const Revision urgent_at = member_.database().cluster_version() >= kClusterVersionWithSizes
+                                   ? member_.database().reader().compacted_revision()
+                                   : removed;
     const auto is_due = [&](bool urgent) {
       return std::ranges::any_of(table->all(), [&](const auto& quota) {
-        return quota->NeedsRecount(removed) && IsUrgent(*quota) == urgent;
+        return quota->NeedsRecount(urgent ? urgent_at : removed) && IsUrgent(*quota) == urgent;
       });
     };
     const bool all = Clock::now() >= next_of_all_ && is_due(false);
@@ -48,13 +50,12 @@ class Quotas final : public Part {
     if (stage == Stage::kClientsDrained) thread_ = {};
   }
 
-  void AddMetrics(api::MetricFamilies& out) override;
-
  private:
   using Clock = std::chrono::steady_clock;
 
   static bool IsUrgent(const PrefixQuota& quota) {
-    return quota.counted_at.load() == PrefixQuota::kNeverCounted || quota.bytes >= quota.max_bytes / 2;
+    return quota.counted_at.load() == PrefixQuota::kNeverCounted ||
+           quota.live == PrefixQuota::Live::kUncounted || quota.bytes >= quota.max_bytes / 2;
   }
 
   // Urgent recounts take at most half of one core, and the others a twentieth.
@@ -90,38 +91,10 @@ class Quotas final : public Part {
   std::jthread thread_;
 };
 
-void Quotas::AddMetrics(api::MetricFamilies& out) {
-  const auto table =
-      member_.settings.quota_metrics ? member_.database().quotas() : std::make_shared<const QuotaTable>();
-  const auto gauge = [&](const char* name, const char* help, std::atomic<std::int64_t> PrefixQuota::* field) {
-    out.Begin(name, help, prometheus::MetricType::Gauge);
-    for (const auto& quota : table->all())
-      out.AddGauge(static_cast<double>(std::max<std::int64_t>(0, (*quota).*field)),
-                   {{"prefix", PrefixText(quota->prefix)}});
-  };
-  const auto counter = [&](const char* name, const char* help,
-                           std::atomic<std::uint64_t> PrefixQuota::* field) {
-    out.Begin(name, help, prometheus::MetricType::Counter);
-    for (const auto& quota : table->all())
-      out.AddCounter((*quota).*field, {{"prefix", PrefixText(quota->prefix)}});
-  };
-  gauge("cairn_quota_used_bytes",
-        "Bytes that count for a prefix's quota, with history. Needs --quota-metrics.", &PrefixQuota::bytes);
-  gauge("cairn_quota_limit_bytes", "A prefix's quota. Needs --quota-metrics.", &PrefixQuota::max_bytes);
-  gauge("cairn_quota_used_keys", "Keys below a prefix with a quota. Needs --quota-metrics.",
-        &PrefixQuota::keys);
-  gauge("cairn_quota_limit_keys", "A prefix's limit on keys; 0 without one. Needs --quota-metrics.",
-        &PrefixQuota::max_keys);
-  counter("cairn_quota_requests_total",
-          "This member's KV requests for a prefix with a quota. Needs --quota-metrics.",
-          &PrefixQuota::requests);
-  counter("cairn_quota_rejections_total",
-          "This member's requests for a prefix that failed for lack of space. Needs --quota-metrics.",
-          &PrefixQuota::rejections);
-}
-
 }  // namespace
 
-std::unique_ptr<Part> MakeQuotas(const PartContext& member) { return std::make_unique<Quotas>(member); }
+std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member) {
+  return std::make_unique<PrefixQuotaRecount>(member);
+}
 
 }  // namespace cairn::kv::node
