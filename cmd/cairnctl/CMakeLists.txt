@@ -9,7 +9,7 @@ cairn_library(cairnctl_parts
           commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc
           commands/history/history.cc commands/history/key_selection.cc commands/history/known_leases.cc
           commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_warnings.cc
-          commands/history/undo_quotas.cc commands/history/undo_writer.cc
+          commands/history/undo_prefix_quotas.cc commands/history/undo_writer.cc
           commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
           commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc
           commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc commands/member/move_leader.cc
@@ -25,7 +25,7 @@ cairn_library(cairnctl_parts
           commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc cli/deferred_signals.cc
           commands/snapshot/archive.cc output/archive_report.cc
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
-          commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/quota_report.cc output/store_space.cc
+          commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/prefix_quota_report.cc output/store_space.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
           cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc commands/member/cluster_finish_upgrade.cc

@@ -6,7 +6,7 @@
 #include "kv/model/errors.h"
 #include "kv/store/attached_keys.h"
 #include "kv/store/directory/disk_store_directory.h"
-#include "kv/store/quota/recount.h"
+#include "kv/store/prefix_quota/recount.h"
 #include "kv/store/schema/origin_row.h"
 #include "kv/store/store.h"
 #include "kv/store/worker.h"
@@ -44,10 +44,10 @@ class StoreDatabase final : public KvDatabase {
   [[nodiscard]] std::shared_ptr<const auth::State> auth() const override {
     return store_->generation()->auth();
   }
-  [[nodiscard]] std::shared_ptr<const QuotaTable> quotas() const override {
+  [[nodiscard]] std::shared_ptr<const PrefixQuotaTable> quotas() const override {
     return store_->generation()->quotas().shared();
   }
-  absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
+  absl::StatusOr<std::vector<PrefixQuotaCorrection>> RecountQuotas(
       absl::FunctionRef<bool(const PrefixQuota&)> selects, const std::stop_token& stop) override {
     return kv::RecountQuotas(store_->generation(), selects, stop);
   }

@@ -24,7 +24,7 @@
 #include "kv/model/revision.h"
 #include "kv/store/digest.h"
 #include "kv/store/options.h"
-#include "kv/store/quota/quota_ledger.h"
+#include "kv/store/prefix_quota/quota_ledger.h"
 #include "kv/store/reader.h"
 #include "raft/replica/ports.h"
 
@@ -101,9 +101,9 @@ class KvDatabase {
   // Thread-safe; never waits.
   [[nodiscard]] virtual std::shared_ptr<const Alarms> alarms() const = 0;
   [[nodiscard]] virtual std::shared_ptr<const auth::State> auth() const = 0;
-  [[nodiscard]] virtual std::shared_ptr<const QuotaTable> quotas() const = 0;
-  // See kv/store/quota/recount.h.
-  virtual absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
+  [[nodiscard]] virtual std::shared_ptr<const PrefixQuotaTable> quotas() const = 0;
+  // See kv/store/prefix_quota/recount.h.
+  virtual absl::StatusOr<std::vector<PrefixQuotaCorrection>> RecountQuotas(
       absl::FunctionRef<bool(const PrefixQuota&)> selects, const std::stop_token& stop) = 0;
   [[nodiscard]] virtual ClusterVersion cluster_version() const = 0;
   [[nodiscard]] virtual FollowState follow() const = 0;

@@ -1,7 +1,7 @@
 #include <optional>
 #include <utility>
 
-#include "kv/apply/quota.h"
+#include "kv/apply/prefix_quota.h"
 #include "kv/apply/request.h"
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
@@ -108,7 +108,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   }
   CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPutAgainstState(context.writer, *put));
   if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
-  QuotaCheck quotas(context.writer);
+  PrefixQuotaCheck quotas(context.writer);
   quotas.Add(*put);
   CAIRN_ASSIGN_OR_RETURN(rejection, quotas.Decide());
   if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));

@@ -2,7 +2,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/quota.h"
+#include "kv/apply/prefix_quota.h"
 #include "kv/apply/request.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
@@ -65,7 +65,7 @@ absl::StatusOr<Path> ChoosePath(ApplyContext& context, const TxnRequest& request
 }
 
 absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnRequest& request, const Path& path,
-                                    QuotaCheck& quotas) {
+                                    PrefixQuotaCheck& quotas) {
   const Writer& writer = context.writer;
   auto nested = path.nested.begin();
   for (const RequestOp& op : Branch(request, path)) {
@@ -168,7 +168,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
   }
   CAIRN_ASSIGN_OR_RETURN(const Path path, ChoosePath(context, request));
   context.CountOperations();  // etcd counts the comparisons and the branch as two groups.
-  QuotaCheck quotas(context.writer);
+  PrefixQuotaCheck quotas(context.writer);
   CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPath(context, request, path, quotas));
   if (rejection.status.ok() && !quotas.empty() && !IgnoresQuotas(context, body)) {
     CAIRN_ASSIGN_OR_RETURN(rejection, quotas.Decide());

@@ -79,7 +79,7 @@ std::string PrefixText(std::string_view prefix) {
   return EscapeUnprintable(doubled);
 }
 
-absl::Status CheckQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
+absl::Status CheckPrefixQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
   if (prefix.empty() || prefix.size() > kMaxQuotaPrefixBytes)
     return absl::InvalidArgumentError(
         fmt::format("etcdserver: a quota's prefix has 1 to {} bytes", kMaxQuotaPrefixBytes));
@@ -89,35 +89,35 @@ absl::Status CheckQuota(std::string_view prefix, std::int64_t max_bytes, std::in
   return absl::OkStatus();
 }
 
-std::ptrdiff_t QuotaTable::CountUpTo(std::string_view key) const {
+std::ptrdiff_t PrefixQuotaTable::CountUpTo(std::string_view key) const {
   return std::upper_bound(prefixes_.begin(), prefixes_.end(), key) - prefixes_.begin();
 }
 
 // Anything between a key and its prefix would overlap with that prefix.
-PrefixQuota* QuotaTable::Covering(std::string_view key) const {
+PrefixQuota* PrefixQuotaTable::Covering(std::string_view key) const {
   const auto count = static_cast<std::size_t>(CountUpTo(key));
   return count > 0 && key.starts_with(prefixes_[count - 1]) ? quotas_[count - 1].get() : nullptr;
 }
 
-PrefixQuota* QuotaTable::Find(std::string_view prefix) const {
+PrefixQuota* PrefixQuotaTable::Find(std::string_view prefix) const {
   PrefixQuota* const found = Covering(prefix);
   return found != nullptr && found->prefix == prefix ? found : nullptr;
 }
 
-PrefixQuota* QuotaTable::Overlapping(std::string_view prefix) const {
+PrefixQuota* PrefixQuotaTable::Overlapping(std::string_view prefix) const {
   const auto next = static_cast<std::size_t>(CountUpTo(prefix));
   return next < prefixes_.size() && prefixes_[next].starts_with(prefix) ? quotas_[next].get()
                                                                         : Covering(prefix);
 }
 
-PrefixQuota& QuotaTable::Add(std::string prefix) {
+PrefixQuota& PrefixQuotaTable::Add(std::string prefix) {
   CAIRN_ASSERT(Overlapping(prefix) == nullptr, "a prefix of {} bytes overlaps", prefix.size());
   const std::ptrdiff_t at = CountUpTo(prefix);
   prefixes_.insert(prefixes_.begin() + at, prefix);
   return **quotas_.insert(quotas_.begin() + at, std::make_shared<PrefixQuota>(std::move(prefix)));
 }
 
-void QuotaTable::Remove(std::string_view prefix) {
+void PrefixQuotaTable::Remove(std::string_view prefix) {
   CAIRN_ASSERT(Find(prefix) != nullptr, "a prefix of {} bytes has no quota", prefix.size());
   const std::ptrdiff_t at = CountUpTo(prefix) - 1;
   prefixes_.erase(prefixes_.begin() + at);

@@ -94,10 +94,10 @@ struct PrefixQuota {
 std::string PrefixText(std::string_view prefix);
 
 // InvalidArgument unless a quota may have this prefix and these limits.
-absl::Status CheckQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
+absl::Status CheckPrefixQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
 
 // Quotas whose prefixes do not overlap, in key order. A copy shares them. Immutable once published.
-class QuotaTable {
+class PrefixQuotaTable {
  public:
   [[nodiscard]] std::span<const std::shared_ptr<PrefixQuota>> all() const { return quotas_; }
   [[nodiscard]] bool empty() const { return quotas_.empty(); }

@@ -17,7 +17,7 @@ cairn_library(cairn_store
           directory/store_directory.cc store_reader.cc schema/stored_responses.cc tiny_sizes.cc view.cc worker.cc writer.cc
           schema/version_rows.cc
           stamps/read_stamps.cc stamps/resolve_time.cc stamps/stamp_clock.cc stamps/stamp_rows.cc
-          quota/quota_ledger.cc quota/quota_rows.cc quota/recount.cc
+          prefix_quota/quota_ledger.cc prefix_quota/quota_rows.cc prefix_quota/recount.cc
   DEPS cairn_response_memory cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command cairn_proto_quota_state ${CAIRN_ROCKSDB}
        absl::btree absl::synchronization
   PCH grpc)

@@ -49,7 +49,7 @@ struct DigestParts {
   Revision compacted;
   ClusterVersion cluster_version;
   std::uint64_t auth;
-  std::uint64_t quotas = 0;  // QuotaLedger::hash().
+  std::uint64_t quotas = 0;  // PrefixQuotaLedger::hash().
 };
 
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts);

@@ -24,7 +24,7 @@
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/index/key_index.h"
 #include "kv/store/options.h"
-#include "kv/store/quota/quota_ledger.h"
+#include "kv/store/prefix_quota/quota_ledger.h"
 #include "kv/store/record_cache.h"
 #include "kv/store/schema/schema.h"
 #include "kv/store/schema/stored_responses.h"
@@ -58,7 +58,7 @@ class Generation {
   DigestRing& digests() { return digests_; }
   // These reflect applied entries and may be ahead of the published state.
   LeaseTable& leases() { return leases_; }
-  QuotaLedger& quotas() { return quotas_; }
+  PrefixQuotaLedger& quotas() { return quotas_; }
   SessionTable& sessions() { return sessions_; }
   StoredResponses& responses() { return responses_; }
   schema::StampRow& open_stamps() { return open_stamps_; }  // Applier only.
@@ -123,7 +123,7 @@ class Generation {
   std::unique_ptr<KeyChangeLog> key_changes_;  // Not null once open.
   std::unique_ptr<RankCache> ranks_;
   LeaseTable leases_;
-  QuotaLedger quotas_;
+  PrefixQuotaLedger quotas_;
   SessionTable sessions_;
   StoredResponses responses_{sessions_, options_.response_journal_bytes};
   schema::StampRow open_stamps_;

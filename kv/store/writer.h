@@ -112,14 +112,16 @@ class Writer {
 
   // --- Quotas. The writer only counts. These changes REQUIRE an entry that changes no key. ---
 
-  [[nodiscard]] const QuotaLedger& quotas() const { return generation_->quotas(); }
+  [[nodiscard]] const PrefixQuotaLedger& quotas() const { return generation_->quotas(); }
   // What the version `info` of `key` counts. Reads its record if the index lacks its size.
   [[nodiscard]] absl::StatusOr<std::int64_t> VersionBytesOf(std::string_view key,
                                                             const VersionInfo& info) const;
   // REQUIRES: kClusterVersionWithQuotas, and no other quota overlaps.
   void SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
   void RemoveQuota(std::string_view prefix);  // REQUIRES: it exists.
-  void CorrectQuota(const QuotaCorrection& correction) { generation_->quotas().Correct(correction, state_); }
+  void CorrectQuota(const PrefixQuotaCorrection& correction) {
+    generation_->quotas().Correct(correction, state_);
+  }
 
   // --- Following etcd ---
 

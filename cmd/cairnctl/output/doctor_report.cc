@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cmd/cairnctl/output/quota_report.h"
+#include "cmd/cairnctl/output/prefix_quota_report.h"
 #include "cmd/cairnctl/output/store_space.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/text.h"

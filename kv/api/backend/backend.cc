@@ -13,7 +13,7 @@ MemberPhase Backend::phase() const {
 void Backend::CountForQuota(std::string_view key, const absl::Status& result) const {
   // Other errors can precede the permission check, which would let a tenant add to another's figures.
   if (key.empty() || (!result.ok() && result != errors::NoSpace())) return;
-  const std::shared_ptr<const QuotaTable> table = deps.prefix_quotas();
+  const std::shared_ptr<const PrefixQuotaTable> table = deps.prefix_quotas();
   PrefixQuota* const quota = table->Covering(key);
   if (quota == nullptr) return;
   ++quota->requests;

@@ -24,7 +24,7 @@
 #include "kv/model/member.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/model/revision.h"
-#include "kv/space/quota.h"
+#include "kv/space/backend_quota.h"
 #include "kv/store/digest.h"
 #include "kv/store/reader.h"
 #include "kv/store/response/response_memory.h"
@@ -100,7 +100,7 @@ struct ApiDependencies {
   std::function<std::shared_ptr<const Alarms>()> alarms;
   const CorruptionState* corruption_state = nullptr;  // Null: the data is assumed intact.
   ResponseMemory* response_memory = nullptr;          // Shared with the applier. Null: the server's own.
-  Quota* quota = nullptr;                             // Null: no quota.
+  BackendQuota* backend_quota = nullptr;              // Null: no quota.
   trace::Tracer* tracer = nullptr;                    // Null: no traces and no slow requests.
 
   api::AuthDependencies auth = {};
@@ -109,8 +109,8 @@ struct ApiDependencies {
   MetricsDependencies metrics = {};
   FollowDependencies follow = {};
   std::shared_ptr<const Degradation> degradation = std::make_shared<Degradation>();
-  std::function<std::shared_ptr<const QuotaTable>()> prefix_quotas = [] {
-    return std::make_shared<QuotaTable>();
+  std::function<std::shared_ptr<const PrefixQuotaTable>()> prefix_quotas = [] {
+    return std::make_shared<PrefixQuotaTable>();
   };
 };
 

@@ -14,7 +14,7 @@
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/results.h"
 #include "kv/api/services/sizes/near_misses.h"
-#include "kv/api/services/sizes/quotas.h"
+#include "kv/api/services/sizes/prefix_quotas.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
@@ -147,7 +147,7 @@ void FetchPeerReports(const Backend& backend, PeerCaller& caller, const std::vec
 
 bool IsAnyNearQuota(const diagnosis::Reports& reports) {
   return std::ranges::any_of(
-      reports, [](const auto& each) { return diagnosis::IsNearQuota(each.status().dbsize(), each); });
+      reports, [](const auto& each) { return diagnosis::IsNearBackendQuota(each.status().dbsize(), each); });
 }
 
 void AddShortages(const ClientLimits& limits, cairn::v1::LoadReport& load) {
@@ -238,7 +238,8 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   *own.mutable_version() = DescribeVersion(backend_);
   *own.mutable_status() = DescribeStatus(backend_);
   const bool disk_is_low = details.disk_free_bytes() < details.disk_sufficient_bytes();
-  if (disk_is_low || diagnosis::IsNearQuota(own.status().dbsize(), own)) details.set_live_bytes(LiveBytes());
+  if (disk_is_low || diagnosis::IsNearBackendQuota(own.status().dbsize(), own))
+    details.set_live_bytes(LiveBytes());
   {
     const absl::MutexLock lock(&mu_);
     history_.Describe(TakeSample(backend_), details);

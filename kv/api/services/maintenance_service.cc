@@ -96,7 +96,7 @@ absl::Status Defragment(Backend& backend) {
   absl::Status status = backend.deps.maintenance.defragment();
   backend.defragmentations.Add(std::chrono::steady_clock::now() - began);
   // Otherwise the stale size would raise NOSPACE again right after it is disarmed.
-  if (backend.deps.quota != nullptr) backend.deps.quota->Step();
+  if (backend.deps.backend_quota != nullptr) backend.deps.backend_quota->Step();
   return status;
 }
 

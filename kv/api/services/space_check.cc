@@ -22,12 +22,12 @@ bool MayWrite(const auth::Rights& rights, const etcdserverpb::TxnRequest& txn) {
   return rights.Allows(txn, leases);
 }
 
-bool AllPutsHaveQuotas(const QuotaTable& table, const etcdserverpb::PutRequest& put) {
+bool AllPutsHaveQuotas(const PrefixQuotaTable& table, const etcdserverpb::PutRequest& put) {
   return table.Covering(put.key()) != nullptr;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): CheckTxn() bounds it.
-bool AllPutsHaveQuotas(const QuotaTable& table, const etcdserverpb::TxnRequest& txn) {
+bool AllPutsHaveQuotas(const PrefixQuotaTable& table, const etcdserverpb::TxnRequest& txn) {
   for (const auto* branch : {&txn.success(), &txn.failure()}) {
     for (const etcdserverpb::RequestOp& op : *branch) {
       if (op.has_request_put() && !AllPutsHaveQuotas(table, op.request_put())) return false;
@@ -39,31 +39,33 @@ bool AllPutsHaveQuotas(const QuotaTable& table, const etcdserverpb::TxnRequest& 
 
 // Asks the quota once: it reserves the cost of a request that fits.
 template <class Request>
-bool ExceedsQuota(const Backend& backend, const Caller& caller, const Request& request, std::uint64_t cost) {
-  if (cost == 0 || backend.deps.quota == nullptr) return false;
+bool ExceedsBackendQuota(const Backend& backend, const Caller& caller, const Request& request,
+                         std::uint64_t cost) {
+  if (cost == 0 || backend.deps.backend_quota == nullptr) return false;
   const auto is_permitted = [&] {
     const auto may_write = [&request](const auth::Rights& rights) { return MayWrite(rights, request); };
     return backend.access.Check(caller, AccessLevel::kPermission, may_write).ok();
   };
-  // Reserving space for a tenant's rejected writes could raise the alarm. Quota::Step() covers the rest.
+  // Reserving space for a tenant's rejected writes could raise the alarm. BackendQuota::Step() covers the
+  // rest.
   if (backend.options.quota_bytes > 0) {
-    const std::shared_ptr<const QuotaTable> table = backend.deps.prefix_quotas();
+    const std::shared_ptr<const PrefixQuotaTable> table = backend.deps.prefix_quotas();
     if (!table->empty() && (AllPutsHaveQuotas(*table, request) || !is_permitted())) return false;
   }
-  return !backend.deps.quota->TryReserve(cost) && is_permitted();
+  return !backend.deps.backend_quota->TryReserve(cost) && is_permitted();
 }
 
 void RaiseNoSpace(const Backend& backend) {
   const ApiDependencies& deps = backend.deps;
-  if (deps.quota->alarm_is_active()) return;
-  deps.group.Propose(
-      AsRoot(*backend.access.state(), EncodeCommand(CommandKind::kAlarm, deps.quota->EncodeAlarmRequest())),
-      [](const auto& /*done*/) {});
+  if (deps.backend_quota->alarm_is_active()) return;
+  deps.group.Propose(AsRoot(*backend.access.state(),
+                            EncodeCommand(CommandKind::kAlarm, deps.backend_quota->EncodeAlarmRequest())),
+                     [](const auto& /*done*/) {});
 }
 
 // Waits for the alarm, so that a client that gets the error finds the alarm on every member.
 Task RaiseNoSpaceAndReject(UnaryCall& call) {
-  const std::string alarm = call.backend().deps.quota->EncodeAlarmRequest();
+  const std::string alarm = call.backend().deps.backend_quota->EncodeAlarmRequest();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm, alarm, ProposeAs::kServer));
   CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
   co_return errors::NoSpace();
@@ -82,20 +84,21 @@ Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> ex
   const std::shared_ptr<const Alarms> alarms = deps.alarms();
   if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
   if (!exceeds_quota()) return absl::OkStatus();
-  if (deps.quota->alarm_is_active()) return errors::NoSpace();
+  if (deps.backend_quota->alarm_is_active()) return errors::NoSpace();
   return RaiseNoSpaceAndReject(call);
 }
 
 template <class Request>
 Task CheckCostOf(UnaryCall& call, const Request& request) {
   const std::uint64_t cost = CostOf(request);
-  return CheckCost(call, cost, [&] { return ExceedsQuota(call.backend(), call.caller(), request, cost); });
+  return CheckCost(call, cost,
+                   [&] { return ExceedsBackendQuota(call.backend(), call.caller(), request, cost); });
 }
 
 }  // namespace
 
 Task CheckSpace(UnaryCall& call, std::uint64_t cost) {
-  Quota* const quota = call.backend().deps.quota;
+  BackendQuota* const quota = call.backend().deps.backend_quota;
   return CheckCost(call, cost, [&] { return quota != nullptr && !quota->TryReserve(cost); });
 }
 
@@ -105,7 +108,7 @@ Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) { return C
 
 void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverpb::RequestOp& op) {
   const auto exceeds = [&](const auto& request) {
-    return ExceedsQuota(backend, caller, request, CostOf(request));
+    return ExceedsBackendQuota(backend, caller, request, CostOf(request));
   };
   if ((op.has_request_put() && exceeds(op.request_put())) ||
       (op.has_request_txn() && exceeds(op.request_txn())))

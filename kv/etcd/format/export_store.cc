@@ -7,7 +7,7 @@
 #include <string>
 
 #include "kv/etcd/format/etcd_auth.h"
-#include "kv/store/quota/quota_rows.h"
+#include "kv/store/prefix_quota/quota_rows.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/version_rows.h"
@@ -33,7 +33,7 @@ absl::Status ExportMeta(Revision compacted, bolt::Writer& out) {
 }
 
 absl::Status ExportQuotas(OrderedKv& kv, bolt::Writer& out) {
-  CAIRN_ASSIGN_OR_RETURN(const QuotaTable table, schema::ReadQuotaLimits(kv, nullptr));
+  CAIRN_ASSIGN_OR_RETURN(const PrefixQuotaTable table, schema::ReadQuotaLimits(kv, nullptr));
   for (const auto& quota : table.all())
     CAIRN_RETURN_IF_ERROR(out.Put(schema::QuotaRow(quota->prefix), schema::EncodeQuotaLimits(*quota)));
   return table.empty() ? absl::OkStatus() : out.EndBucket(kQuotaBucket);

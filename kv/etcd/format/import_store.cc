@@ -63,7 +63,7 @@ class Importer {
   // Only from cairn's own backup: once etcd has run on the file, its log may have writes above the quotas.
   absl::Status AddQuotas(Snapshot& source) {
     if (!source.label()) return absl::OkStatus();
-    QuotaTable table;
+    PrefixQuotaTable table;
     CAIRN_RETURN_IF_ERROR(source.file().Scan(kQuotaBucket, [&](std::string_view row, std::string_view value) {
       Put(Family::kMeta, row, value);
       return schema::DecodeQuotaRow(row, value, table) ? absl::OkStatus()

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kv/etcd/format/dropped_quotas.h"
+#include "kv/etcd/format/dropped_prefix_quotas.h"
 #include "kv/etcd/format/etcd_auth.h"
 #include "kv/etcd/format/import_store.h"
 #include "kv/etcd/swap/compared_data.h"

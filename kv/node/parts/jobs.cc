@@ -12,8 +12,8 @@
 #include "kv/node/parts/parts.h"
 #include "kv/node/revision_clock.h"
 #include "kv/space/auto_compaction.h"
+#include "kv/space/backend_quota.h"
 #include "kv/space/disk_reporter.h"
-#include "kv/space/quota.h"
 #include "kv/store/stamps/resolve_time.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
@@ -68,7 +68,7 @@ class Jobs final : public Part {
   }
 
   void Extend(ApiDependencies& api) override {
-    api.quota = &quota_;
+    api.backend_quota = &quota_;
     api.cluster.confirm_start = std::bind_front(&Jobs::ConfirmStart, this);
   }
   [[nodiscard]] bool IsReady() const override {
@@ -172,10 +172,10 @@ class Jobs final : public Part {
                              .has_idle_time = [this] { return member_.replica.allows_idle_time(); }}};
   absl::StatusOr<bool> was_converted_;  // An error until it is read.
   AutoCompaction auto_compaction_;
-  Quota quota_{as_root_,
-               {.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = member_.self()},
-               [this] { return SizeForQuota(); },
-               alarms_};
+  BackendQuota quota_{as_root_,
+                      {.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = member_.self()},
+                      [this] { return SizeForQuota(); },
+                      alarms_};
   DiskReporter disk_reporter_{member_.replica, member_.self(), alarms_};
   bool disk_is_low_ = false;  // As last logged.
   std::uint64_t room_ = UINT64_MAX;

@@ -7,7 +7,7 @@
 #include <span>
 #include <thread>
 
-#include "kv/apply/quota.h"
+#include "kv/apply/prefix_quota.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/limited_warning.h"
 #include "raft/base/status.h"
@@ -21,7 +21,7 @@ class PrefixQuotaRecount final : public Part {
   explicit PrefixQuotaRecount(const PartContext& member) : member_(member) {}
 
   absl::Status Step(const Tick& /*tick*/) override {
-    const std::shared_ptr<const QuotaTable> table = member_.database().quotas();
+    const std::shared_ptr<const PrefixQuotaTable> table = member_.database().quotas();
     if (table->empty() || running_ || Clock::now() < next_urgent_ || !member_.replica.status().is_leader() ||
         !member_.Runs(api::BackgroundJob::kSpaceChecks))
       return absl::OkStatus();

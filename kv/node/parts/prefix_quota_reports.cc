@@ -13,7 +13,7 @@
 namespace cairn::kv::node {
 namespace {
 
-void AddMetricsByPrefix(const QuotaTable& table, api::MetricFamilies& out) {
+void AddMetricsByPrefix(const PrefixQuotaTable& table, api::MetricFamilies& out) {
   const auto gauge = [&](const char* name, const std::string& help, const auto& figure) {
     out.Begin(name, help + " Needs --quota-metrics.", prometheus::MetricType::Gauge);
     for (const auto& quota : table.all())
@@ -56,7 +56,7 @@ class PrefixQuotaReports final : public Part {
   absl::Status Step(const Tick& tick) override {
     if (tick.now < next_step_) return absl::OkStatus();
     next_step_ = tick.now + std::chrono::seconds(1);
-    const std::shared_ptr<const QuotaTable> table = member_.database().quotas();
+    const std::shared_ptr<const PrefixQuotaTable> table = member_.database().quotas();
     for (const auto& quota : table->all()) NoteRejections(*quota, tick.now);
     std::erase_if(full_, [&](const auto& each) {
       if (!HasRecovered(table->Find(each.first), each.second, tick.now)) return false;
@@ -75,7 +75,7 @@ class PrefixQuotaReports final : public Part {
   }
 
   void AddMetrics(api::MetricFamilies& out) override {
-    const std::shared_ptr<const QuotaTable> table = member_.database().quotas();
+    const std::shared_ptr<const PrefixQuotaTable> table = member_.database().quotas();
     double fullest = 0;
     for (const auto& quota : table->all()) fullest = std::max(fullest, quota->usage().UsedRatio());
     out.Gauge("cairn_prefix_quota_max_used_ratio",
@@ -86,7 +86,7 @@ class PrefixQuotaReports final : public Part {
     const Settings& settings = member_.settings;
     const bool named = settings.quota_metrics &&
                        (out.port() == api::HttpPort::kMetrics || settings.listen_metrics_urls.empty());
-    const QuotaTable none;
+    const PrefixQuotaTable none;
     AddMetricsByPrefix(named ? *table : none, out);
   }
 

@@ -38,7 +38,7 @@ bool InstallLease(const std::string& row, const std::string& value, Writer& writ
 
 // The restored cluster counts the usage again.
 bool InstallQuota(const std::string& row, const std::string& value, Writer& writer) {
-  QuotaTable decoded;
+  PrefixQuotaTable decoded;
   if (writer.cluster_version() < kClusterVersionWithQuotas || !schema::DecodeQuotaRow(row, value, decoded))
     return false;
   const PrefixQuota& quota = *decoded.all().front();

@@ -35,13 +35,15 @@ bool LacksCommittedEntries(const Reports& all);
 
 cairn::v1::LoadReport ClusterLoad(const Reports& all);
 
-using Quotas = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
+using PrefixQuotas = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
 // The usage on the member that has applied the most, with the requests of all.
-Quotas ClusterQuotas(const Reports& all);
-void CheckQuotas(const Reports& all, const Quotas& quotas, const Commands& commands, Findings& out);
+PrefixQuotas ClusterQuotas(const Reports& all);
+void CheckPrefixQuotas(const Reports& all, const PrefixQuotas& quotas, const Commands& commands,
+                       Findings& out);
 // The two parts of it that `quota set` prints too.
 void CheckNearMiss(const cairn::v1::QuotaUsage& quota, const Commands& commands, Findings& out);
-void CheckPrefixQuotaSetup(const Reports& all, const Quotas& quotas, const Commands& commands, Findings& out);
+void CheckPrefixQuotaSetup(const Reports& all, const PrefixQuotas& quotas, const Commands& commands,
+                           Findings& out);
 
 // Returns a finding for the alarm `type`, with its members and evidence filled in.
 Finding RaisedAlarm(const Reports& all, const std::string& type);

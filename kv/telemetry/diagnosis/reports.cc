@@ -53,7 +53,7 @@ bool HasStatusError(const Reports& all, const std::string& part) {
          });
 }
 
-bool IsNearQuota(std::int64_t bytes, const MemberReport& member) {
+bool IsNearBackendQuota(std::int64_t bytes, const MemberReport& member) {
   const std::int64_t quota = member.details().quota_bytes();
   return quota > 0 && bytes >= quota / 5 * 4;
 }

@@ -28,7 +28,7 @@ const cairn::v1::MemberDetails::Link* LinkOf(const MemberReport& from, const Mem
 bool HasStatusError(const Reports& all, const std::string& part);
 
 // Whether `bytes` is at least 80 % of the member's quota.
-bool IsNearQuota(std::int64_t bytes, const MemberReport& member);
+bool IsNearBackendQuota(std::int64_t bytes, const MemberReport& member);
 
 PrefixUsage UsageOf(const cairn::v1::QuotaUsage& quota);
 

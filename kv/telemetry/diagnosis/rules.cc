@@ -127,7 +127,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckReplaceable(all, commands, findings);
     for (const MemberReport& member : all) CheckProgress(all, member, commands, findings);
     CheckSpace(all, commands, findings);
-    CheckQuotas(all, cluster.quotas(), commands, findings);
+    CheckPrefixQuotas(all, cluster.quotas(), commands, findings);
     CheckStorage(all, commands, findings);
     CheckArchive(all, commands, findings);
     CheckTls(all, commands, findings);

@@ -40,7 +40,7 @@ Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
   const std::string disarm = commands.Ctl("alarm disarm");
   const std::string then_disarm = HasStatusError(all, "alarm:NOSPACE") ? " && " + disarm : "";
   const auto any = [&](auto holds) { return std::ranges::any_of(all, holds); };
-  if (any([](const MemberReport& each) { return IsNearQuota(SizeWithoutHistory(each), each); })) {
+  if (any([](const MemberReport& each) { return IsNearBackendQuota(SizeWithoutHistory(each), each); })) {
     std::int64_t largest = 0;
     for (const MemberReport& each : all)
       largest = std::max({largest, each.status().dbsize(), each.details().quota_bytes()});
@@ -52,7 +52,7 @@ Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
   }
   // The size and the quota of a member without details are not both known.
   if (any([](const MemberReport& each) {
-        return IsNearQuota(each.status().dbsize(), each) || (each.has_status() && !each.has_details());
+        return IsNearBackendQuota(each.status().dbsize(), each) || (each.has_status() && !each.has_details());
       })) {
     return {.advice =
                 "Discard the history; watchers that are behind must list again. To keep less of it, lower "
@@ -62,8 +62,9 @@ Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
   return {.advice = "The stores have space again. The alarm stays until it is disarmed.", .command = disarm};
 }
 
-void CheckQuota(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
-  if (!IsNearQuota(member.status().dbsize(), member)) return;
+void CheckBackendQuota(const Reports& all, const MemberReport& member, const Commands& commands,
+                       Findings& out) {
+  if (!IsNearBackendQuota(member.status().dbsize(), member)) return;
   const std::string name = DisplayName(member);
   const Commands::Remedy remedy = QuotaRemedy(all, commands);
   out.push_back({.check = "quota",
@@ -101,7 +102,7 @@ void CheckFormerMember(const MemberReport& member, bool is_low, Findings& out) {
 void CheckPinnedSpace(const MemberReport& member, bool is_low, const Commands& commands, Findings& out) {
   const cairn::v1::StoreSpace& store = member.details().store();
   if (store.pinned_bytes() <= store.bytes() / 10 ||
-      (!is_low && !IsNearQuota(member.status().dbsize(), member)))
+      (!is_low && !IsNearBackendQuota(member.status().dbsize(), member)))
     return;
   const std::string name = DisplayName(member);
   const bool archive = store.pinned_by_archive();
@@ -180,7 +181,7 @@ void CheckSpace(const Reports& all, const Commands& commands, Findings& out) {
   }
   for (const MemberReport& member : all) {
     CheckDiskSpace(all, member, commands, out);
-    CheckQuota(all, member, commands, out);
+    CheckBackendQuota(all, member, commands, out);
   }
 }
 

@@ -56,7 +56,7 @@ class ApiTest : public testing::Test {
             .identity = {.cluster_id = kClusterId, .member_id = kMemberId, .raft_term = [] { return kTerm; }},
             .members = [this] { return members_; },
             .alarms = [this] { return alarms_; },
-            .quota = quota_,
+            .backend_quota = quota_,
             .cluster = {.changes = &member_changes_,
                         .genesis = [] { return std::string("genesis"); },
                         .is_learner = [this] { return is_learner_.load(); },
@@ -156,7 +156,7 @@ class ApiTest : public testing::Test {
   std::atomic<bool> is_learner_{false};
   std::function<void(raft::ReadDone)> confirm_start_;
   std::function<absl::Status()> defragment_;
-  Quota* quota_ = nullptr;
+  BackendQuota* quota_ = nullptr;
   LeaseCounts lease_counts_;
   raft::ReplicaMetrics replica_metrics_;
   raft::TransportStats transport_stats_;

@@ -6,7 +6,7 @@
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/history/timeline_command.h"
-#include "cmd/cairnctl/commands/history/undo_quotas.h"
+#include "cmd/cairnctl/commands/history/undo_prefix_quotas.h"
 #include "cmd/cairnctl/commands/history/undo_warnings.h"
 #include "cmd/cairnctl/commands/history/undo_writer.h"
 #include "kv/store/stamps/resolve_time.h"

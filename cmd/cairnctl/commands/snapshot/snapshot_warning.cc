@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/etcd/format/dropped_quotas.h"
+#include "kv/etcd/format/dropped_prefix_quotas.h"
 #include "kv/recovery/backup/backup_reader.h"
 
 namespace cairn::ctl {

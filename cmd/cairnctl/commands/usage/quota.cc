@@ -11,7 +11,7 @@
 #include "cairn/usage.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
-#include "cmd/cairnctl/output/quota_report.h"
+#include "cmd/cairnctl/output/prefix_quota_report.h"
 #include "cmd/cairnctl/output/table.h"
 #include "kv/config/byte_size.h"
 #include "kv/model/prefix_quota.h"
@@ -58,7 +58,7 @@ constexpr Usage kQuotaRemoveUsage = {
 
 // Best effort: otherwise they stay those of the member that responded. Returns the diagnosis, or an empty
 // one.
-v1::DiagnoseResponse AddRequestsOfAllMembers(CommandContext& context, QuotaList& quotas) {
+v1::DiagnoseResponse AddRequestsOfAllMembers(CommandContext& context, PrefixQuotaList& quotas) {
   auto cluster = CallForUsage(context, kv::client::CallKind::kRead, &v1::Diagnosis::Stub::Diagnose,
                               v1::DiagnoseRequest());
   if (!cluster.ok()) {

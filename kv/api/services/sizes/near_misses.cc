@@ -44,10 +44,10 @@ bool FindsKeyBelow(Reader& reader, const std::string& prefix) {
 
 }  // namespace
 
-void FindNearMisses(const Backend& backend, QuotaList& quotas) {
+void FindNearMisses(const Backend& backend, PrefixQuotaList& quotas) {
   if (quotas.empty()) return;
   const std::shared_ptr<const auth::State> state = backend.access.state();
-  const std::shared_ptr<const QuotaTable> table = backend.deps.prefix_quotas();
+  const std::shared_ptr<const PrefixQuotaTable> table = backend.deps.prefix_quotas();
   std::set<std::string_view> granted;
   for (const auto& role : state->roles.all()) {
     for (const auth::Permission& permission : role->permissions) granted.insert(permission.key.view());

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "etcd/rpc.grpc.pb.h"
-#include "kv/space/quota.h"
+#include "kv/space/backend_quota.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {
@@ -43,10 +43,10 @@ class SpaceCheck : public ApiTest {
   }
 
   std::atomic<std::uint64_t> size_ = 9'000;
-  Quota free_bytes_{group_,
-                    {.bytes = 10'000, .self = raft::NodeId{kMemberId}},
-                    [this] { return size_.load(); },
-                    [this] { return alarms_; }};
+  BackendQuota free_bytes_{group_,
+                           {.bytes = 10'000, .self = raft::NodeId{kMemberId}},
+                           [this] { return size_.load(); },
+                           [this] { return alarms_; }};
 };
 
 TEST_F(SpaceCheck, APutThatFitsIsMadeAndOneThatDoesNotRaisesTheAlarm) {

@@ -13,7 +13,7 @@ namespace cairn::kv {
 
 // Counts the readable versions of each quota that needs it and that `selects` accepts. Reads their index and
 // the whole history, from one snapshot. Blocks; any thread.
-absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
+absl::StatusOr<std::vector<PrefixQuotaCorrection>> RecountQuotas(
     const std::shared_ptr<Generation>& generation, absl::FunctionRef<bool(const PrefixQuota&)> selects,
     const std::stop_token& stop);
 

@@ -14,19 +14,19 @@
 
 namespace cairn::kv {
 
-struct QuotaOptions {
+struct BackendQuotaOptions {
   std::uint64_t bytes = 0;  // 0: no quota.
   raft::NodeId self;        // The member named in the alarm.
 };
 
 // Enforces etcd's --quota-backend-bytes. A member whose store exceeds the quota, or would with one more
 // request, raises the cluster-wide NOSPACE alarm. It stays until disarmed, and recurs while over the quota.
-class Quota {
+class BackendQuota {
  public:
   // `size` and `alarms` read the local store. All arguments must outlive the proposals
   // (ReplicaRuntime::Stop).
-  Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64_t()> size,
-        std::function<std::shared_ptr<const Alarms>()> alarms);
+  BackendQuota(raft::Group& group, BackendQuotaOptions options, std::function<std::uint64_t()> size,
+               std::function<std::shared_ptr<const Alarms>()> alarms);
 
   // Measures the store and raises the alarm if it exceeds the quota despite TryReserve(). Call a few times a
   // second, and after freeing space. Thread-safe.
@@ -42,7 +42,7 @@ class Quota {
 
  private:
   raft::Group& group_;
-  const QuotaOptions options_;
+  const BackendQuotaOptions options_;
   const std::function<std::uint64_t()> size_;
   const std::function<std::shared_ptr<const Alarms>()> alarms_;
   absl::Mutex step_mu_;                     // Keeps a stale measurement from overwriting a newer one.

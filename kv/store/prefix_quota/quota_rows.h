@@ -21,19 +21,20 @@ inline constexpr std::string_view kQuotaUsageRow = "quota-usage";
 std::string QuotaRow(std::string_view prefix);
 std::string EncodeQuotaLimits(const PrefixQuota& quota);
 // Adds a quota without usage. False if the row is malformed, or overlaps with another.
-[[nodiscard]] bool DecodeQuotaRow(std::string_view row, std::string_view value, QuotaTable& table);
-std::string EncodeQuotaUsage(const QuotaTable& table, Revision revision);
+[[nodiscard]] bool DecodeQuotaRow(std::string_view row, std::string_view value, PrefixQuotaTable& table);
+std::string EncodeQuotaUsage(const PrefixQuotaTable& table, Revision revision);
 
 // `snapshot` may be null for all of these.
-absl::StatusOr<QuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snapshot);
+absl::StatusOr<PrefixQuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snapshot);
 // With the usage at `revision`, which must be the stored one: that of the usage row, and of the later
 // changes.
-absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot, Revision revision);
+absl::StatusOr<PrefixQuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot, Revision revision);
 
 // What one change adds to its prefix.
-struct QuotaCharge {
+struct PrefixQuotaCharge {
   // `replaced_bytes` is set if it replaces a version. Its value matters only where live bytes are tracked.
-  static QuotaCharge Of(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes);
+  static PrefixQuotaCharge Of(const KeyValueView& kv, bool deletion,
+                              std::optional<std::int64_t> replaced_bytes);
   void AddTo(PrefixQuota& quota) const;
 
   std::int64_t bytes = 0;
@@ -47,6 +48,6 @@ std::optional<std::int64_t> IndexedVersionBytes(std::string_view key, const Vers
 
 // Charges the changes after `first` and up to `last`. Fails with Cancelled once `stops` returns true.
 absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision first, Revision last,
-                           const QuotaTable& table, absl::FunctionRef<bool()> stops);
+                           const PrefixQuotaTable& table, absl::FunctionRef<bool()> stops);
 
 }  // namespace cairn::kv::schema

@@ -5,12 +5,12 @@
 
 namespace cairn::kv::api {
 
-using QuotaList = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
+using PrefixQuotaList = google::protobuf::RepeatedPtrField<cairn::v1::QuotaUsage>;
 
 // This member's figures for all quotas.
-QuotaList DescribeQuotas(const Backend& backend);
+PrefixQuotaList DescribeQuotas(const Backend& backend);
 // Leaves the quotas whose whole prefix `client` may read.
-void WithholdOthersQuotas(const Backend& backend, const Principal& client, QuotaList& quotas);
+void WithholdOthersQuotas(const Backend& backend, const Principal& client, PrefixQuotaList& quotas);
 
 Task ServeSetQuota(UnaryCall& call);
 Task ServeRemoveQuota(UnaryCall& call);

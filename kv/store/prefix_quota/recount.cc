@@ -1,4 +1,4 @@
-#include "kv/store/quota/recount.h"
+#include "kv/store/prefix_quota/recount.h"
 
 #include <algorithm>
 #include <span>
@@ -17,7 +17,7 @@ constexpr std::size_t kRecountRowsPerRead = 128;
 
 // Bypasses the caches, which the clients need. Returns how many of `rows` it has read, at least one.
 absl::StatusOr<std::size_t> ChargeRecords(const View& view, std::span<const std::string> rows,
-                                          const QuotaTable& counts) {
+                                          const PrefixQuotaTable& counts) {
   CAIRN_ASSIGN_OR_RETURN(auto values,
                          view.kv().MultiGet(Family::kRevisions, rows, view.snapshot(), CacheUse::kBypass));
   if (values.front() == nullptr) {
@@ -31,12 +31,12 @@ absl::StatusOr<std::size_t> ChargeRecords(const View& view, std::span<const std:
     const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
     PrefixQuota* const count = record ? counts.Covering(record->key) : nullptr;
     if (count == nullptr) return schema::MalformedRecord(id);
-    schema::QuotaCharge::Of(*record, /*deletion=*/false, /*replaced_bytes=*/std::nullopt).AddTo(*count);
+    schema::PrefixQuotaCharge::Of(*record, /*deletion=*/false, /*replaced_bytes=*/std::nullopt).AddTo(*count);
   }
   return rows.size();
 }
 
-absl::Status ChargeKeysAt(const View& view, Revision revision, const QuotaTable& counts,
+absl::Status ChargeKeysAt(const View& view, Revision revision, const PrefixQuotaTable& counts,
                           absl::FunctionRef<bool()> stops) {
   std::vector<std::string> rows;
   const auto read_rows = [&]() -> absl::Status {
@@ -57,7 +57,7 @@ absl::Status ChargeKeysAt(const View& view, Revision revision, const QuotaTable&
     for (; keys.Valid(); keys.Next()) {
       if (stops()) return absl::CancelledError("the recount was stopped");
       if (const auto bytes = schema::IndexedVersionBytes(keys.key(), keys.info())) {
-        schema::QuotaCharge{.bytes = *bytes, .keys = 1, .live_bytes = *bytes}.AddTo(*count);
+        schema::PrefixQuotaCharge{.bytes = *bytes, .keys = 1, .live_bytes = *bytes}.AddTo(*count);
         continue;
       }
       rows.push_back(schema::RevisionKey(keys.info().id));
@@ -69,7 +69,7 @@ absl::Status ChargeKeysAt(const View& view, Revision revision, const QuotaTable&
 }
 
 // Charges the keys at `first`, and the changes from there to `last`.
-absl::Status ChargeFrom(const View& view, Revision first, Revision last, const QuotaTable& counts,
+absl::Status ChargeFrom(const View& view, Revision first, Revision last, const PrefixQuotaTable& counts,
                         absl::FunctionRef<bool()> stops) {
   if (first > Revision{0}) CAIRN_RETURN_IF_ERROR(ChargeKeysAt(view, first, counts, stops));
   return schema::ChargeChanges(view.kv(), view.snapshot(), first, last, counts, stops);
@@ -77,7 +77,7 @@ absl::Status ChargeFrom(const View& view, Revision first, Revision last, const Q
 
 }  // namespace
 
-absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
+absl::StatusOr<std::vector<PrefixQuotaCorrection>> RecountQuotas(
     const std::shared_ptr<Generation>& generation, absl::FunctionRef<bool(const PrefixQuota&)> selects,
     const std::stop_token& stop) {
   CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation));
@@ -88,10 +88,10 @@ absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
       schema::ReadMeta(view.kv(), schema::kStateRow, schema::DecodeState, schema::State{}, view.snapshot()));
   CAIRN_ASSERT(view.compacted() <= state.revision, "compacted={} revision={}", view.compacted(),
                state.revision);
-  CAIRN_ASSIGN_OR_RETURN(const QuotaTable recorded,
+  CAIRN_ASSIGN_OR_RETURN(const PrefixQuotaTable recorded,
                          schema::ReadQuotas(view.kv(), view.snapshot(), state.revision));
-  QuotaTable counts;
-  QuotaTable
+  PrefixQuotaTable counts;
+  PrefixQuotaTable
       live_counts;  // Apart, since tracking live bytes through the history would read each version twice.
   for (const auto& quota : recorded.all()) {
     if (!quota->NeedsRecount(view.compacted()) || !selects(*quota)) continue;
@@ -99,7 +99,7 @@ absl::StatusOr<std::vector<QuotaCorrection>> RecountQuotas(
     if (quota->live == PrefixQuota::Live::kUncounted)
       live_counts.Add(quota->prefix).live = PrefixQuota::Live::kCounted;
   }
-  std::vector<QuotaCorrection> corrections;
+  std::vector<PrefixQuotaCorrection> corrections;
   if (counts.empty()) return corrections;
   const auto stops = [&] { return stop.stop_requested() || generation->retired(); };
   CAIRN_RETURN_IF_ERROR(ChargeFrom(view, view.compacted(), state.revision, counts, stops));

@@ -40,12 +40,12 @@ double CapacityOf(const MemberReport& member) {
 
 }  // namespace
 
-Quotas ClusterQuotas(const Reports& all) {
+PrefixQuotas ClusterQuotas(const Reports& all) {
   const auto newest = std::ranges::max_element(all, {}, [](const MemberReport& each) {
     return each.has_details() ? each.status().raftappliedindex() : 0;
   });
   if (newest == all.end()) return {};
-  Quotas quotas = newest->details().quotas();
+  PrefixQuotas quotas = newest->details().quotas();
   std::map<std::string_view, cairn::v1::QuotaUsage*> by_prefix;
   for (cairn::v1::QuotaUsage& quota : quotas) {
     by_prefix[quota.prefix()] = &quota;
@@ -74,7 +74,7 @@ void CheckNearMiss(const cairn::v1::QuotaUsage& quota, const Commands& commands,
 }
 
 // Only notes: a job of the operator's may compact, and tenants seldom fill their quotas all at once.
-void CheckPrefixQuotaSetup(const Reports& all, const Quotas& quotas, const Commands& commands,
+void CheckPrefixQuotaSetup(const Reports& all, const PrefixQuotas& quotas, const Commands& commands,
                            Findings& out) {
   if (quotas.empty() || all.empty()) return;
   const auto keeps_all =
@@ -104,7 +104,8 @@ void CheckPrefixQuotaSetup(const Reports& all, const Quotas& quotas, const Comma
        .command = commands.Ctl("quota list")});
 }
 
-void CheckQuotas(const Reports& all, const Quotas& quotas, const Commands& commands, Findings& out) {
+void CheckPrefixQuotas(const Reports& all, const PrefixQuotas& quotas, const Commands& commands,
+                       Findings& out) {
   constexpr std::size_t kMaxFindings = 20;
   for (const auto check : {&CheckPrefixUsage, &CheckNearMiss}) {
     for (const std::size_t before = out.size(); const cairn::v1::QuotaUsage& quota : quotas) {

@@ -1,4 +1,4 @@
-#include "kv/space/quota.h"
+#include "kv/space/backend_quota.h"
 
 #include <gtest/gtest.h>
 
@@ -13,9 +13,9 @@
 namespace cairn::kv::test {
 namespace {
 
-class QuotaTest : public testing::Test {
+class BackendQuotaTest : public testing::Test {
  protected:
-  Quota Make(std::uint64_t bytes) {
+  BackendQuota Make(std::uint64_t bytes) {
     return {group_,
             {.bytes = bytes, .self = raft::NodeId{7}},
             [this] { return size_; },
@@ -30,16 +30,16 @@ class QuotaTest : public testing::Test {
   std::shared_ptr<const Alarms> alarms_ = std::make_shared<const Alarms>();
 };
 
-TEST_F(QuotaTest, AdmitsEverythingWithoutAQuota) {
-  Quota quota = Make(0);
+TEST_F(BackendQuotaTest, AdmitsEverythingWithoutAQuota) {
+  BackendQuota quota = Make(0);
   size_ = std::uint64_t{1} << 60;
   quota.Step();
   EXPECT_TRUE(quota.TryReserve(std::uint64_t{1} << 60));
   EXPECT_TRUE(group_.proposals.empty());
 }
 
-TEST_F(QuotaTest, CountsAdmittedRequestsUntilTheNextStep) {
-  Quota quota = Make(1000);
+TEST_F(BackendQuotaTest, CountsAdmittedRequestsUntilTheNextStep) {
+  BackendQuota quota = Make(1000);
   size_ = 500;
   quota.Step();
   EXPECT_TRUE(quota.TryReserve(300));
@@ -50,8 +50,8 @@ TEST_F(QuotaTest, CountsAdmittedRequestsUntilTheNextStep) {
   EXPECT_TRUE(quota.TryReserve(300)) << "it took less room than was reckoned";
 }
 
-TEST_F(QuotaTest, AStoreOverTheQuotaRaisesItsMembersAlarm) {
-  Quota quota = Make(1000);
+TEST_F(BackendQuotaTest, AStoreOverTheQuotaRaisesItsMembersAlarm) {
+  BackendQuota quota = Make(1000);
   size_ = 1000;
   quota.Step();
   EXPECT_TRUE(group_.proposals.empty());
@@ -68,8 +68,8 @@ TEST_F(QuotaTest, AStoreOverTheQuotaRaisesItsMembersAlarm) {
   EXPECT_EQ(request.alarm(), etcdserverpb::NOSPACE);
 }
 
-TEST_F(QuotaTest, RaisesTheAlarmAgainIfItIsInactive) {
-  Quota quota = Make(1000);
+TEST_F(BackendQuotaTest, RaisesTheAlarmAgainIfItIsInactive) {
+  BackendQuota quota = Make(1000);
   size_ = 2000;
   quota.Step();
   group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));

@@ -1,4 +1,4 @@
-#include "kv/space/quota.h"
+#include "kv/space/backend_quota.h"
 
 #include <algorithm>
 #include <string>
@@ -9,11 +9,12 @@
 
 namespace cairn::kv {
 
-Quota::Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64_t()> size,
-             std::function<std::shared_ptr<const Alarms>()> alarms)
+BackendQuota::BackendQuota(raft::Group& group, BackendQuotaOptions options,
+                           std::function<std::uint64_t()> size,
+                           std::function<std::shared_ptr<const Alarms>()> alarms)
     : group_(group), options_(options), size_(std::move(size)), alarms_(std::move(alarms)) {}
 
-void Quota::Step() {
+void BackendQuota::Step() {
   if (options_.bytes == 0) return;
   const absl::MutexLock lock(&step_mu_);
   const std::uint64_t size = size_();
@@ -26,7 +27,7 @@ void Quota::Step() {
                  });
 }
 
-bool Quota::TryReserve(std::uint64_t cost) {
+bool BackendQuota::TryReserve(std::uint64_t cost) {
   if (options_.bytes == 0) return true;
   // Concurrent requests may both pass; the quota is approximate.
   if (expected_.load() + cost > options_.bytes) return false;
@@ -34,12 +35,12 @@ bool Quota::TryReserve(std::uint64_t cost) {
   return true;
 }
 
-bool Quota::alarm_is_active() const {
+bool BackendQuota::alarm_is_active() const {
   const Alarm own{.member = options_.self.value(), .type = AlarmType::kNoSpace};
   return std::ranges::binary_search(alarms_()->raised, own);
 }
 
-std::string Quota::EncodeAlarmRequest() const {
+std::string BackendQuota::EncodeAlarmRequest() const {
   etcdserverpb::AlarmRequest raise;
   raise.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   raise.set_memberid(options_.self.value());

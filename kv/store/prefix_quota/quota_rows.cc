@@ -1,4 +1,4 @@
-#include "kv/store/quota/quota_rows.h"
+#include "kv/store/prefix_quota/quota_rows.h"
 
 #include <algorithm>
 
@@ -29,11 +29,11 @@ std::string EncodeQuotaLimits(const PrefixQuota& quota) {
   return limits.SerializeAsString();
 }
 
-bool DecodeQuotaRow(std::string_view row, std::string_view value, QuotaTable& table) {
+bool DecodeQuotaRow(std::string_view row, std::string_view value, PrefixQuotaTable& table) {
   v1::QuotaLimits limits;
   if (!row.starts_with(kQuotaRowPrefix) || !limits.ParseFromString(std::string(value))) return false;
   const std::string_view prefix = row.substr(kQuotaRowPrefix.size());
-  if (!CheckQuota(prefix, limits.bytes(), limits.keys()).ok() || table.Overlapping(prefix) != nullptr)
+  if (!CheckPrefixQuota(prefix, limits.bytes(), limits.keys()).ok() || table.Overlapping(prefix) != nullptr)
     return false;
   PrefixQuota& quota = table.Add(std::string(prefix));
   quota.max_bytes = limits.bytes();
@@ -41,7 +41,7 @@ bool DecodeQuotaRow(std::string_view row, std::string_view value, QuotaTable& ta
   return true;
 }
 
-std::string EncodeQuotaUsage(const QuotaTable& table, Revision revision) {
+std::string EncodeQuotaUsage(const PrefixQuotaTable& table, Revision revision) {
   v1::StoredQuotaUsage stored;
   stored.set_revision(revision.value());
   for (const auto& quota : table.all()) {
@@ -57,8 +57,8 @@ std::string EncodeQuotaUsage(const QuotaTable& table, Revision revision) {
   return stored.SerializeAsString();
 }
 
-absl::StatusOr<QuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snapshot) {
-  QuotaTable table;
+absl::StatusOr<PrefixQuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snapshot) {
+  PrefixQuotaTable table;
   const auto cursor =
       kv.NewCursor(Family::kMeta, {.lower = std::string(kQuotaRowPrefix), .upper = "quota0"}, snapshot);
   for (cursor->Seek(kQuotaRowPrefix); cursor->Valid(); cursor->Next()) {
@@ -69,8 +69,8 @@ absl::StatusOr<QuotaTable> ReadQuotaLimits(OrderedKv& kv, const KvSnapshot* snap
   return table;
 }
 
-absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot, Revision revision) {
-  CAIRN_ASSIGN_OR_RETURN(QuotaTable table, ReadQuotaLimits(kv, snapshot));
+absl::StatusOr<PrefixQuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot, Revision revision) {
+  CAIRN_ASSIGN_OR_RETURN(PrefixQuotaTable table, ReadQuotaLimits(kv, snapshot));
   if (table.empty()) return table;
   CAIRN_ASSIGN_OR_RETURN(const auto row, kv.Get(Family::kMeta, kQuotaUsageRow, snapshot));
   if (row == nullptr) {  // An import writes only the limits.
@@ -99,8 +99,8 @@ absl::StatusOr<QuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* snapshot,
   return table;
 }
 
-QuotaCharge QuotaCharge::Of(const KeyValueView& kv, bool deletion,
-                            std::optional<std::int64_t> replaced_bytes) {
+PrefixQuotaCharge PrefixQuotaCharge::Of(const KeyValueView& kv, bool deletion,
+                                        std::optional<std::int64_t> replaced_bytes) {
   const std::int64_t written = VersionBytes(kv.key, kv.value);
   return {.bytes = written,
           .keys = (deletion ? 0 : 1) - (replaced_bytes ? 1 : 0),
@@ -108,7 +108,7 @@ QuotaCharge QuotaCharge::Of(const KeyValueView& kv, bool deletion,
           .replaced = replaced_bytes ? kv.mod : Revision{0}};
 }
 
-void QuotaCharge::AddTo(PrefixQuota& quota) const {
+void PrefixQuotaCharge::AddTo(PrefixQuota& quota) const {
   quota.bytes += bytes;
   if (keys != 0) quota.keys += keys;
   if (live_bytes != 0 && quota.live != PrefixQuota::Live::kUntracked) quota.live_bytes += live_bytes;
@@ -127,7 +127,7 @@ std::optional<std::int64_t> IndexedVersionBytes(std::string_view key, const Vers
 }
 
 absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision first, Revision last,
-                           const QuotaTable& table, absl::FunctionRef<bool()> stops) {
+                           const PrefixQuotaTable& table, absl::FunctionRef<bool()> stops) {
   const std::string from = RevisionKey({.main = Next(first)});
   const auto cursor = kv.NewCursor(
       Family::kRevisions,
@@ -145,7 +145,7 @@ absl::Status ChargeChanges(OrderedKv& kv, const KvSnapshot* snapshot, Revision f
     if (change.previous && quota->live != PrefixQuota::Live::kUntracked) {
       CAIRN_ASSIGN_OR_RETURN(replaced_bytes, ReadVersionBytes(kv, snapshot, *change.previous));
     }
-    QuotaCharge::Of(*record, change.deletion, replaced_bytes).AddTo(*quota);
+    PrefixQuotaCharge::Of(*record, change.deletion, replaced_bytes).AddTo(*quota);
   }
   return cursor->status();
 }

@@ -1,4 +1,4 @@
-#include "cmd/cairnctl/output/quota_report.h"
+#include "cmd/cairnctl/output/prefix_quota_report.h"
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
@@ -12,7 +12,7 @@
 
 namespace cairn::ctl {
 
-Rows QuotaRows(const QuotaList& quotas) {
+Rows QuotaRows(const PrefixQuotaList& quotas) {
   Rows rows{
       .header = {"bytes", "limit", "used", "keys", "key limit", "requests", "rejected", "live", "prefix"},
       .rows = {}};
@@ -29,7 +29,7 @@ Rows QuotaRows(const QuotaList& quotas) {
   return rows;
 }
 
-std::string QuotaText(const QuotaList& quotas) {
+std::string QuotaText(const PrefixQuotaList& quotas) {
   const auto line = [](const std::vector<std::string>& cells) {
     std::string text;
     for (std::size_t i = 0; i + 1 < cells.size(); ++i) text += fmt::format("{:>10} ", cells[i]);
@@ -41,7 +41,7 @@ std::string QuotaText(const QuotaList& quotas) {
   return text;
 }
 
-nlohmann::ordered_json QuotaJson(const QuotaList& quotas) {
+nlohmann::ordered_json QuotaJson(const PrefixQuotaList& quotas) {
   auto json = nlohmann::ordered_json::array();
   for (const v1::QuotaUsage& quota : quotas) {
     json.push_back({{"prefix", kv::PrefixText(quota.prefix())},
@@ -57,7 +57,7 @@ nlohmann::ordered_json QuotaJson(const QuotaList& quotas) {
   return json;
 }
 
-std::string QuotaFields(const QuotaList& quotas) {
+std::string QuotaFields(const PrefixQuotaList& quotas) {
   std::string text;
   for (const auto& quota : QuotaJson(quotas)) {
     for (const auto& field : quota.items())

@@ -11,9 +11,9 @@ namespace cairn::kv {
 
 // Adds up the puts of one request, before any is executed. Where live bytes are limited, its deletions of
 // single keys make room for them. Ranges do not, since a rejected request must stay cheap.
-class QuotaCheck {
+class PrefixQuotaCheck {
  public:
-  explicit QuotaCheck(const Writer& writer) : writer_(writer) {}
+  explicit PrefixQuotaCheck(const Writer& writer) : writer_(writer) {}
 
   void Add(const PutFields& put);          // Its key and value must outlive this object.
   void AddDeletion(std::string_view key);  // The key must outlive this object.
@@ -38,6 +38,6 @@ class QuotaCheck {
 // Whether an encoded transaction asks to be exempt, and its sender is root.
 [[nodiscard]] bool IgnoresQuotas(const ApplyContext& context, std::string_view txn);
 
-[[nodiscard]] Payload EncodeQuotaCorrections(std::span<const QuotaCorrection> corrections);
+[[nodiscard]] Payload EncodeQuotaCorrections(std::span<const PrefixQuotaCorrection> corrections);
 
 }  // namespace cairn::kv

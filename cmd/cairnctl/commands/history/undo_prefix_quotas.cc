@@ -1,4 +1,4 @@
-#include "cmd/cairnctl/commands/history/undo_quotas.h"
+#include "cmd/cairnctl/commands/history/undo_prefix_quotas.h"
 
 #include <fmt/format.h>
 

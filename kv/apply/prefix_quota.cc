@@ -1,4 +1,4 @@
-#include "kv/apply/quota.h"
+#include "kv/apply/prefix_quota.h"
 
 #include <fmt/format.h>
 
@@ -14,10 +14,10 @@
 namespace cairn::kv {
 namespace {
 
-absl::Status CheckQuotaChange(const QuotaTable& table, const v1::ChangeQuota& change) {
+absl::Status CheckQuotaChange(const PrefixQuotaTable& table, const v1::ChangeQuota& change) {
   const bool exists = table.Find(change.prefix()) != nullptr;
   if (!change.has_limits()) return exists ? absl::OkStatus() : errors::QuotaNotFound();
-  CAIRN_RETURN_IF_ERROR(CheckQuota(change.prefix(), change.limits().bytes(), change.limits().keys()));
+  CAIRN_RETURN_IF_ERROR(CheckPrefixQuota(change.prefix(), change.limits().bytes(), change.limits().keys()));
   if (exists) return absl::OkStatus();
   if (const PrefixQuota* const other = table.Overlapping(change.prefix())) {
     return absl::FailedPreconditionError(fmt::format(
@@ -31,25 +31,26 @@ absl::Status CheckQuotaChange(const QuotaTable& table, const v1::ChangeQuota& ch
 
 }  // namespace
 
-void QuotaCheck::Add(const PutFields& put) {
+void PrefixQuotaCheck::Add(const PutFields& put) {
   const PrefixQuota* const quota = writer_.quotas().Covering(put.key);
   if (quota == nullptr) return;
   auto* group = std::ranges::find(groups_, quota, &Group::quota);
-  if (group == groups_.end()) group = &groups_.emplace_back(Group{.quota = quota});
+  if (group == groups_.end()) group = &groups_.emplace_back();
+  group->quota = quota;
   group->puts.push_back(put);
 }
 
-void QuotaCheck::AddDeletion(std::string_view key) {
+void PrefixQuotaCheck::AddDeletion(std::string_view key) {
   if (writer_.quotas().Covering(key) != nullptr) deleted_.insert(key);
 }
 
-absl::StatusOr<std::int64_t> QuotaCheck::LiveBytesOf(std::string_view key) const {
+absl::StatusOr<std::int64_t> PrefixQuotaCheck::LiveBytesOf(std::string_view key) const {
   CAIRN_ASSIGN_OR_RETURN(const auto live, writer_.view().Lookup(key, writer_.before_request()));
   if (!live) return std::int64_t{0};
   return writer_.VersionBytesOf(key, *live);
 }
 
-absl::StatusOr<bool> QuotaCheck::Admits(const Group& group) const {
+absl::StatusOr<bool> PrefixQuotaCheck::Admits(const Group& group) const {
   const PrefixUsage usage = group.quota->usage();
   // Most requests would fit even if all their keys were new, and need no lookup.
   PrefixDemand at_most;
@@ -73,7 +74,7 @@ absl::StatusOr<bool> QuotaCheck::Admits(const Group& group) const {
   return usage.Admits(demand);
 }
 
-absl::StatusOr<Rejection> QuotaCheck::Decide() const {
+absl::StatusOr<Rejection> PrefixQuotaCheck::Decide() const {
   for (const Group& group : groups_) {
     CAIRN_ASSIGN_OR_RETURN(const bool admitted, Admits(group));
     if (admitted) continue;
@@ -96,7 +97,7 @@ bool IgnoresQuotas(const ApplyContext& context, std::string_view txn) {
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyChangeQuota(ApplyContext& context, std::string_view body) {
   const auto change = ParseBody<v1::ChangeQuota>(body);
   if (!change) return RejectedResult(context, absl::InvalidArgumentError("the quota cannot be decoded"));
-  const QuotaTable& table = context.writer.quotas().table();
+  const PrefixQuotaTable& table = context.writer.quotas().table();
   if (absl::Status valid = CheckQuotaChange(table, *change); !valid.ok())
     return RejectedResult(context, std::move(valid));
   if (change->has_limits()) {
@@ -109,9 +110,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyChangeQuota(ApplyContext& context
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }
 
-Payload EncodeQuotaCorrections(std::span<const QuotaCorrection> corrections) {
+Payload EncodeQuotaCorrections(std::span<const PrefixQuotaCorrection> corrections) {
   v1::CorrectQuotaUsage command;
-  for (const QuotaCorrection& correction : corrections) {
+  for (const PrefixQuotaCorrection& correction : corrections) {
     v1::CorrectQuotaUsage::Prefix& each = *command.add_prefixes();
     each.set_prefix(correction.prefix);
     each.set_version(correction.version);

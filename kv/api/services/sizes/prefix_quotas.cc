@@ -1,4 +1,4 @@
-#include "kv/api/services/sizes/quotas.h"
+#include "kv/api/services/sizes/prefix_quotas.h"
 
 #include <algorithm>
 #include <string>
@@ -27,9 +27,9 @@ Task ReplicateQuota(UnaryCall& call, v1::ChangeQuota change) {
 
 }  // namespace
 
-QuotaList DescribeQuotas(const Backend& backend) {
-  QuotaList list;
-  const std::shared_ptr<const QuotaTable> table = backend.deps.prefix_quotas();
+PrefixQuotaList DescribeQuotas(const Backend& backend) {
+  PrefixQuotaList list;
+  const std::shared_ptr<const PrefixQuotaTable> table = backend.deps.prefix_quotas();
   const Revision compacted = backend.deps.reader.compacted_revision();
   for (const auto& quota : table->all()) {
     cairn::v1::QuotaUsage& usage = *list.Add();
@@ -49,10 +49,10 @@ QuotaList DescribeQuotas(const Backend& backend) {
   return list;
 }
 
-void WithholdOthersQuotas(const Backend& backend, const Principal& client, QuotaList& quotas) {
+void WithholdOthersQuotas(const Backend& backend, const Principal& client, PrefixQuotaList& quotas) {
   const std::shared_ptr<const auth::State> state = backend.access.state();
   const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(*state, client);
-  QuotaList own;
+  PrefixQuotaList own;
   for (cairn::v1::QuotaUsage& usage : quotas) {
     if (rights.ok() && rights->Allows(auth::Access::kRead, KeyRange::FromPrefix(usage.prefix())))
       own.Add(std::move(usage));
@@ -63,7 +63,7 @@ void WithholdOthersQuotas(const Backend& backend, const Principal& client, Quota
 Task ServeSetQuota(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::SetQuotaRequest>());
   // A request that fails must not raise the cluster version.
-  CAIRN_RETURN_IF_ERROR(CheckQuota(request->prefix(), request->limit_bytes(), request->limit_keys()));
+  CAIRN_RETURN_IF_ERROR(CheckPrefixQuota(request->prefix(), request->limit_bytes(), request->limit_keys()));
   v1::ChangeQuota change;
   change.set_prefix(request->prefix());
   change.mutable_limits()->set_bytes(request->limit_bytes());

@@ -1,4 +1,4 @@
-#include "kv/etcd/format/dropped_quotas.h"
+#include "kv/etcd/format/dropped_prefix_quotas.h"
 
 #include <fmt/format.h>
 
@@ -6,12 +6,12 @@
 
 #include "kv/etcd/format/etcd_schema.h"
 #include "kv/etcd/format/restore_file.h"
-#include "kv/store/quota/quota_rows.h"
+#include "kv/store/prefix_quota/quota_rows.h"
 
 namespace cairn::kv::etcd {
 
 std::string WarningOfDroppedQuotas(bolt::Reader& file) {
-  QuotaTable table;
+  PrefixQuotaTable table;
   const absl::Status read = file.Scan(kQuotaBucket, [&](std::string_view row, std::string_view value) {
     return table.all().size() < kMaxQuotas && schema::DecodeQuotaRow(row, value, table)
                ? absl::OkStatus()

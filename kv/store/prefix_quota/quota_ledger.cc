@@ -1,4 +1,4 @@
-#include "kv/store/quota/quota_ledger.h"
+#include "kv/store/prefix_quota/quota_ledger.h"
 
 #include <algorithm>
 #include <array>
@@ -29,8 +29,8 @@ std::uint64_t HashOfQuota(const PrefixQuota& quota) {
 
 }  // namespace
 
-absl::Status QuotaLedger::Load(OrderedKv& kv, Revision revision) {
-  CAIRN_ASSIGN_OR_RETURN(QuotaTable table, schema::ReadQuotas(kv, nullptr, revision));
+absl::Status PrefixQuotaLedger::Load(OrderedKv& kv, Revision revision) {
+  CAIRN_ASSIGN_OR_RETURN(PrefixQuotaTable table, schema::ReadQuotas(kv, nullptr, revision));
   if (table.empty()) return absl::OkStatus();
   for (const auto& quota : table.all()) hash_ += HashOfQuota(*quota);
   Publish(std::move(table));
@@ -41,33 +41,35 @@ absl::Status QuotaLedger::Load(OrderedKv& kv, Revision revision) {
   return kv.Write(*batch);
 }
 
-std::shared_ptr<const QuotaTable> QuotaLedger::shared() const {
+std::shared_ptr<const PrefixQuotaTable> PrefixQuotaLedger::shared() const {
   const absl::MutexLock lock(&mu_);
   return table_;
 }
 
-void QuotaLedger::Publish(QuotaTable table) {
+void PrefixQuotaLedger::Publish(PrefixQuotaTable table) {
   CAIRN_ASSERT(pending_.empty(), "an entry changes keys of {} quotas, and the quotas", pending_.size());
   last_found_ = nullptr;
-  auto next = std::make_shared<const QuotaTable>(std::move(table));
+  auto next = std::make_shared<const PrefixQuotaTable>(std::move(table));
   const absl::MutexLock lock(&mu_);
   table_.swap(next);
 }
 
-PrefixQuota* QuotaLedger::Lookup(std::string_view key) const {
+PrefixQuota* PrefixQuotaLedger::Lookup(std::string_view key) const {
   if (last_found_ == nullptr || !key.starts_with(last_found_->prefix)) last_found_ = table_->Covering(key);
   return last_found_;
 }
 
-void QuotaLedger::Charge(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes) {
+void PrefixQuotaLedger::Charge(const KeyValueView& kv, bool deletion,
+                               std::optional<std::int64_t> replaced_bytes) {
   if (table_->empty()) return;
-  const auto charge = schema::QuotaCharge::Of(kv, deletion, replaced_bytes);
+  const auto charge = schema::PrefixQuotaCharge::Of(kv, deletion, replaced_bytes);
   unstored_bytes_ += charge.bytes + replaced_bytes.value_or(0);
   PrefixQuota* const quota = Lookup(kv.key);
   if (quota == nullptr) return;
   // A large deletion comes in key order, so this list stays short.
-  if (pending_.empty() || pending_.back().first != quota) pending_.emplace_back(quota, schema::QuotaCharge());
-  schema::QuotaCharge& sum = pending_.back().second;
+  if (pending_.empty() || pending_.back().first != quota)
+    pending_.emplace_back(quota, schema::PrefixQuotaCharge());
+  schema::PrefixQuotaCharge& sum = pending_.back().second;
   sum.bytes += charge.bytes;
   sum.keys += charge.keys;
   sum.live_bytes += charge.live_bytes;
@@ -75,7 +77,7 @@ void QuotaLedger::Charge(const KeyValueView& kv, bool deletion, std::optional<st
   if (Sabotaged("quota-counts-half-a-request")) EndEntry();
 }
 
-void QuotaLedger::EndEntry() {
+void PrefixQuotaLedger::EndEntry() {
   for (const auto& [quota, charge] : pending_) {
     hash_ -= HashOfQuota(*quota);
     charge.AddTo(*quota);
@@ -84,9 +86,10 @@ void QuotaLedger::EndEntry() {
   pending_.clear();
 }
 
-const PrefixQuota& QuotaLedger::Set(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys,
-                                    const schema::State& state, WriteBatch& batch) {
-  QuotaTable table = *table_;
+const PrefixQuota& PrefixQuotaLedger::Set(std::string_view prefix, std::int64_t max_bytes,
+                                          std::int64_t max_keys, const schema::State& state,
+                                          WriteBatch& batch) {
+  PrefixQuotaTable table = *table_;
   PrefixQuota* quota = table.Find(prefix);
   if (quota == nullptr) {
     quota = &table.Add(std::string(prefix));
@@ -104,7 +107,7 @@ const PrefixQuota& QuotaLedger::Set(std::string_view prefix, std::int64_t max_by
   return *quota;
 }
 
-void QuotaLedger::TrackLiveBytes() {
+void PrefixQuotaLedger::TrackLiveBytes() {
   for (const auto& quota : table_->all()) {
     if (quota->live != PrefixQuota::Live::kUntracked) continue;
     hash_ -= HashOfQuota(*quota);
@@ -114,8 +117,8 @@ void QuotaLedger::TrackLiveBytes() {
   }
 }
 
-void QuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
-  QuotaTable table = *table_;
+void PrefixQuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
+  PrefixQuotaTable table = *table_;
   table.Remove(prefix);
   hash_ -= HashOfQuota(*table_->Find(prefix));
   batch.Delete(Family::kMeta, schema::QuotaRow(prefix));
@@ -123,7 +126,7 @@ void QuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
   must_store_ = true;
 }
 
-void QuotaLedger::Correct(const QuotaCorrection& correction, const schema::State& state) {
+void PrefixQuotaLedger::Correct(const PrefixQuotaCorrection& correction, const schema::State& state) {
   PrefixQuota* const quota = table_->Find(correction.prefix);
   if (quota == nullptr || (quota->version != correction.version && !Sabotaged("quota-corrected-twice")))
     return;
@@ -140,7 +143,7 @@ void QuotaLedger::Correct(const QuotaCorrection& correction, const schema::State
   must_store_ = true;
 }
 
-void QuotaLedger::MaybeStore(Revision revision, WriteBatch& batch) {
+void PrefixQuotaLedger::MaybeStore(Revision revision, WriteBatch& batch) {
   if (!must_store_ && unstored_bytes_ <= kUnstoredBytesPerQuota * std::ssize(table_->all())) return;
   batch.Put(Family::kMeta, schema::kQuotaUsageRow, schema::EncodeQuotaUsage(*table_, revision));
   must_store_ = false;

@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/quota/quota_rows.h"
+#include "kv/store/prefix_quota/quota_rows.h"
 
 namespace cairn::kv {
 
 // The result of a recount, as a difference, so that it also holds after further writes.
-struct QuotaCorrection {
+struct PrefixQuotaCorrection {
   std::string prefix;
   std::uint64_t version = 0;  // It applies only to this PrefixQuota::version.
   std::int64_t bytes = 0;
@@ -24,12 +24,12 @@ struct QuotaCorrection {
 
 // The quotas of a store, as of the last complete entry. A row for each write would be expensive, so the usage
 // is stored now and then, and Load() adds the later changes. Applier only, except for shared().
-class QuotaLedger {
+class PrefixQuotaLedger {
  public:
   absl::Status Load(OrderedKv& kv, Revision revision);
 
-  [[nodiscard]] std::shared_ptr<const QuotaTable> shared() const;
-  [[nodiscard]] const QuotaTable& table() const { return *table_; }
+  [[nodiscard]] std::shared_ptr<const PrefixQuotaTable> shared() const;
+  [[nodiscard]] const PrefixQuotaTable& table() const { return *table_; }
   [[nodiscard]] const PrefixQuota* Covering(std::string_view key) const { return Lookup(key); }
   [[nodiscard]] std::uint64_t hash() const { return hash_; }  // For the state digest; 0 without quotas.
 
@@ -42,7 +42,7 @@ class QuotaLedger {
                          const schema::State& state, WriteBatch& batch);
   void TrackLiveBytes();  // Of the quotas that do not yet. They then need a count.
   void Remove(std::string_view prefix, WriteBatch& batch);
-  void Correct(const QuotaCorrection& correction, const schema::State& state);
+  void Correct(const PrefixQuotaCorrection& correction, const schema::State& state);
 
   // A compaction removes changes that Load() would need.
   void StoreWithNextBatch() { must_store_ |= !table_->empty(); }
@@ -51,12 +51,12 @@ class QuotaLedger {
 
  private:
   [[nodiscard]] PrefixQuota* Lookup(std::string_view key) const;
-  void Publish(QuotaTable table);
+  void Publish(PrefixQuotaTable table);
 
   mutable absl::Mutex mu_;  // Other threads read `table_` under it.
-  std::shared_ptr<const QuotaTable> table_ = std::make_shared<QuotaTable>();
+  std::shared_ptr<const PrefixQuotaTable> table_ = std::make_shared<PrefixQuotaTable>();
   mutable PrefixQuota* last_found_ = nullptr;  // A put is checked, and then charged.
-  std::vector<std::pair<PrefixQuota*, schema::QuotaCharge>> pending_;
+  std::vector<std::pair<PrefixQuota*, schema::PrefixQuotaCharge>> pending_;
   std::uint64_t hash_ = 0;
   std::int64_t unstored_bytes_ = 0;  // Of all changes that Load() would read.
   bool must_store_ = false;

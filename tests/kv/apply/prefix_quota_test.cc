@@ -1,4 +1,4 @@
-#include "kv/apply/quota.h"
+#include "kv/apply/prefix_quota.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
