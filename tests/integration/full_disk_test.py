@@ -188,13 +188,12 @@ class FullDiskTest(unittest.TestCase):
             disk = stack.enter_context(small_disk(cluster.directory / "disk", 200))
             victim.extra = ["--wal-dir", str(disk / "log")]
             stack.enter_context(cluster)
-            # Two segments of 64 MiB are there from the beginning, and there is no room for a third.
+            # The ballast leaves no room for a further segment.
             with Writers(cluster.nodes, b"full/", value_bytes=262144) as writers:
                 writers.wait_for_more(10)
                 ballast = fill(disk, 1 * MIB)
                 self.wait_for_end([victim], writers)
                 writers.wait_for_more(20)
-                # There will be room for one more segment, and this log is not released: what it missed has to fit.
                 writers.stop()
                 ballast.unlink()
                 victim.start()
