@@ -99,6 +99,8 @@ class CairnTest(EverydayTest):
         self.sh("cairnctl put /app/a 1")
         self.assertIn("prefix of 1 key", self.terminal("cairnctl get /app >/dev/tty").finish())
         self.assertEqual(self.terminal("cairnctl get /app | cat; cairnctl get /other").finish(), "")
+        for flags in ("--print-value-only", "--keys-only", "-w json"):
+            self.assertEqual(self.terminal(f"cairnctl get /app {flags}").finish(), self.sh(f"cairnctl get /app {flags}"))
 
     def test_conditional_and_expiring_puts(self):
         self.assertEqual(self.sh("cairnctl put k 1 --if-absent; cairnctl put k 2 --if-rev 2"), "OK\nOK\n")
@@ -182,6 +184,13 @@ class CairnTest(EverydayTest):
             self.sh("cairnctl del '' --prefix; cairnctl import -", stdin=text.encode())
             self.assertEqual(self.stored(), {b"a": b"last", "é".encode(): b'}"\\'})
 
+    def test_the_help_converts_a_dump_of_etcdctl(self):
+        self.load(ODD)
+        self.sh("cairnctl put lock 1 --ttl 1h; cairnctl get '' --prefix -w json >dump.json; cairnctl del '' --prefix")
+        self.assertIn("import --help", self.sh("cairnctl import dump.json", code=3))
+        self.sh(self.sh("cairnctl import --help | grep dump.json"))
+        self.assertEqual(self.stored(), ODD)
+
     def test_a_bad_line_is_named_before_anything_is_written(self):
         good = b"".join(b'{"key":"%d","value":""}\n' % i for i in range(300))
         for line, cause in ((b'{"key":"k"}', "needs either"), (b'{"key":"k","value":1}', "must be a string"),
@@ -223,6 +232,10 @@ class OnlyCairnTest(EverydayTest):
                          [("PUT", 2, "1\n2\n3\n", True), ("PUT", 3, "1\n2\n4\n", True), ("DELETE", 4, "", True)])
         difference, = self.records("cairnctl diff k --from 3 -w jsonl")
         self.assertEqual((difference["before"]["version"], difference["after"]), (2, None))
+
+    def test_undo_says_where_to_find_a_revision(self):
+        self.serve()
+        self.assertIn("`history`", self.sh("cairnctl undo k", code=128))
 
     def test_the_manual_prints_what_it_says(self):
         page = (pathlib.Path(__file__).resolve().parents[2] / "docs/getting-started/keys.md").read_text(encoding="utf-8")

@@ -24,7 +24,8 @@ class ClusterChoiceTest(EverydayTest):
         self.sh(f"ln -s {isolated.CAIRNCTL} etcdctl")
         for script, port in ((WHERE, 2379), (f"cairnctl context use c2479; {WHERE}", 2479), (f"{WHERE} --context c2579", 2579),
                              (f"CAIRNCTL_CONTEXT=c2579 {WHERE}", 2579), (f"ETCDCTL_ENDPOINTS=127.0.0.1:2379 {WHERE}", 2379),
-                             (f"{WHERE} --context c2579 --endpoints 127.0.0.1:2379", 2379), ("./etcdctl get where", 2379)):
+                             (f"{WHERE} --context c2579 --endpoints 127.0.0.1:2379", 2379), ("./etcdctl get where", 2379),
+                             ("ETCDCTL_CONTEXT=c2579 ./etcdctl get where", 2379)):
             self.assertEqual(self.sh(script).split()[-1], str(port), script)
         self.assertRegex(self.sh(f"CAIRNCTL_ENDPOINTS=127.0.0.1:2379 {WHERE} --context c2579 2>&1"), "overrides.*\n2379")
         self.assertRegex(self.sh("cairnctl context list"), r"^\* c2479 .*:2479\n  c2579 ")
@@ -69,14 +70,43 @@ class ClusterChoiceTest(EverydayTest):
         self.serve_named(2379)
         self.assertEqual(self.sh(WHERE), "2379\n")
 
+    def test_a_local_cluster_on_another_port_does_not_replace_a_stopped_server(self):
+        self.up("--nodes 1 --port 2479")
+        for command in ("put k v", "endpoint health", "snapshot save backup"):
+            self.assertIn("127.0.0.1:2379", self.sh(f"! cairnctl {command} --command-timeout 2s 2>&1"))
+        self.assertEqual(self.stored("--endpoints 127.0.0.1:2479"), {})
+
+    def test_reports_on_the_default_endpoint_ignore_a_stopped_local_node(self):
+        self.up()
+        self.sh("cairnctl cluster kill 3; cairnctl get k")
+        for command in ("slow-requests", "endpoint health", "defrag"):
+            self.assertNotRegex(self.sh(f"cairnctl {command} 2>&1"), ":[23]2379")
+
+    def test_cluster_up_warns_of_a_context_in_use(self):
+        self.sh("cairnctl context add prod --endpoints 127.0.0.1:2479")
+        self.assertNotIn("Warning", self.up("--nodes 1 2>&1"))
+        self.sh("cairnctl context use prod")
+        self.assertIn('go to the context "prod"', self.up("--nodes 1 2>&1 >/dev/null"))
+
+    def test_a_missing_file_selects_no_other_cluster(self):
+        self.serve_named(2379)
+        self.assertEqual(self.sh(f"CAIRNCTL_CONTEXTS_FILE=/dev/null {WHERE}"), "2379\n")
+        for setup in ("export CAIRNCTL_CONTEXTS_FILE=typo", "mkdir -p .config/cairn; ln -s gone .config/cairn/contexts.yaml"):
+            self.assertIn("no such file", self.sh(f"{setup}; {WHERE}", code=128))
+        self.assertEqual(self.sh(f"{WHERE} --endpoints 127.0.0.1:2379"), "2379\n")
+
     def test_certificates_of_the_local_cluster_and_of_a_context(self):
-        self.up("--secure --nodes 1 --port 2479")
+        self.up("--secure --nodes 1")
         self.sh("""cairnctl put web/a 1; cairnctl put other 2
             cairnctl user add web --no-password; cairnctl role add web; cairnctl user grant-role web web
             cairnctl role grant-permission web read web/ --prefix
             cd .local/state/cairn/certs; cairnctl cert issue web --dir .
-            cairnctl context add web --endpoints 127.0.0.1:2479 --cacert ca.crt --cert web.crt --key web.key""")
+            cairnctl context add web --endpoints 127.0.0.1:2379 --cacert ca.crt --cert web.crt --key web.key""")
         self.assertEqual(self.sh("cairnctl ls --context web"), "       1  web/\n")
+        self.sh("cairnctl context add person --endpoints 127.0.0.1:2379 --user alice; cairnctl context use person")
+        script = ("cd .local/state/cairn/certs; "
+                  "cairnctl ls --endpoints 127.0.0.1:2379 --cacert ca.crt --cert web.crt --key web.key")
+        self.assertEqual(self.sh(script), "       1  web/\n")
 
 
 class FindingTheWayTest(EverydayTest):

@@ -41,6 +41,8 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
   for (const FlagSet::Flag& flag : flags.flags()) {
     const std::string variable = absl::StrReplaceAll(absl::AsciiStrToUpper(flag.name), {{"-", "_"}});
     for (const char* prefix : {"CAIRNCTL_", "ETCDCTL_"}) {
+      // etcdctl has no contexts, so a variable of that name belongs to a wrapper script.
+      if (prefix + variable == "ETCDCTL_CONTEXT") continue;
       const std::optional<std::string> value = environment(prefix + variable);
       // As in etcdctl, an empty variable counts as unset.
       if (!value.has_value() || value->empty()) continue;

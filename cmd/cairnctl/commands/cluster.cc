@@ -6,8 +6,10 @@
 #include <optional>
 #include <string>
 
+#include "cmd/cairnctl/contexts/context_file.h"
 #include "cmd/cairnctl/launcher/launcher_command.h"
 #include "cmd/cairnctl/launcher/small_file.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -25,7 +27,7 @@ constexpr Usage kClusterUpUsage = {
         "higher, all on 127.0.0.1. Running nodes and existing data are kept. All but `resize` ignore\n"
         "--endpoints and the global TLS flags. For the status page of a --secure cluster, add a user with a\n"
         "password, and import certs/ca.crt and a client.p12 into the browser, as in the last examples.\n"
-        "Without --dir, other commands find this cluster unless a flag, a variable or a context names "
+        "Without --dir and --port, commands find this cluster unless a flag, a variable or a context names "
         "another.",
     .examples =
         "cairnctl cluster up\n"
@@ -76,12 +78,23 @@ class ClusterUpCommand final : public LauncherCommand {
     } else {
       ShowEndpointStatus(cluster);
     }
+    WarnIfContextInUse();
     if (wrapped()) return absl::OkStatus();
     PrintMessage(fmt::format("data:        {}", layout_.data.string()));
     PrintMessage(fmt::format("status page: {}/ui", layout_.Url(layout_.client_port(1))));
     PrintMessage(fmt::format("to connect:  eval \"$({})\"", Hint("env")));
     PrintMessage(fmt::format("to stop:     {}", Hint("down")));
     return absl::OkStatus();
+  }
+
+  // The next commands are meant for the new cluster, but a forgotten context may send them to production.
+  void WarnIfContextInUse() {
+    const std::string& named = context().options().context;
+    const std::string name = named.empty() ? ContextFile::Load().value_or(ContextFile()).current : named;
+    if (name.empty()) return;
+    context().Err(fmt::format("Warning: commands without endpoints go to the context {}; `{}` ends that\n",
+                              Quoted(name),
+                              named.empty() ? "cairnctl context use --none" : "unset CAIRNCTL_CONTEXT"));
   }
 
   absl::Status TakeOverFrom(const ClusterLayout& previous) {

@@ -101,7 +101,7 @@ constexpr Usage kContextUseUsage = {
     .summary = "Makes a context the default for later commands",
     .details =
         "Flags and variables win over a context. Without any of the three, cairnctl uses the cluster that\n"
-        "`cluster up` started, or else 127.0.0.1:2379.",
+        "`cluster up` started on the default port, or else 127.0.0.1:2379.",
     .examples =
         "cairnctl context use prod\n"
         "cairnctl context use --none",

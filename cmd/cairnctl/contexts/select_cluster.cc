@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
+#include <system_error>
 #include <vector>
 
 #include "cmd/cairnctl/contexts/context_file.h"
@@ -46,38 +48,48 @@ absl::Status SetUnsetFlags(ContextSettings settings, FlagSet& flags) {
 }
 
 // Given endpoints get the current context's certificates and user only if they are among its own. A script
-// that names another cluster neither sends a login there nor depends on the file.
+// that names another cluster neither sends a login there nor depends on the file. One that brings its own
+// certificate gets no user, because a login would replace the certificate's identity.
 ContextSettings CurrentContextFor(const GlobalOptions& options) {
   const ContextFile file = ContextFile::Load().value_or(ContextFile());
-  const ContextSettings settings = file.Find(file.current).value_or(ContextSettings());
+  ContextSettings settings = file.Find(file.current).value_or(ContextSettings());
+  if (!options.tls.options.cert_file.empty()) settings.erase("user");
   const bool own =
       options.discovery_srv.empty() && settings.contains("endpoints") &&
       std::ranges::includes(AddressesIn(settings.at("endpoints")), AddressesIn(options.endpoints));
   return own ? settings : ContextSettings();
 }
 
+// The first words of the commands whose result does not depend on which member, or how many, they ask.
+constexpr std::string_view kAnyMemberCommands[] = {"ls",    "get",    "put",    "edit",       "del",  "watch",
+                                                   "txn",   "export", "import", "history",    "diff", "undo",
+                                                   "lease", "lock",   "elect",  "make-mirror"};
+
 // Empty if the default endpoint applies.
 //
-// Whatever works with the default endpoint keeps its result. So another server on that port wins over the
-// local cluster, and while node 1 has the port, commands that act on each endpoint act only on it.
+// The local cluster only adds members to the default endpoint, and never replaces another server there. A
+// cluster with another --port is therefore ignored: it would get that server's writes, backups and health
+// checks whenever that server is down. While node 1 runs, commands that report on each endpoint, or choose
+// among them, get only that node, so their output and exit code are those of the default endpoint.
 ContextSettings LocalClusterSettings(std::string_view command) {
   const int default_port = ClusterLayout().client_port(1);
   const absl::StatusOr<std::filesystem::path> directory = DefaultClusterDirectory();
   if (!directory.ok()) return {};
   const std::optional<ClusterLayout> layout =
       ClusterLayout::Load(*directory, default_port).value_or(std::nullopt);
-  if (!layout) return {};
+  if (!layout || layout->port != default_port) return {};
   const LocalCluster cluster(*layout, [](const std::string&) {});
   std::vector<int> nodes = cluster.RunningNodes();
   if (nodes.empty()) return {};
-  const bool has_default = nodes.front() == 1 && layout->port == default_port;
+  const bool has_default = nodes.front() == 1;
   if (!has_default && !CheckLocalPort(default_port).ok()) return {};
   // A stopped node may come back during a watch, unless another server has taken its port.
   for (int node = 1; node <= layout->nodes; ++node) {
     if (std::ranges::count(nodes, node) == 0 && CheckLocalPort(layout->client_port(node)).ok())
       nodes.push_back(node);
   }
-  if (has_default && (command.starts_with("endpoint ") || command == "defrag")) nodes.resize(1);
+  if (has_default && std::ranges::count(kAnyMemberCommands, command.substr(0, command.find(' '))) == 0)
+    nodes.resize(1);
   const GlobalOptions local = cluster.ClientOptions(nodes);
   if (!layout->secure) return {{"endpoints", local.endpoints}};
   const kv::client::TlsOptions& tls = local.tls.options;
@@ -87,6 +99,17 @@ ContextSettings LocalClusterSettings(std::string_view command) {
           {"key", tls.key_file}};
 }
 
+// Only the default file is optional. A mistyped path or a broken link must not select the default endpoint.
+absl::Status CheckExpectedContextFile() {
+  const std::filesystem::path path = ContextFile::Path();
+  std::error_code error;
+  const bool expected =
+      !kv::Getenv("CAIRNCTL_CONTEXTS_FILE").value_or("").empty() || std::filesystem::is_symlink(path, error);
+  if (!expected || std::filesystem::exists(path, error)) return absl::OkStatus();
+  return BadArguments(fmt::format("cannot read the contexts in {}: {}", path.string(),
+                                  error ? error.message() : "no such file; `cairnctl context add` makes it"));
+}
+
 }  // namespace
 
 absl::Status SelectCluster(CommandContext& context, std::string_view command, const GlobalOptions& options,
@@ -94,6 +117,7 @@ absl::Status SelectCluster(CommandContext& context, std::string_view command, co
   const bool named = flags.IsSet("context");
   if (!named && options.has_etcd_name()) return absl::OkStatus();
   if (!named && NamesCluster(flags)) return SetUnsetFlags(CurrentContextFor(options), flags);
+  CAIRN_RETURN_IF_ERROR(CheckExpectedContextFile());
   CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
   if (!named && file.current.empty()) {
     ContextSettings local = LocalClusterSettings(command);

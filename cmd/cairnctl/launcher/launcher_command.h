@@ -26,6 +26,7 @@ class LauncherCommand : public Command {
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) final;
 
  protected:
+  [[nodiscard]] CommandContext& context() const { return *context_; }
   virtual absl::Status Execute() = 0;
 
   // Waits for other commands that change this cluster. Held until the program exits.

@@ -118,7 +118,9 @@ class UndoCommand final : public TimelineCommand {
 
   absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
     if (!query.to)
-      return BadArguments("undo needs --to: a revision, an RFC 3339 time, or a duration such as 10m");
+      return BadArguments(
+          "undo needs --to: a revision, an RFC 3339 time, or a duration such as 10m; `history` lists the "
+          "revisions");
     if (report.json() && !yes_ && !dry_run_)
       return BadArguments("with -w json, undo needs --yes or --dry-run");
     CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/true));

@@ -66,7 +66,9 @@ class GetCommand final : public Command {
   }
 
  private:
-  static void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request) {
+  void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request) const {
+    // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
+    if (flags_.value_only || flags_.keys_only || context.options().format != "simple") return;
     if (!CommandContext::OnTerminal() || context.options().has_etcd_name()) return;
     request.set_range_end(kv::client::PrefixEnd(request.key()));
     request.set_count_only(true);

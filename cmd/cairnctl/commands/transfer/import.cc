@@ -27,11 +27,15 @@ constexpr Usage kImportUsage = {
         "Overwrites existing keys and deletes none; `undo` takes an import back.\n"
         "A leased key keeps its lease if the cluster has it. Otherwise it gets a new one, which expires "
         "after\n"
-        "the time that was left at the export.",
+        "the time that was left at the export.\n"
+        "The last example reads a dump that `etcdctl get -w json` made, without its leased keys.",
     .examples =
         "cairnctl import app.jsonl --dry-run   lists what would change\n"
         "cairnctl import app.jsonl\n"
-        "cairnctl import app.jsonl --prefix /app/ --dest-prefix /copy/",
+        "cairnctl import app.jsonl --prefix /app/ --dest-prefix /copy/\n"
+        "cairnctl undo /app/ --prefix --to 8   takes back an import that began in revision 9\n"
+        "jq '.kvs[] | select(.lease | not) | {key_base64: .key, value_base64: (.value // \"\")}' dump.json | "
+        "cairnctl import",
 };
 
 class ImportCommand final : public StatusCommand {

@@ -54,7 +54,8 @@ absl::StatusOr<nlohmann::json> ParseRecordObject(const std::string& text) {
 absl::Status CheckRecordFields(const nlohmann::json& object) {
   if (object.contains("error")) return BadInput("the export failed here, so the file is incomplete");
   if (object.contains("mod_revision") || object.contains("header"))
-    return BadInput("this is the output of -w json, whose keys are base64; use `export` or -w jsonl");
+    return BadInput(
+        "this is the output of -w json, whose keys are base64; `import --help` shows how to convert it");
   for (const auto& field : object.items()) {
     if (std::ranges::count(kRecordFields, std::string_view(field.key())) == 0)
       return BadInput(fmt::format(R"(unknown field {}; an object has "key" and "value")",
