@@ -35,10 +35,9 @@ Index HighestPossibleMatch(const LogView& log, const EntryId& hint) {
   return log.LastAtOrBelow(hint.index, hint.term).index;
 }
 
-// A leader without a quorum resigns, so that its clients move on. But a peer whose stream has ended is
-// usually restarting, and if the quorum needs that peer, resigning would add an election to the restart. So
-// the peer is excused for a while. It gets no heartbeats meanwhile and may vote for another member, and the
-// excuse commits nothing and confirms no read.
+// A leader without a quorum resigns, so that its clients move on. But a peer that the transport has just lost
+// is usually restarting, and if the quorum needs that peer, resigning would add an election to the restart.
+// So the peer is excused for a while, or until it responds. The excuse commits nothing and confirms no read.
 void CheckQuorum(CoreState& state) {
   Leader& leader = *state.as_leader();
   const bool quorum_active = QuorumAgrees(state.config(), [&](NodeId id) {
@@ -81,6 +80,7 @@ void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) 
   // A correct peer cannot acknowledge entries that were never sent.
   if (peer == leader->peers.end() || reply.match > state.log.last().index) return;
   peer->second.recently_active = true;
+  peer->second.reconnect_ticks = 0;
   leader->flush_due = true;
   if (!reply.accepted) {
     peer->second.OnRejected(reply.rejected, HighestPossibleMatch(state.log, reply.hint));
@@ -97,6 +97,7 @@ void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& r
   const auto peer = leader->peers.find(from);
   if (peer == leader->peers.end() || reply.round > leader->reads.round()) return;
   peer->second.recently_active = true;
+  peer->second.reconnect_ticks = 0;
   peer->second.OnHeartbeatReply(state.log.last().index);
   const ReadRound round = Sabotaged("confirm-reads-with-an-old-answer") ? leader->reads.round() : reply.round;
   peer->second.confirmed_round = std::max(peer->second.confirmed_round, round);
