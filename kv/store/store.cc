@@ -71,10 +71,10 @@ Reader& Store::reader() { return *reader_; }
 void Store::FreezeIndex(Freeze when) {
   const std::shared_ptr<Generation> generation = this->generation();
   KeyIndex& index = generation->index();
-  if (index.active_empty()) return;
   const bool full = index.active_bytes() >= options_.key_index_bytes ||
                     generation->tail_bytes() >= options_.key_index_tail_bytes;
-  if (when == Freeze::kIfFull && !full) return;
+  // An empty table still advances the watermark, past revisions that a restore has skipped.
+  if (when == Freeze::kIfFull && (!full || index.active_empty())) return;
   index.WaitForCapacity(options_.key_index_frozen_max);
   index.Freeze(generation->current());
   generation->ResetTail();
@@ -188,7 +188,6 @@ absl::Status Store::Defragment() {
   const absl::Status flushed = Flush(*generation);
   RecordBackgroundError(flushed);
   CAIRN_RETURN_IF_ERROR(flushed);
-  CAIRN_RETURN_IF_ERROR(generation->kv().CompactAll(stop_defragmenting_));
   Compactor& compactor = generation->compactor();
   const std::uint64_t request = compactor.RequestAll();
   absl::Notification ended;
@@ -201,7 +200,8 @@ absl::Status Store::Defragment() {
   ended.WaitForNotification();
   if (compactor.lacked_space())
     return absl::ResourceExhaustedError("the disk has no space to rewrite a table");
-  return background_status();
+  CAIRN_RETURN_IF_ERROR(background_status());
+  return generation->kv().CompactAll(stop_defragmenting_);
 }
 
 void Store::CancelWaiters(const absl::Status& error) {

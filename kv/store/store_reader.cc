@@ -120,6 +120,8 @@ std::shared_ptr<RecordReadahead> StoreReader::ReadaheadOf(const std::shared_ptr<
 
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
   const std::shared_ptr<Generation> generation = generation_();
+  // A dead record may stay on one member and not on another.
+  if (revision <= generation->compactor().done()) return std::nullopt;
   // Records are immutable, so no view is needed.
   if (replaced.main < revision && revision > generation->compacted()) {  // The cache keeps compacted rows.
     const auto cache = generation->records().Pin();

@@ -128,11 +128,17 @@ class Jobs final : public Part {
     return std::min(on_disk, left(static_cast<std::uint64_t>(settings_.quota_bytes), sizes.in_use));
   }
 
-  // Dead bytes must not raise the alarm. Until they are counted, a quarter of the store is taken for dead,
-  // which is more than an earlier compaction leaves.
-  [[nodiscard]] std::uint64_t SizeForQuota() const {
+  // Dead bytes must not raise the alarm, also before they are counted. After a start or a snapshot, any part
+  // of the store may be dead, so only its growth is added to the last known size. A compaction is taken to
+  // have freed a quarter. The quota serializes the calls.
+  std::uint64_t SizeForQuota() {
     const Reader::Sizes sizes = database_.reader().sizes();
-    return sizes.counting ? sizes.in_use - sizes.in_use / 4 : sizes.in_use;
+    if (!sizes.counting) {
+      uncounted_from_ = UINT64_MAX;
+      return counted_size_ = sizes.in_use;
+    }
+    uncounted_from_ = std::min(uncounted_from_, sizes.in_use);
+    return std::min(sizes.in_use, counted_size_ + sizes.in_use - uncounted_from_) / 4 * 3;
   }
 
   [[nodiscard]] MemberInfo OwnInfo() const {
@@ -179,6 +185,8 @@ class Jobs final : public Part {
   DiskReporter disk_reporter_{member_.replica, member_.self(), alarms_};
   bool disk_is_low_ = false;  // As last logged.
   std::uint64_t room_ = UINT64_MAX;
+  std::uint64_t counted_size_ = 0;
+  std::uint64_t uncounted_from_ = UINT64_MAX;
 };
 
 }  // namespace

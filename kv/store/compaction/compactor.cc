@@ -35,6 +35,8 @@ class Compactor::Steps {
   absl::StatusOr<NextStep> Step() {
     CAIRN_RETURN_IF_ERROR(failure_);
     absl::StatusOr<NextStep> next = !job_ ? Reclaim() : job_->scan ? Scan() : Prepare();
+    if (absl::IsDataLoss(next.status()) && shared_.lags_above_ == kNoLag && scans_)
+      return StopScanning(next.status());
     failure_ = next.status();
     return next;
   }
@@ -42,6 +44,7 @@ class Compactor::Steps {
  private:
   // A physical compaction waits about half a second for a short read, or for the engine.
   static constexpr int kMaxPauses = 25;
+  static constexpr int kMaxThoroughPauses = 3000;  // A defragmentation waits about a minute for the engine.
 
   // The work from a compaction to the end of its scan.
   struct Job {
@@ -53,6 +56,16 @@ class Compactor::Steps {
     std::optional<Survivors> survivors = {};
     std::unique_ptr<IndexScan> scan = {};
   };
+
+  // A damaged member keeps voting until it is repaired, so damage only ends the scans and rewrites.
+  NextStep StopScanning(const absl::Status& damage) {
+    if (options_.on_damage) options_.on_damage(damage);
+    scans_ = false;
+    job_.reset();
+    reclaimers_.clear();
+    shared_.pinned_ = false;
+    return NextStep::kSoon;
+  }
 
   void BeginJob() {
     job_ = Job{.requests = shared_.requests_.load()};
@@ -78,7 +91,7 @@ class Compactor::Steps {
       CAIRN_RETURN_IF_ERROR(RemoveSomeRows(kv_, options_, progress_));
     } else {
       shared_.lags_above_ = kNoLag;
-      CAIRN_RETURN_IF_ERROR(BeginScan(watermark));
+      CAIRN_RETURN_IF_ERROR(scans_ ? BeginScan(watermark) : EndJob());
     }
     return NextStep::kSoon;
   }
@@ -115,6 +128,8 @@ class Compactor::Steps {
       if (reclaimers_.size() == 2) reclaimers_.pop_back();
       reclaimers_.emplace_back(kv_, options_, *std::move(job_->survivors), job_->index, job_->by_tables);
       CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
+    } else {
+      shared_.dead_bytes_ = 0;
     }
     CAIRN_RETURN_IF_ERROR(
         schema::DeleteStampRows(kv_, stamps_from_, std::max(progress_.target, Revision{0})));
@@ -125,8 +140,8 @@ class Compactor::Steps {
     CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
     shared_.counted_ = progress_.target.value();
     shared_.last_room_ = shared_.room_.load();
-    wants_everything_ |= std::exchange(scanned_requests_, job_->requests) < job_->requests;
-    pauses_left_ = kMaxPauses;
+    if (std::exchange(scanned_requests_, job_->requests) < job_->requests) thorough_ = reclaimers_.size();
+    pauses_ = 0;
     job_.reset();
     return absl::OkStatus();
   }
@@ -135,13 +150,13 @@ class Compactor::Steps {
     if (!reclaimers_.empty()) {
       CAIRN_ASSIGN_OR_RETURN(const bool advanced, StepReclaimer());
       if (advanced) return NextStep::kSoon;
-      if (pauses_left_ > 0 && !shared_.counting()) {
-        --pauses_left_;
+      if (thorough_ > 0 && !shared_.pinned_ ? pauses_ < kMaxThoroughPauses
+                                            : pauses_ < kMaxPauses && !shared_.counting()) {
+        ++pauses_;
         return NextStep::kAfterAPause;
       }
     }
     shared_.postponed_ = !reclaimers_.empty();
-    if (reclaimers_.empty()) wants_everything_ = false;
     shared_.done_ = progress_.done.value();
     shared_.served_requests_ = scanned_requests_;
     if (!shared_.IsScanDue()) return NextStep::kNone;
@@ -151,16 +166,20 @@ class Compactor::Steps {
 
   absl::StatusOr<bool> StepReclaimer() {
     using enum Reclaimer::Result;
-    if (reclaimers_.size() == 2 && !reclaimers_.back().IsPinned()) reclaimers_.pop_front();
+    if (reclaimers_.size() == 2 && !reclaimers_.back().IsPinned()) {
+      reclaimers_.pop_front();
+      thorough_ = std::min<std::size_t>(thorough_, 1);
+    }
     if (!reclaimers_.front().lacked_space()) shared_.last_room_ = shared_.room_.load();
     CAIRN_ASSIGN_OR_RETURN(
         const Reclaimer::Result result,
-        reclaimers_.front().Step({.room = shared_.last_room_, .everything = wants_everything_}));
+        reclaimers_.front().Step({.room = shared_.last_room_, .everything = thorough_ > 0}));
     shared_.lacked_space_ = reclaimers_.front().lacked_space();
     if (!shared_.pinned_.exchange(result == kPinned) || result != kPinned) {
       CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
     }
     if (result == kFinished) reclaimers_.pop_front();
+    if (result == kFinished && thorough_ > 0) --thorough_;
     return result == kWorked || result == kFinished;
   }
 
@@ -172,8 +191,9 @@ class Compactor::Steps {
   std::optional<Job> job_;
   std::list<Reclaimer> reclaimers_;  // Oldest first.
   std::uint64_t scanned_requests_ = 0;
-  bool wants_everything_ = false;
-  int pauses_left_ = 0;
+  std::size_t thorough_ = 0;                   // So many of the first reclaimers serve RequestAll().
+  bool scans_ = options_.background_jobs > 0;  // A store that is known to be damaged has none.
+  int pauses_ = 0;
   std::string stamps_from_;  // The stamp rows below this key are deleted.
   absl::Status failure_;
 };
@@ -202,8 +222,9 @@ bool Compactor::SetRoom(std::uint64_t bytes) {
 // The live records are not kept in memory, so a goal that has become much tighter needs another scan. So does
 // a rewrite for which the disk has space again.
 bool Compactor::IsScanDue() const {
+  constexpr std::uint64_t kRoomForARewrite = 32 << 20;
   const bool tighter = dead_bytes_ > room_ / 2 && room_ < last_room_ / 2;
-  const bool may_retry = lacked_space_ && room_ / 2 > last_room_;
+  const bool may_retry = lacked_space_ && room_ > last_room_ && room_ - last_room_ > kRoomForARewrite;
   return counting() || served_requests_ < requests_ || tighter || may_retry;
 }
 

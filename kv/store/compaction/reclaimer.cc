@@ -17,6 +17,8 @@ constexpr double kMostlyDead = 0.75;
 constexpr double kBarelyDead = 1.0 / 32;  // Freeing one byte would copy over 31.
 constexpr std::uint64_t kLiveBytesPerDeadByte = 4;
 constexpr std::size_t kMinMergedTables = 4;
+// The write-behind waits for a rewrite, so a larger merge in the index is left to the engine.
+constexpr std::uint64_t kMaxMergedBytes = 192 << 20;
 
 double ShareOf(std::uint64_t part, std::uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
@@ -27,6 +29,22 @@ std::uint64_t Scaled(std::uint64_t bytes, double share) {
 
 // The engine is about to move or merge it.
 bool IsBusy(const TableFile& table) { return table.level == 0 || table.being_compacted; }
+
+// Of the named tables, and those in `level` that they overlap.
+std::uint64_t BytesToMerge(std::span<const TableFile> tables, std::span<const std::string> names, int level) {
+  const auto is_named = [&](const TableFile& table) { return std::ranges::count(names, table.name) > 0; };
+  const std::string& first = std::ranges::find_if(tables, is_named)->first_key;
+  std::string last;
+  for (const TableFile& table : tables) {
+    if (is_named(table)) last = std::max(last, table.last_key);
+  }
+  std::uint64_t bytes = 0;
+  for (const TableFile& table : tables) {
+    if (is_named(table) || (table.level == level && table.first_key <= last && first <= table.last_key))
+      bytes += table.bytes;
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -130,6 +148,7 @@ Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   weighed.all_dead =
       live.records == 0 && (table.last_key < bound || Sabotaged("unlink-a-table-across-the-mark"));
   if (live.records >= table.rows || rewritten_.contains(table.name)) return weighed;
+  weighed.may_have_dead = true;
   const double below =
       table.last_key < bound
           ? 1
@@ -157,8 +176,10 @@ std::span<const Reclaimer::Weighed> Reclaimer::ChooseEmptiest(std::span<const We
   for (const Weighed& table : tables) {
     if (IsBusy(table) || rewritten_.contains(table.name) || failed_.contains(table.name)) continue;
     if (table.all_dead) return {&table, 1};
-    // The estimate misses dead records in the block that has the bound.
-    if (goal.everything && table.last_key >= survivors_.records.bound_key()) return {&table, 1};
+    // Each further attempt would fill the disk again, and a flush at that moment would end the member.
+    if (lacked_space()) continue;
+    if (goal.everything && emptiest.empty() && (table.may_have_dead || table.overlaps))
+      emptiest = {&table, 1};
     dead += table.dead_bytes;
     if (ShareOf(table.dead_bytes, table.bytes) <= share) continue;
     share = ShareOf(table.dead_bytes, table.bytes);
@@ -216,14 +237,19 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Descend() {
   std::vector<std::string> names;
   int below = kLastLevel;
   for (const TableFile& table : tables) {
-    if (descent_->level < 0) descent_->old_tables.insert(table.name);
+    if (descent_->level < 0 && (descent_->family == Family::kVersions || table.tombstones > 0))
+      descent_->old_tables.insert(table.name);
     if (table.level > descent_->level) below = std::min(below, table.level);
     // The tables of level 0 overlap, so they go together.
     if (table.level == descent_->level && descent_->waiting.contains(table.name) &&
         (table.level == 0 || names.empty()))
       names.push_back(table.name);
   }
-  if (!names.empty() && !lacked_space()) return Rewrite(descent_->family, names, below);
+  if (!names.empty() && !lacked_space()) {
+    if (BytesToMerge(tables, names, below) <= kMaxMergedBytes) return Rewrite(descent_->family, names, below);
+    for (const std::string& name : names) descent_->waiting.erase(name);
+    return Result::kWorked;
+  }
   if (descent_->level == kLastLevel) {
     descent_.reset();
     return Result::kWorked;

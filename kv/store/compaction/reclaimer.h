@@ -55,6 +55,7 @@ class Reclaimer {
   struct Weighed : TableFile {
     std::uint64_t dead_bytes = 0;
     bool all_dead = false;
+    bool may_have_dead = false;
     bool overlaps = false;  // With another table.
   };
   // The rewrite of `index` or `versions`, from the top level down.

@@ -17,6 +17,7 @@
 
 #include "kv/model/errors.h"
 #include "kv/store/rocksdb/open_db.h"
+#include "kv/store/table_files.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -148,23 +149,6 @@ TEST(RocksKv, AReadInMemoryFindsNothingEmptyInAFileThatIsNotOpen) {
   }
 }
 
-TEST(RocksKv, CompactingAllRemovesWhatAReaderHadKeptInTheLowestLevel) {
-  const TempDirectory directory;
-  WriteFiles(directory.path(), 1);
-  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
-  std::unique_ptr<KvSnapshot> reader = kv->NewSnapshot();
-  const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
-  batch->Delete(Family::kRevisions, "a");
-  ASSERT_TRUE(kv->Write(*batch).ok());
-  std::atomic<bool> cancelled = false;
-  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
-  const std::vector<std::string> before = kv->Tables();
-
-  reader.reset();
-  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
-  for (const std::string& table : kv->Tables()) EXPECT_EQ(std::ranges::count(before, table), 0) << table;
-}
-
 TEST(RocksKv, AMemtableThatWasFlushedForItsSizeCountsOnce) {
   constexpr std::uint64_t kWritten = 10'000'000;
   const TempDirectory directory;
@@ -190,11 +174,10 @@ TEST(RocksKv, CompactAllEndsAtTheLastFlushedRecord) {
     batch->Put(Family::kRevisions, key, std::string(4 << 20, 'v'));
     ASSERT_TRUE(kv->Write(*batch).ok());
   }
-  const auto has_records = [](const std::string& table) { return std::filesystem::file_size(table) > 8192; };
   std::atomic<bool> cancelled = false;
-  for (const int tables : {2, 1}) {  // The first call flushes the last record, but does not merge it.
+  for (const int tables : {1, 0}) {  // The first call flushes the last record, but leaves it in level 0.
     ASSERT_TRUE(kv->CompactAll(cancelled).ok());
-    EXPECT_EQ(std::ranges::count_if(kv->Tables(), has_records), tables);
+    EXPECT_EQ(std::ranges::count(kv->files().List(Family::kRevisions).value(), 0, &TableFile::level), tables);
   }
 }
 

@@ -28,7 +28,11 @@ class DeadSpace : public testing::Test {
 
   void Open() {
     member_.reset();
-    member_.emplace(Member::OnDisk(disk_.root(), {.reclaim_bytes = 0, .compaction_pause = {}}).value());
+    member_.emplace(
+        Member::OnDisk(disk_.root(), {.reclaim_bytes = 0,
+                                      .compaction_pause = {},
+                                      .on_damage = [this](const absl::Status&) { damaged_ = true; }})
+            .value());
   }
 
   void Apply(Payload command) {
@@ -78,6 +82,7 @@ class DeadSpace : public testing::Test {
   View TakeView() { return View::Take(member_->store->generation()).value(); }
 
   Rng rng_{1};
+  std::atomic<bool> damaged_ = false;
   FaultyDisk disk_{1};
   std::optional<Member> member_;
 };
@@ -160,6 +165,43 @@ TEST_F(DeadSpace, OnAFullDiskTablesAreStillUnlinkedAndRewritesFollowLater) {
   disk_.SetPolicy({});
   EXPECT_TRUE(ShrinksTo(50));
   EXPECT_EQ(member_->store->background_status(), absl::OkStatus());
+}
+
+TEST_F(DeadSpace, ACompactedValueIsNoPreviousValueThoughItIsStillStored) {
+  Fill(100);
+  Fill(1);
+  Compact();
+  ASSERT_EQ(Dead(), 1U);
+  EXPECT_EQ(reader().RecordBefore(reader().current_revision(), {.main = Revision{2}}).value(), std::nullopt);
+}
+
+TEST_F(DeadSpace, DamageInTheIndexIsReportedAndRemovesNothingAndTheMemberGoesOn) {
+  Fill(50);
+  Fill(50);
+  const std::unique_ptr<WriteBatch> batch = member_->kv().NewBatch();
+  batch->Put(Family::kIndex, schema::LatestKey("a"), "\xff");
+  ASSERT_TRUE(member_->kv().Write(*batch).ok());
+  Compact();
+  EXPECT_TRUE(damaged_);
+  EXPECT_GT(reader().sizes().in_use, 100 * kValue);
+  Fill(1);
+  Compact();
+}
+
+TEST_F(DeadSpace, RecordsThatSankToTheLastLevelWithTheirTombstonesGoToo) {
+  Fill(50);
+  Fill(50);
+  std::optional<View> view = TakeView();
+  const std::unique_ptr<WriteBatch> batch = member_->kv().NewBatch();
+  for (std::int64_t dead = 2; dead < 52; ++dead)
+    batch->Delete(Family::kRevisions, schema::RevisionKey({.main = Revision{dead}}));
+  ASSERT_TRUE(member_->kv().Write(*batch).ok());
+  std::atomic<bool> cancelled = false;
+  ASSERT_TRUE(member_->kv().CompactAll(cancelled).ok());
+  ASSERT_GT(reader().sizes().allocated, 100 * kValue);
+  view.reset();
+  Compact();
+  EXPECT_TRUE(ShrinksTo(50));
 }
 
 TEST_F(DeadSpace, SmallTablesAreMerged) {
