@@ -35,8 +35,7 @@ LiveRecords::LiveRecords(Revision bound, std::span<const TableFile> tables)
     : bound_{.main = bound}, bound_key_(schema::RevisionKey(bound_)) {
   std::set<RevisionId> starts = {RevisionId{}};
   for (const TableFile& table : tables) {
-    if (table.first_key < bound_key_)
-      starts.insert({LowerId(table.first_key), IdAfter(UpperId(table.last_key, bound_))});
+    if (table.first_key < bound_key_) starts.insert(LowerId(table.first_key));
   }
   for (const RevisionId first : starts) spans_.push_back({.first = first});
 }
@@ -46,15 +45,12 @@ void LiveRecords::Add(const VersionInfo& version) {
   if (version.id >= bound_) return;
   Span& span = spans_[SpanOf(version.id)];
   const auto offset = static_cast<std::uint64_t>(version.id.main.value() - span.first.main.value());
-  wire::AppendVarint(span.ids, 2 * offset + (version.id.sub != 0 ? 1 : 0));
-  if (version.id.sub != 0) wire::AppendVarint(span.ids, static_cast<std::uint64_t>(version.id.sub));
-  ++span.totals.records;
-  if (version.size == 0) {
-    ++span.totals.unsized;
-  } else {
-    const std::size_t ids = version.version > 1 ? 2 : 1;  // The row's key, and the predecessor.
-    span.totals.row_bytes += kRowOverheadBytes + ids * schema::kRevisionBytes + 1 + version.size;
-  }
+  wire::AppendVarint(span.records, 2 * offset + (version.id.sub != 0 ? 1 : 0));
+  if (version.id.sub != 0) wire::AppendVarint(span.records, static_cast<std::uint64_t>(version.id.sub));
+  const std::size_t ids = version.version > 1 ? 2 : 1;  // The row's key, and the predecessor.
+  wire::AppendVarint(span.records, version.size == 0
+                                       ? 0
+                                       : kRowOverheadBytes + ids * schema::kRevisionBytes + 1 + version.size);
 }
 
 std::size_t LiveRecords::SpanOf(RevisionId id) const {
@@ -63,36 +59,39 @@ std::size_t LiveRecords::SpanOf(RevisionId id) const {
   return static_cast<std::size_t>(after - spans_.begin()) - 1;
 }
 
-std::span<const LiveRecords::Span> LiveRecords::SpansOf(std::string_view first_key,
-                                                        std::string_view last_key) const {
+void LiveRecords::ForEach(std::string_view first_key, std::string_view last_key,
+                          absl::FunctionRef<void(RevisionId id, std::uint64_t row_bytes)> visit) const {
   CAIRN_ASSERT(first_key <= last_key && first_key < bound_key_, "a range is not below {}", bound_.main);
-  return std::span(spans_).first(SpanOf(UpperId(last_key, bound_)) + 1).subspan(SpanOf(LowerId(first_key)));
+  const RevisionId first = LowerId(first_key);
+  const RevisionId last = UpperId(last_key, bound_);
+  for (const Span& span : std::span(spans_).first(SpanOf(last) + 1).subspan(SpanOf(first))) {
+    for (std::string_view rest = span.records; !rest.empty();) {
+      const std::uint64_t head = wire::TakeVarint(rest).value();
+      const RevisionId id{
+          .main = Revision{span.first.main.value() + static_cast<std::int64_t>(head / 2)},
+          .sub = head % 2 == 0 ? 0 : static_cast<std::int64_t>(wire::TakeVarint(rest).value())};
+      const std::uint64_t row_bytes = wire::TakeVarint(rest).value();
+      CAIRN_ASSERT(span.first <= id && id < bound_, "revision {} in the span from {}", id.main,
+                   span.first.main);
+      if (first <= id && id <= last) visit(id, row_bytes);
+    }
+  }
 }
 
 LiveRecords::Totals LiveRecords::In(const TableFile& table) const {
   Totals sum;
-  for (const Span& span : SpansOf(table.first_key, table.last_key)) {
-    sum.records += span.totals.records;
-    sum.unsized += span.totals.unsized;
-    sum.row_bytes += span.totals.row_bytes;
-  }
+  ForEach(table.first_key, table.last_key, [&sum](RevisionId /*id*/, std::uint64_t row_bytes) {
+    ++sum.records;
+    sum.unsized += row_bytes == 0 ? 1 : 0;
+    sum.row_bytes += row_bytes;
+  });
   return sum;
 }
 
 TableFiles::Filter LiveRecords::FilterFor(std::string_view first_key, std::string_view last_key,
                                           bool skips) const {
   const auto live = std::make_shared<std::vector<RevisionId>>();
-  std::uint64_t expected = 0;
-  for (const Span& span : SpansOf(first_key, last_key)) {
-    expected += span.totals.records;
-    for (std::string_view rest = span.ids; !rest.empty();) {
-      const std::uint64_t head = wire::TakeVarint(rest).value();
-      const std::uint64_t sub = head % 2 == 0 ? 0 : wire::TakeVarint(rest).value();
-      live->push_back({.main = Revision{span.first.main.value() + static_cast<std::int64_t>(head / 2)},
-                       .sub = static_cast<std::int64_t>(sub)});
-    }
-  }
-  CAIRN_ASSERT(live->size() == expected, "{} of {} live records", live->size(), expected);
+  ForEach(first_key, last_key, [&live](RevisionId id, std::uint64_t /*row_bytes*/) { live->push_back(id); });
   const RevisionId first = Sabotaged("range-delete-before-the-window") ? RevisionId{} : LowerId(first_key);
   const RevisionId end = std::min(IdAfter(UpperId(last_key, bound_)), bound_);
   live->push_back(end);  // Stops the last skip.

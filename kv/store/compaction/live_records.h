@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <cstdint>
 #include <span>
 #include <string>
@@ -10,11 +12,10 @@
 
 namespace cairn::kv {
 
-// The records below a bound that a read can still reach, in about three bytes each.
+// The records below a bound that a read can still reach, with their sizes, in about five bytes each.
 //
-// They are grouped in spans that begin where a table began or ended when the count started. A question about
-// a table is answered for all spans that it touches. So it is exact for those tables, and errs on the side of
-// keeping records for any other.
+// They are grouped in spans that begin where a table began when the count started, so that a question about a
+// table reads few others. The answer is also exact for a table that the engine has cut differently since.
 class LiveRecords {
  public:
   struct Totals {
@@ -38,12 +39,12 @@ class LiveRecords {
  private:
   struct Span {
     RevisionId first;
-    Totals totals = {};
-    std::string ids = {};  // Varints, relative to `first`, in no order.
+    std::string records = {};  // In no order. Varints: the ID relative to `first`, and the row bytes or 0.
   };
 
   [[nodiscard]] std::size_t SpanOf(RevisionId id) const;
-  [[nodiscard]] std::span<const Span> SpansOf(std::string_view first_key, std::string_view last_key) const;
+  void ForEach(std::string_view first_key, std::string_view last_key,
+               absl::FunctionRef<void(RevisionId id, std::uint64_t row_bytes)> visit) const;
 
   RevisionId bound_;
   std::string bound_key_;

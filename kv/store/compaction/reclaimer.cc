@@ -143,7 +143,9 @@ void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) con
 // alike and a record of unknown size has the average one.
 Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   const std::string& bound = survivors_.records.bound_key();
-  const LiveRecords::Totals live = survivors_.records.In(table);
+  const auto [counted, is_new] = live_.try_emplace({table.first_key, table.last_key});
+  if (is_new) counted->second = survivors_.records.In(table);
+  const LiveRecords::Totals& live = counted->second;
   Weighed weighed{table};
   weighed.all_dead =
       live.records == 0 && (table.last_key < bound || Sabotaged("unlink-a-table-across-the-mark"));

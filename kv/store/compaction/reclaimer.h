@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -84,6 +85,8 @@ class Reclaimer {
   std::vector<FamilySize> index_;  // The families that are not yet rewritten.
   const bool by_tables_;
   const std::uint64_t last_write_ = files_.last_write();
+  // By first and last key, because each step weighs all tables.
+  mutable std::map<std::pair<std::string, std::string>, LiveRecords::Totals> live_;
   bool waits_for_snapshot_ = false;
   std::set<std::string> rewritten_;  // The new tables, which have nothing dead.
   std::set<std::string> failed_;

@@ -90,7 +90,7 @@ class RocksTables final : public TableFiles {
                                                    int level) override {
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kDisableCompressionOption;  // As the column family.
-    // Live records are counted between the bounds of tables, so a rewrite must not add bounds.
+    // The caller chooses how many records go into one table.
     if (family != Family::kRevisions)
       options.output_file_size_limit = db_.GetOptions(Handle(family)).target_file_size_base;
     // If only the MANIFEST's sync fails, it may name the new table, which RocksDB would remove. The store

@@ -33,8 +33,7 @@ TEST(LiveRecords, NoQuestionAboutAnyTableLosesALiveRecord) {
       live.insert(schema::RevisionKey(nth(n)));
       records.Add({.id = nth(n)});
     }
-    const bool known = rng.Chance(1, 2);
-    const TableFile table = known ? tables[0] : random_table();
+    const TableFile table = rng.Chance(1, 2) ? tables[0] : random_table();
     const TableFiles::Filter drops = records.FilterFor(table.first_key, table.last_key, /*skips=*/true);
     std::uint64_t count = 0;
     for (std::uint64_t n = 0; n <= 200; ++n) {
@@ -45,7 +44,7 @@ TEST(LiveRecords, NoQuestionAboutAnyTableLosesALiveRecord) {
       ASSERT_EQ(drops(key, value, skip_to), inside && !live.contains(key)) << round << " " << n;
       ASSERT_LE(skip_to, *live.lower_bound(key));
     }
-    ASSERT_TRUE(known ? records.In(table).records == count : records.In(table).records >= count) << round;
+    ASSERT_EQ(records.In(table).records, count) << round;
   }
 }
 
