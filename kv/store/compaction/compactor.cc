@@ -99,16 +99,17 @@ class Compactor::Steps {
   absl::Status BeginScan(Revision watermark) {
     job_->reclaims = kv_.total_bytes() >= std::min(options_.reclaim_bytes, shared_.room_.load()) ||
                      job_->requests > scanned_requests_;
+    // Opening rebuilds the key index from all records above the watermark, so none of them may be missing.
+    const Revision bound = std::clamp(progress_.target, Revision{0}, Next(watermark));
     std::vector<TableFile> tables;
     if (job_->reclaims) {
       // The flush puts all dead records into tables, and makes the compact revision and the watermark
       // durable.
-      if (!Sabotaged("purge-before-the-flush")) CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
+      // A further scan for the same revision needs none, and may be due because the disk is full.
+      if (std::exchange(flushed_bound_, bound) != progress_.target && !Sabotaged("purge-before-the-flush")) CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
       CAIRN_ASSIGN_OR_RETURN(tables, kv_.files().List(Family::kRevisions));
       CAIRN_ASSIGN_OR_RETURN(job_->index, Reclaimer::MeasureIndex(kv_));
     }
-    // Opening rebuilds the key index from all records above the watermark, so none of them may be missing.
-    const Revision bound = std::clamp(progress_.target, Revision{0}, Next(watermark));
     job_->survivors = Survivors{.compacted = progress_.target, .records = LiveRecords(bound, tables)};
     job_->scan = std::make_unique<IndexScan>(kv_, options_, *job_->survivors);
     return absl::OkStatus();
@@ -194,6 +195,7 @@ class Compactor::Steps {
   std::size_t thorough_ = 0;                   // So many of the first reclaimers serve RequestAll().
   bool scans_ = options_.background_jobs > 0;  // A store that is known to be damaged has none.
   int pauses_ = 0;
+  std::optional<Revision> flushed_bound_;
   std::string stamps_from_;  // The stamp rows below this key are deleted.
   absl::Status failure_;
 };

@@ -89,7 +89,7 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
   std::span<const Weighed> chosen = ChooseEmptiest(tables, goal);
   if (chosen.empty()) chosen = ChooseSmallNeighbours(tables);
   const auto family =
-      std::ranges::find_if(index_, [&](const FamilySize& size) { return IsWorthRewriting(size, goal); });
+      std::ranges::find_if(index_, [&](const FamilySize& size) { return !lacked_space() && IsWorthRewriting(size, goal); });
   if (chosen.empty() && family == index_.end())
     return std::ranges::any_of(tables, IsBusy) ? Result::kEngineIsBusy : Result::kFinished;
   waits_for_snapshot_ = pinned;
