@@ -12,6 +12,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -109,6 +110,33 @@ class UpgradeTest(unittest.TestCase):
             wait_for_equal_hashes(cluster.nodes)
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
+
+    def test_a_removal_that_one_build_began_is_finished_by_the_other(self):
+        new = cairnd_from_environment()
+        with Cluster(RELEASED, extra=["--auto-compaction-retention=0"]) as cluster:
+            node = cluster.nodes[0]
+            for number, binary in enumerate((new, RELEASED, new)):
+                with Client(node) as client:
+                    for batch in range(600):
+                        keys = [b"%04d" % ((batch * 128 + i) % (3000 - 500 * number)) for i in range(128)]
+                        revision = client.put_many((key, filler(b"%s%d" % (key, batch), 100)) for key in keys)
+                        if batch % 50 == 0:
+                            Rpc(node.client).DeleteRange(key=b"%04d" % (batch * 5), range_end=b"%04d" % (batch * 5 + 20))
+                Rpc(node.client).Compact(revision=revision - 5)
+                time.sleep(0.15)  # The removal of 76,000 versions takes longer, and the stop flushes what it has done.
+                self.replace_binary(cluster, node, binary, needs_snapshot=False)
+                wait_for_equal_hashes(cluster.nodes)
+                Rpc(node.client).Compact(revision=revision - 2, physical=True)
+                wait_for_equal_hashes(cluster.nodes)
+            with Client(node) as client:
+                before = client.hash()
+            for other in cluster.nodes[1:]:
+                self.replace_binary(cluster, other, new, needs_snapshot=False)
+            run(node, "cluster", "finish-upgrade")
+            for each in cluster.nodes:
+                wait_for(lambda: Rpc(each.client).Status().dbSize < 3 * MIB, f"the space on {each.name}")
+                with Client(each) as client:
+                    self.assertEqual(client.hash(), before)
 
     def assert_equal_hashes_beside_writes(self, *nodes):
         revision = min(json.loads(run(node, "get", "any", "-w", "json"))["header"]["revision"] for node in nodes)
