@@ -15,6 +15,7 @@ namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kLowBytesMax = std::uint64_t{256} << 20;
+constexpr std::uint64_t kAmpleBytes = std::uint64_t{2} << 30;
 constexpr std::uint64_t kReserveBytesMax = std::uint64_t{64} << 20;
 
 // Creates a file with allocated blocks. Returns false if the file system lacks the support or the space.
@@ -51,6 +52,7 @@ DiskMonitor::DiskMonitor(DiskMonitorOptions options, Measure measure)
 }
 
 bool DiskMonitor::Step() {
+  burst_bytes_ -= burst_bytes_ / 2;  // The other half stands for puts that are still in flight.
   // If a disk cannot be measured, keep the last result. The log and the store report I/O errors.
   const absl::StatusOr<DiskSpace> data = measure_(data_.path);
   const absl::StatusOr<DiskSpace> log = measure_(log_.path);
@@ -61,7 +63,23 @@ bool DiskMonitor::Step() {
   UpdateLow(log_, log->free);
   free_.store(std::min(available, log->free));
   UpdateReserve(data->free);
+  UpdateBurstLimit();
   return data_.low || log_.low;
+}
+
+// A put takes space in the log and in the store, so a burst may have half of the free space. With ample space
+// there is no limit, which saves the pollers a shared counter.
+void DiskMonitor::UpdateBurstLimit() {
+  const bool unlimited = sufficient_bytes() == 0 || free_ > kAmpleBytes;
+  burst_limit_ = unlimited ? 0 : std::max<std::uint64_t>(free_ / 2, 1 << 20);
+}
+
+bool DiskMonitor::TryReserve(std::uint64_t bytes) {
+  const std::uint64_t limit = burst_limit_;
+  if (limit == 0) return true;
+  if (burst_bytes_ >= limit) return false;
+  burst_bytes_ += bytes;
+  return true;
 }
 
 void DiskMonitor::UpdateLow(Disk& disk, std::uint64_t available) {

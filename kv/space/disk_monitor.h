@@ -42,6 +42,10 @@ class DiskMonitor {
   // Call a few times a second. Returns whether a disk is low; it stays low until 25 % above the threshold.
   bool Step();
 
+  // Returns false if the puts that were admitted lately may fill the disk before Step() sees it. Otherwise
+  // counts this one. Thread-safe.
+  [[nodiscard]] bool TryReserve(std::uint64_t bytes);
+
   // Free space on the fuller disk at the last Step(), excluding the reserve. Thread-safe.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_.load(); }
   // The free space at which a low disk recovers. Thread-safe.
@@ -58,6 +62,7 @@ class DiskMonitor {
   };
 
   void UpdateLow(Disk& disk, std::uint64_t available);
+  void UpdateBurstLimit();
   void UpdateReserve(std::uint64_t free);
   [[nodiscard]] std::string ReservePath() const { return data_.path + "/reserve"; }
 
@@ -68,6 +73,8 @@ class DiskMonitor {
   std::uint64_t held_ = 0;       // Current size of the reserve file.
   std::uint64_t last_free_ = 0;  // Free space on the data disk at the last Step().
   std::atomic<std::uint64_t> free_{0};
+  std::atomic<std::uint64_t> burst_limit_{0};  // 0: none.
+  std::atomic<std::uint64_t> burst_bytes_{0};
 };
 
 }  // namespace cairn::kv

@@ -69,6 +69,8 @@ struct MaintenanceDependencies {
       open_snapshot = {};
   std::function<absl::Status()> defragment = {};  // May block. Empty: a no-op.
   std::function<std::uint64_t()> disk_free = {};  // In bytes. Empty: unknown.
+  // DiskMonitor::TryReserve().
+  std::function<bool(std::uint64_t)> reserve_disk = [](std::uint64_t /*bytes*/) { return true; };
   std::function<bool()> archive_pins_history = [] { return false; };
 };
 

@@ -2,6 +2,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "etcd/rpc.pb.h"
@@ -83,6 +84,10 @@ Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> ex
   // harmless, since this condition is set and cleared automatically.
   const std::shared_ptr<const Alarms> alarms = deps.alarms();
   if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
+  // Once this member's low disk is reported, the majority decides.
+  if (!deps.maintenance.reserve_disk(cost) &&
+      std::ranges::count(alarms->low_on_disk, raft::NodeId{deps.identity.member_id}) == 0)
+    return errors::NoSpace();
   if (!exceeds_quota()) return absl::OkStatus();
   if (deps.backend_quota->alarm_is_active()) return errors::NoSpace();
   return RaiseNoSpaceAndReject(call);

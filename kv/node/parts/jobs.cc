@@ -69,6 +69,7 @@ class Jobs final : public Part {
 
   void Extend(ApiDependencies& api) override {
     api.backend_quota = &quota_;
+    api.maintenance.reserve_disk = std::bind_front(&DiskMonitor::TryReserve, &storage_.disk_monitor());
     api.cluster.confirm_start = std::bind_front(&Jobs::ConfirmStart, this);
   }
   [[nodiscard]] bool IsReady() const override {

@@ -53,6 +53,16 @@ TEST_F(DiskMonitorTest, TheLowThresholdHasHysteresis) {
   EXPECT_EQ(monitor.free_bytes(), 125 * kMiB);
 }
 
+TEST_F(DiskMonitorTest, ABurstGetsHalfOfTheFreeSpace) {
+  DiskMonitor monitor = Make(100 * kMiB, 0);
+  monitor.Step();
+  for (int i = 0; i < 250; ++i) ASSERT_TRUE(monitor.TryReserve(kMiB));
+  EXPECT_FALSE(monitor.TryReserve(1));
+  monitor.Step();
+  EXPECT_TRUE(monitor.TryReserve(125 * kMiB));
+  EXPECT_FALSE(monitor.TryReserve(1));
+}
+
 TEST_F(DiskMonitorTest, AlsoMonitorsTheLogDisk) {
   DiskMonitor monitor = Make(100 * kMiB, 0);
   log_free_ = 99 * kMiB;
