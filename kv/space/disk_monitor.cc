@@ -99,7 +99,9 @@ void DiskMonitor::UpdateReserve(std::uint64_t free) {
     return;
   }
   // Wait until free space stops falling: a process that is still filling the disk would consume the reserve.
-  if (free >= reserve_ / 2 || !settled) return;
+  // But if this member's own puts fill it, they need the reserve before the next step.
+  const bool own_burst = burst_bytes_ > reserve_ / 32;
+  if (own_burst ? free >= reserve_ : (free >= reserve_ / 2 || !settled)) return;
   RemoveFile(ReservePath());
   held_ = 0;
 }

@@ -29,7 +29,7 @@ def may_raise_version(node):
 
 
 def at_first_version(cluster):
-    """Leaves a cluster of three, yet to be started, as an upgrade would: two members have run, and the third is a late founder."""
+    """Leaves a cluster of three, yet to be started, as an upgrade would: two members have run, and the third founds it late."""
     early = cluster.nodes[:2]
     for node in early:
         node.start()

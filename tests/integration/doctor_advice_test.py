@@ -47,12 +47,12 @@ class DoctorAdviceTest(DoctorCase):
         self.assert_takes_puts(nodes)
 
     def test_quota_after_keys_were_deleted_and_compacted(self):
-        self.quota = 400_000  # A larger store shrinks without a defragmentation.
+        self.quota = 400_000  # Even a store this small shrinks without a defragmentation.
         nodes = self.fill_quota(lambda: b"k" + os.urandom(8))
         self.expect(nodes[0], ["alarm", "quota"])
         rpc = Rpc(nodes[0].client)
         rpc.Compact(revision=rpc.DeleteRange(key=b"k", range_end=b"l").header.revision)
-        self.follow(self.expect(nodes[0], ["alarm", "quota"])[0], nodes[0])
+        self.follow(self.expect(nodes[0], ["alarm"])[0], nodes[0])
         self.assert_takes_puts(nodes)
 
     def test_alarm_that_has_outlived_its_cause(self):

@@ -135,14 +135,16 @@ class SharedLimitsTest(DoctorCase):
             Hog(self, node, name).call("Watch", streams, create_request={"key": f"{name}/k".encode()})
 
         def created():
-            return node.metric('grpc_server_msg_sent_total{grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",grpc_method="Watch"}')
+            return node.metric('grpc_server_msg_sent_total{grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",'
+                               'grpc_method="Watch"}')
 
         watch("hog", 8192)
         wait_for(lambda: created() == 8192, "the limit")
         for count in range(1, 7):
             watch(f"app{count}", 400)
             wait_for(lambda: created() == 8192 + 400 * count, lambda: f"all watches, but got {created()}")
-            wait_for(lambda: node.metric('cairn_limit_rejections_total{limit="streams"}') == 400 * count - 8192 // 64, "the ended streams")
+            wait_for(lambda: node.metric('cairn_limit_rejections_total{limit="streams"}') == 400 * count - 8192 // 64,
+                     "the ended streams")
 
     def check(self, limit, exhaust):
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

@@ -72,6 +72,16 @@ Task RaiseNoSpaceAndReject(UnaryCall& call) {
   co_return errors::NoSpace();
 }
 
+// The last measurement of the disk lacks the requests in flight, each of which takes space in the log and in
+// the store, and those that have completed since.
+bool MayOverfillDisk(const Backend& backend, std::uint64_t cost) {
+  const MaintenanceDependencies& disk = backend.deps.maintenance;
+  const std::uint64_t free = disk.disk_free ? disk.disk_free() : 0;
+  if (free > 0 && backend.request_bytes_in_flight.load(std::memory_order_relaxed) > cost + free / 2)
+    return true;
+  return !disk.reserve_disk(cost);
+}
+
 Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> exceeds_quota) {
   if (cost == 0) return absl::OkStatus();
   if (call.IsTooLargeToPropose()) return errors::RequestTooLarge();
@@ -85,8 +95,8 @@ Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> ex
   const std::shared_ptr<const Alarms> alarms = deps.alarms();
   if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
   // Once this member's low disk is reported, the majority decides.
-  if (!deps.maintenance.reserve_disk(cost) &&
-      std::ranges::count(alarms->low_on_disk, raft::NodeId{deps.identity.member_id}) == 0)
+  if (std::ranges::count(alarms->low_on_disk, raft::NodeId{deps.identity.member_id}) == 0 &&
+      MayOverfillDisk(call.backend(), cost))
     return errors::NoSpace();
   if (!exceeds_quota()) return absl::OkStatus();
   if (deps.backend_quota->alarm_is_active()) return errors::NoSpace();

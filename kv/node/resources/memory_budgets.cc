@@ -74,8 +74,8 @@ void MemoryBudgets::Fit(raft::ReplicaOptions& options) const {
   Lower(options.max_pinned_bytes, 64, /*requests=*/4);
   // A snapshot transfer has to finish before throttled writes use up max_pinned_bytes.
   Lower(options.throttled_bytes_per_second, 4);
-  LimitToPartOf(resources_.log_volume_bytes, 16, options.max_log_bytes);
-  LimitToPartOf(resources_.log_volume_bytes, 32, options.margin_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 32, options.max_log_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 64, options.margin_bytes);
 }
 
 void MemoryBudgets::Fit(raft::TransportOptions& options) const {

@@ -63,6 +63,15 @@ TEST_F(DiskMonitorTest, ABurstGetsHalfOfTheFreeSpace) {
   EXPECT_FALSE(monitor.TryReserve(1));
 }
 
+TEST_F(DiskMonitorTest, ItsOwnBurstGetsTheReserveAtOnce) {
+  DiskMonitor monitor = Make(100 * kMiB, 8 * kMiB);
+  monitor.Step();
+  ASSERT_TRUE(monitor.TryReserve(4 * kMiB));
+  free_ = 15 * kMiB;
+  monitor.Step();
+  EXPECT_EQ(Reserve(), 0U);
+}
+
 TEST_F(DiskMonitorTest, AlsoMonitorsTheLogDisk) {
   DiskMonitor monitor = Make(100 * kMiB, 0);
   log_free_ = 99 * kMiB;
