@@ -88,8 +88,8 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Weighed> tables, Weigh());
   std::span<const Weighed> chosen = ChooseEmptiest(tables, goal);
   if (chosen.empty()) chosen = ChooseSmallNeighbours(tables);
-  const auto family =
-      std::ranges::find_if(index_, [&](const FamilySize& size) { return !lacked_space() && IsWorthRewriting(size, goal); });
+  const auto family = std::ranges::find_if(
+      index_, [&](const FamilySize& size) { return !lacked_space() && IsWorthRewriting(size, goal); });
   if (chosen.empty() && family == index_.end())
     return std::ranges::any_of(tables, IsBusy) ? Result::kEngineIsBusy : Result::kFinished;
   waits_for_snapshot_ = pinned;
@@ -139,8 +139,10 @@ void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) con
   }
 }
 
-// Only `all_dead` decides what survives. The bytes are an estimate, for which all of a table's rows compress
-// alike and a record of unknown size has the average one.
+// Only `all_dead` decides what survives. The bytes are an estimate, for which a record of unknown size has
+// the average one. Dead records that are about as large as the live ones are taken to compress alike. Others
+// are of another kind, perhaps encrypted beside JSON, and are taken not to compress: that errs towards a
+// rewrite.
 Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   const std::string& bound = survivors_.records.bound_key();
   const auto [counted, is_new] = live_.try_emplace({table.first_key, table.last_key});
@@ -155,8 +157,15 @@ Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
       table.last_key < bound
           ? 1
           : ShareOf(files_.BytesBetween(Family::kRevisions, table.first_key, bound), table.bytes);
-  weighed.dead_bytes = Scaled(table.bytes, std::min(below, 1.0) - ShareOf(live.row_bytes, table.row_bytes) -
-                                               ShareOf(live.unsized, table.rows));
+  const double dead_share =
+      std::min(below, 1.0) - ShareOf(live.row_bytes, table.row_bytes) - ShareOf(live.unsized, table.rows);
+  const std::uint64_t dead_row_bytes = Scaled(table.row_bytes, dead_share);
+  const double dead_size =
+      ShareOf(dead_row_bytes, std::max(Scaled(table.rows, below), live.records + 1) - live.records);
+  const double live_size = ShareOf(live.row_bytes, live.records - live.unsized);
+  weighed.dead_bytes = Scaled(table.bytes, dead_share);
+  if (live_size > 0 && (dead_size > 2 * live_size || live_size > 2 * dead_size))
+    weighed.dead_bytes = std::max(weighed.dead_bytes, std::min(dead_row_bytes, Scaled(table.bytes, below)));
   return weighed;
 }
 

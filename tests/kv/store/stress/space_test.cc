@@ -204,6 +204,19 @@ TEST_F(DeadSpace, RecordsThatSankToTheLastLevelWithTheirTombstonesGoToo) {
   EXPECT_TRUE(ShrinksTo(50));
 }
 
+TEST_F(DeadSpace, RandomValuesGoThoughTheirLiveNeighboursAreLargerBeforeCompression) {
+  etcdserverpb::PutRequest put;
+  put.set_value(std::string(10 * kValue, 'v'));
+  for (int key = 0; key < 50; ++key) {
+    put.set_key(std::to_string(key));
+    Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+  }
+  Fill(50);
+  Fill(50);
+  Compact();
+  EXPECT_TRUE(ShrinksTo(53));
+}
+
 TEST_F(DeadSpace, SmallTablesAreMerged) {
   for (int key = 0; key < 60; ++key) Fill(1, key);
   Compact();
