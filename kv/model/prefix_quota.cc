@@ -10,6 +10,7 @@
 namespace cairn::kv {
 namespace {
 
+constexpr std::int64_t kLockBytes = 400;  // Less than any of Kubernetes' Events.
 constexpr std::int64_t kSmallGrowthBytes = 1 << 10;
 constexpr std::int64_t kSmallWriteBytes = 32 << 10;
 constexpr std::int64_t kLargestScaledQuota = std::int64_t{1}
@@ -40,17 +41,21 @@ void PrefixDemand::AddDeletion(std::string_view key, std::int64_t replaced_bytes
 //
 // A write that barely grows the live data also gets a reserve: an eighth of a quota for live data, and half a
 // quota for the sum. The larger the write, the less of the second it may use, so that a flood leaves space
-// for smaller writes. A new key gets half of each, and only if it has a lease, as a lock has. Kubernetes'
-// Events have leases too, and must leave space for updates.
+// for smaller writes. A new key needs a lease for that, and gets half of each, because Kubernetes' Events
+// have leases and must leave space for updates. One that is as small as a lock gets nearly all, and a reserve
+// of keys.
 bool PrefixUsage::Admits(const PrefixDemand& demand) const {
-  if (max_keys > 0 && demand.keys > 0 && keys + demand.keys > max_keys) return false;
+  const bool is_lock = live_bytes && demand.keys > 0 && demand.may_use_reserve && demand.bytes <= kLockBytes;
+  const std::int64_t reserved_keys = is_lock ? 1 + max_keys / 16 : 0;
+  if (max_keys > 0 && demand.keys > 0 && keys + demand.keys - reserved_keys > max_keys) return false;
   if (bytes + demand.bytes <= max_bytes) return true;
   if (!live_bytes) return false;
   const std::int64_t quota = std::min(max_bytes, kLargestScaledQuota);
   std::int64_t reserve = 0;
   if (demand.live_bytes <= kSmallGrowthBytes && demand.may_use_reserve)
-    reserve = demand.keys > 0 ? quota / 4 : quota / 2;
-  if (demand.live_bytes > 0 && *live_bytes + demand.live_bytes > quota + reserve / 4) return false;
+    reserve = demand.keys > 0 && !is_lock ? quota / 4 : quota / 2;
+  if (demand.live_bytes > 0 && *live_bytes + demand.live_bytes > quota + reserve / (is_lock ? 5 : 4))
+    return false;
   const std::int64_t usable =
       reserve * std::max<std::int64_t>(kSmallWriteBytes - demand.bytes, 0) / kSmallWriteBytes;
   const std::int64_t added = demand.bytes + demand.live_bytes;

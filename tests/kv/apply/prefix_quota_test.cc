@@ -159,7 +159,8 @@ TEST_F(LiveQuotas, AFullTenantTakesLocksAndUpdatesAndWritesAgainAfterADeletion) 
   EXPECT_LE(usage().live_bytes, kQuota);
   EXPECT_GT(usage().live_bytes, kQuota - 100);
   EXPECT_FALSE(Accepts("a/event", 2000, kLease));
-  EXPECT_TRUE(Accepts("a/lock", 100, kLease));
+  FillWithKeys(500, kLease);
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(Accepts(fmt::format("a/lock{}", i), 100, kLease));
   FillWithKeys(100, kLease);
   EXPECT_FALSE(Accepts("a/pod", 7000));
   EXPECT_TRUE(Accepts("a/pod", 5500));
@@ -173,9 +174,19 @@ TEST_F(LiveQuotas, AFloodOfOverwritesLeavesSpaceForSmallerOnes) {
   for (int i = 0; i < 50; ++i) ASSERT_TRUE(Accepts("a/pod", 5000));
   FillWithHistory("a/pod", 5000);
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(Accepts("a/lease", 500));
+  EXPECT_TRUE(Accepts("a/leader", 20, kLease));
   EXPECT_FALSE(Accepts("a/new", 5000));
   member_.Delete("a/old");
   EXPECT_TRUE(Accepts("a/new", 5000));
+}
+
+TEST_F(LiveQuotas, OnlyAFewLocksExceedTheKeyLimit) {
+  ASSERT_TRUE(Set("a/", kQuota, 32).ok());
+  FillWithKeys(0);
+  FillWithKeys(500, kLease);
+  EXPECT_EQ(usage().keys, 32);
+  FillWithKeys(0, kLease);
+  EXPECT_EQ(usage().keys, 35);
 }
 
 TEST_F(LiveQuotas, AKeyThatATransactionDeletesMakesRoomOnce) {
