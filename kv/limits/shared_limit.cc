@@ -103,7 +103,8 @@ const SharedLimit::Account* SharedLimit::FarHeavierThan(const Holder& holder) co
   const Account* account = &ordinary_;
   for (const std::string& name : AccountNames(holder)) {
     const Account* heavy = &Heaviest(*account);
-    if (heavy->held < limit_ / 8) break;
+    // A client that leaks over many connections looks small in each, so a host or connection must hold most.
+    if (heavy->held < limit_ / 8 || (account != &ordinary_ && heavy->held <= account->held / 2)) break;
     const auto own = account->parts.find(name);
     if (own == account->parts.end() || heavy->held > 4 * own->second.held) {
       while (!heavy->parts.empty() && Heaviest(*heavy).held > heavy->held / 2) heavy = &Heaviest(*heavy);

@@ -53,6 +53,15 @@ TEST_F(SharedLimitTest, OthersGetTheirShareBackFromTheConnectionThatHoldsFarMore
   EXPECT_FALSE(limit_.is_reclaiming());
 }
 
+TEST_F(SharedLimitTest, ALeakOverManyConnectionsTakesNothingFromASteadyOne) {
+  shares_.push_back(limit_.TryTake({"", "a:1"}, kLimit / 6));
+  for (std::uint32_t i = 0; i < 2 * kLimit; ++i) {
+    shares_.push_back(limit_.TryTake({"", "a:2", i / 10}, 1));
+    limit_.ReclaimFor({"", "a:2", i / 10});
+    ASSERT_FALSE(limit_.is_reclaiming());
+  }
+}
+
 TEST_F(SharedLimitTest, EqualsTakeNothingFromEachOther) {
   for (std::size_t i = 0; i < 2 * kLimit; ++i) {
     const std::string user = std::to_string(i % 3);
