@@ -73,8 +73,11 @@ Task RaiseNoSpaceAndReject(UnaryCall& call) {
 }
 
 // The last measurement of the disk lacks the requests in flight, each of which takes space in the log and in
-// the store, and those that have completed since.
+// the store, and those that have completed since. Small writes cannot fill a disk between two measurements,
+// and must not fail for another client's burst.
 bool MayOverfillDisk(const Backend& backend, std::uint64_t cost) {
+  constexpr std::uint64_t kSmallCost = 4 << 10;
+  if (cost <= kSmallCost) return false;
   const MaintenanceDependencies& disk = backend.deps.maintenance;
   const std::uint64_t free = disk.disk_free ? disk.disk_free() : 0;
   if (free > 0 && backend.request_bytes_in_flight.load(std::memory_order_relaxed) > cost + free / 2)
