@@ -43,6 +43,15 @@ def at_first_version(cluster):
 
 
 class ClusterVersionTest(DoctorCase):
+    def test_the_command_refuses_if_one_tenant_could_then_fill_the_store(self):
+        with at_first_version(Cluster(cairnd_from_environment(), extra=["--quota-backend-bytes=10000000"])) as cluster:
+            node = cluster.nodes[0]
+            run(node, "quota", "set", "a/", "--bytes=3MB")
+            self.assertIn("would no longer fit", run(node, "cluster", "finish-upgrade", code=1))
+            self.assertEqual(node.metric("cairn_cluster_version"), 5)
+            run(node, "cluster", "finish-upgrade", "--force")
+            run(node, "cluster", "finish-upgrade")
+
     def test_a_new_cluster_serves_at_once_and_is_raised_when_its_last_member_starts(self):
         self.cluster = cluster = Cluster(cairnd_from_environment())
         self.addCleanup(cluster.close)

@@ -88,18 +88,20 @@ void CheckPrefixQuotaSetup(const Reports& all, const PrefixQuotas& quotas, const
          .advice = "Unless root compacts regularly, start each member with --auto-compaction-retention=1h.",
          .command = commands.Ctl("quota list")});
   }
+  constexpr double kIndexAndDeadBytes = 5.0 / 3;
   double allowed = 0;
   for (const auto& quota : quotas)
-    allowed += PrefixUsage::kMaxMultiple * static_cast<double>(quota.limit_bytes());
+    allowed += kIndexAndDeadBytes * PrefixUsage::kMaxMultiple * static_cast<double>(quota.limit_bytes());
   const MemberReport& smallest = *std::ranges::min_element(all, {}, CapacityOf);
   if (allowed <= CapacityOf(smallest)) return;
   out.push_back(
       {.check = "prefix-quotas-exceed-disk",
        .severity = Severity::kNote,
        .cause = "The prefix quotas allow more than a store can hold",
-       .evidence = fmt::format("With history they can take {:.0f} MB, and the disk or --quota-backend-bytes "
-                               "limits {} to {:.0f} MB.",
-                               allowed / 1e6, DisplayName(smallest), CapacityOf(smallest) / 1e6),
+       .evidence = fmt::format(
+           "With history and indexes they can take {:.0f} MB, and the disk or --quota-backend-bytes "
+           "limits {} to {:.0f} MB.",
+           allowed / 1e6, DisplayName(smallest), CapacityOf(smallest) / 1e6),
        .advice = "A full store stops all tenants. Lower the quotas, or give the members more space.",
        .command = commands.Ctl("quota list")});
 }

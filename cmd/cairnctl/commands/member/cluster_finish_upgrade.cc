@@ -2,9 +2,13 @@
 
 #include <memory>
 
+#include "cairn/diagnosis.grpc.pb.h"
 #include "cairn/members.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
+#include "kv/model/cluster_version.h"
+#include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/checks.h"
 
 namespace cairn::ctl {
 namespace {
@@ -20,9 +24,33 @@ constexpr Usage kClusterFinishUpgradeUsage = {
     .examples = "cairnctl cluster finish-upgrade",
 };
 
+// The new version lets each tenant keep more history, which must not let one of them fill the store.
+absl::Status CheckThatQuotasFit(CommandContext& context) {
+  using kv::client::CallKind;
+  CAIRN_ASSIGN_OR_RETURN(const auto version, CallForUsage(context, CallKind::kRead,
+                                                          &v1::Members::Stub::Version, v1::VersionRequest()));
+  if (version.cluster_version() != kv::kClusterVersionWithQuotas) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto cluster,
+      CallForUsage(context, CallKind::kRead, &v1::Diagnosis::Stub::Diagnose, v1::DiagnoseRequest()));
+  kv::diagnosis::Findings findings;
+  kv::diagnosis::CheckPrefixQuotaSetup(cluster.members(), cluster.quotas(),
+                                       kv::diagnosis::Commands(cluster.members(), {}), findings);
+  for (const auto& each : findings) {
+    if (each.check != "prefix-quotas-exceed-disk") continue;
+    return absl::FailedPreconditionError(kv::EscapeUnprintable(
+        fmt::format("the prefix quotas would no longer fit. {} {} --force finishes the upgrade anyway.",
+                    each.evidence, each.advice)));
+  }
+  return absl::OkStatus();
+}
+
 class ClusterFinishUpgradeCommand final : public Command {
  public:
   const Usage& usage() const override { return kClusterFinishUpgradeUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("force", &force_, "finish although the prefix quotas then allow more than a store can hold");
+  }
 
   int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty())
@@ -31,12 +59,17 @@ class ClusterFinishUpgradeCommand final : public Command {
     if (!json && context.options().format != "simple")
       return context.Fail(BadFeature("cluster finish-upgrade supports the output formats simple and json"));
     if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    if (absl::Status status = force_ ? absl::OkStatus() : CheckThatQuotasFit(context); !status.ok())
+      return context.Fail(status);
     const auto raised = CallForUsage(context, kv::client::CallKind::kRepeatable,
                                      &v1::Members::Stub::RaiseVersion, v1::VersionRequest());
     if (!raised.ok()) return context.Fail(raised.status());
     if (json) return context.Out(fmt::format("{{\"cluster_version\":{}}}\n", raised->cluster_version()));
     return context.Out(fmt::format("The cluster version is {}\n", raised->cluster_version()));
   }
+
+ private:
+  bool force_ = false;
 };
 
 }  // namespace
