@@ -201,7 +201,15 @@ absl::Status Store::Defragment() {
   if (compactor.lacked_space())
     return absl::ResourceExhaustedError("the disk has no space to rewrite a table");
   CAIRN_RETURN_IF_ERROR(background_status());
-  return generation->kv().CompactAll(stop_defragmenting_);
+  CAIRN_RETURN_IF_ERROR(generation->kv().CompactAll(stop_defragmenting_));
+  // Operators take a successful defragmentation as proof that all data is readable, also what it did not
+  // rewrite.
+  for (const std::string& table : generation->kv().Tables()) {
+    absl::Status status = stop_defragmenting_ ? absl::OkStatus() : generation->kv().CheckTable(table);
+    if (absl::IsDataLoss(status) && options_.on_damage) options_.on_damage(status);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 void Store::CancelWaiters(const absl::Status& error) {
