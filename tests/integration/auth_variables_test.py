@@ -5,6 +5,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster_version_test import at_first_version
 from self_managed import findings, run, wait_until_ready
 
 PASSWORD = "s3cret pw"
@@ -70,7 +71,7 @@ class AuthVariablesTest(unittest.TestCase):
         self.assertNotIn("s3cret", node.log_text())
 
     def test_a_store_in_use_is_served_until_authentication_can_be_enabled(self):
-        with Cluster(cairnd_from_environment()) as cluster:
+        with at_first_version(Cluster(cairnd_from_environment())) as cluster:
             node, _, absent = cluster.nodes
             run(node, "put", "k", "v")
             absent.kill()

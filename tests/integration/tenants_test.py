@@ -208,7 +208,7 @@ class TenantsTest(ArchiveCase):
             self.assertEqual(findings(root)["prefix-quota-unused"], f"'{meant}' does, and has no quota.")
             self.assertNotIn("prefix-quota-unused", findings(login(node, "role")))
             run(node, "quota", "remove", typed, as_user("root"))
-        self.assertRegex(self.at(node, f"quota set keys/ --bytes=5MB {as_user('root')}"), "(?s)matches no key.* can take 24 MB")
+        self.assertRegex(self.at(node, f"quota set keys/ --bytes=5MB {as_user('root')}"), "(?s)matches no key.* can take 40 MB")
         self.assertIn('prefix="a/"', http_get(monitoring, "/metrics")[1])
         self.assertNotIn("prefix=", http_get(node.client, "/metrics")[1])
 

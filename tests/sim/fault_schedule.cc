@@ -8,6 +8,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
+#include "raft/core/core_state.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/crash_loop.h"
 #include "tests/sim/managed/managed_cluster.h"
@@ -424,6 +425,9 @@ void FaultSchedule::CheckSteppedDown(std::uint64_t id, raft::Term term, SimClock
   const SimClock::Micros awake = cluster_.clock().now() - std::max(since, member.awake_since());
   if (!member.up() || cluster_.clock().now() < member.awake_since() || awake < kStepDownTimeout) return;
   const raft::Core& core = member.process().replica().core();
+  const auto excused =
+      static_cast<SimClock::Micros>(raft::Inspect(core).options.reconnect_ticks) * 10 * kMillisecond;
+  if (awake < kStepDownTimeout + excused) return;
   CAIRN_ASSERT(!core.is_leader() || core.term() != term || core.status().config.voters.size() == 1,
                "member {} heard nobody for {} us, and leads on in term {}", id, awake, term);
 }

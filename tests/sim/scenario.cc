@@ -55,7 +55,7 @@ MemberOptions OptionsOf(std::uint64_t seed) {
   // Most transactions then span several batches, and a flush can fall between them.
   if (seed % 5 < 2) options.database.batch_bytes = 128;
   if (seed % 4 == 0) options.replica.core.max_append_entries = 2;
-  options.replica.core.reconnect_ticks = 5 * options.replica.core.election_ticks;
+  if (seed % 4 == 3) options.replica.core.reconnect_ticks = 5 * options.replica.core.election_ticks;
   if (seed % 2 == 0) return options;
   // Every other seed has batches of the usual size.
   options.replica.core.max_append_entries = 4096;

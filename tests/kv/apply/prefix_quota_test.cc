@@ -153,7 +153,7 @@ class LiveQuotas : public PrefixQuotas {
 };
 
 TEST_F(LiveQuotas, AFullTenantTakesLocksAndUpdatesAndWritesAgainAfterADeletion) {
-  ASSERT_TRUE(Accepts("a/pod", 5000) && Accepts("a/large", 100'000));
+  ASSERT_TRUE(Accepts("a/pod", 5000) && Accepts("a/large", kQuota / 8 + 20'000));
   FillWithKeys(20'000);
   FillWithKeys(0);
   EXPECT_LE(usage().live_bytes, kQuota);

@@ -107,7 +107,11 @@ TEST_F(Limits, TheReceiveLimitAppliesAfterDecompression) {
 TEST_F(Limits, LargeRequestsWaitInMemoryOrInAFileAndSmallOnesPassThem) {
   options_.pollers = 1;
   options_.max_request_bytes_in_flight = 3 << 20;
-  Start();
+  ApiDependencies dependencies = Dependencies();
+  dependencies.maintenance.disk_free = [] { return 1 << 30; };  // The fixture's disk has no space for them.
+  server_ = ApiServer::Start(options_, std::move(dependencies)).value();
+  port_ = server_->ports().at(0);
+  kv_ = etcdserverpb::KV::NewStub(NewChannel());
   group_.Hold();
   const auto value_of = [](int i) { return std::string(1400 << 10, static_cast<char>('a' + i)); };
   std::vector<std::thread> clients;
