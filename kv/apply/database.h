@@ -125,7 +125,7 @@ class KvDatabase {
   virtual LeaseState leases() = 0;
   [[nodiscard]] virtual const LeaseCounts& lease_counts() const = 0;
 
-  // Calls `done` once this member has physically removed the history up to `revision`: inline if it already
+  // Calls `done` once this member has freed the unpinned history up to `revision`: inline if it already
   // has, else from the background thread. Passes an error if background work fails, the database is destroyed
   // or CancelWaiters() is called. `done` must not block. Thread-safe.
   virtual void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
