@@ -168,6 +168,9 @@ raft::EntryId Store::flushed() const {
 void Store::WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
   AddWaiter({.is_over = [revision](Generation& current) { return revision <= current.compactor().done(); },
              .done = std::move(done)});
+  std::shared_ptr<Generation> generation = this->generation();
+  if (generation->compactor().Expedite(revision))
+    PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
 }
 
 void Store::AddWaiter(Waiter waiter) {

@@ -45,6 +45,10 @@ class Compactor::Steps {
   // A physical compaction waits about half a second for a short read, or for the engine.
   static constexpr int kMaxPauses = 25;
   static constexpr int kMaxThoroughPauses = 3000;  // A defragmentation waits about a minute for the engine.
+  // For the interval between scans. A scan reads 4 MiB of the index in about 50 ms.
+  static constexpr std::uint64_t kIndexBytesPerSecond = 4 << 20;
+  static constexpr std::uint64_t kTicksPerSecond = 10;
+  static constexpr std::uint64_t kMaxSecondsBetweenScans = 120;
 
   // The work from a compaction to the end of its scan.
   struct Job {
@@ -127,6 +131,10 @@ class Compactor::Steps {
   absl::Status EndJob() {
     CAIRN_ASSERT(progress_.target.value() <= shared_.compacted_.load(), "removed up to {}", progress_.target);
     if (job_->reclaims) {
+      shared_.scanned_store_bytes_ = kv_.total_bytes();
+      shared_.ticks_until_scan_ = static_cast<std::int64_t>(
+          kTicksPerSecond *
+          std::min(job_->survivors->live_index_bytes / kIndexBytesPerSecond, kMaxSecondsBetweenScans));
       if (reclaimers_.size() == 2) reclaimers_.pop_back();
       reclaimers_.emplace_back(kv_, options_, *std::move(job_->survivors), job_->index, job_->by_tables);
       CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
@@ -219,16 +227,29 @@ absl::StatusOr<Compactor::NextStep> Compactor::Step() {
 
 bool Compactor::SetRoom(std::uint64_t bytes) {
   room_ = bytes;
+  if (ticks_until_scan_ > 0) --ticks_until_scan_;
   return (postponed_ || IsScanDue()) && idle_.exchange(false);
 }
 
+bool Compactor::Expedite(Revision revision) {
+  std::int64_t known = expedited_.load();
+  while (known < revision.value() && !expedited_.compare_exchange_weak(known, revision.value())) {
+  }
+  return ticks_until_scan_ > 0;
+}
+
+// A scan costs the same however little a compaction has removed, so frequent compactions of a large index
+// would keep a core busy. They share one scan after an interval that grows with the index, unless a caller
+// waits, or the store has no room to double.
+//
 // The live records are not kept in memory, so a goal that has become much tighter needs another scan. So does
 // a rewrite for which the disk has space again.
 bool Compactor::IsScanDue() const {
   constexpr std::uint64_t kRoomForARewrite = 32 << 20;
   const bool tighter = dead_bytes_ > room_ / 2 && room_ < last_room_ / 2;
   const bool may_retry = lacked_space_ && room_ > last_room_ && room_ - last_room_ > kRoomForARewrite;
-  return counting() || served_requests_ < requests_ || tighter || may_retry;
+  const bool may_scan = ticks_until_scan_ <= 0 || expedited_ > counted_ || room_ < scanned_store_bytes_;
+  return (counting() && may_scan) || served_requests_ < requests_ || tighter || may_retry;
 }
 
 }  // namespace cairn::kv

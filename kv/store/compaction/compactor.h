@@ -39,8 +39,10 @@ class Compactor {
   absl::StatusOr<NextStep> Step();
 
   // Sets what the quota and the disk would leave free without any dead bytes. Returns whether a step is due,
-  // for that reason or because work was postponed.
+  // for that reason or because work was postponed. Each call is one tick of the interval between scans.
   [[nodiscard]] bool SetRoom(std::uint64_t bytes);
+  // Exempts the scan for `revision` from that interval, since a caller waits. Returns whether a step is due.
+  [[nodiscard]] bool Expedite(Revision revision);
   // Asks for all dead space, whatever it costs. Returns a number for HasReclaimedAll().
   std::uint64_t RequestAll() { return ++requests_; }
   [[nodiscard]] bool HasReclaimedAll(std::uint64_t request) const {
@@ -72,6 +74,9 @@ class Compactor {
   std::atomic<std::uint64_t> dead_bytes_{0};
   std::atomic<std::uint64_t> room_{UINT64_MAX};
   std::atomic<std::uint64_t> last_room_{UINT64_MAX};  // For which tables were last chosen.
+  std::atomic<std::uint64_t> scanned_store_bytes_{0};
+  std::atomic<std::int64_t> ticks_until_scan_{0};
+  std::atomic<std::int64_t> expedited_{kNeverCompacted.value()};
   std::atomic<std::uint64_t> requests_{0};
   std::atomic<std::uint64_t> served_requests_{0};
   std::atomic<bool> pinned_{false};

@@ -55,11 +55,15 @@ class DeadSpace : public testing::Test {
     ASSERT_TRUE(member_->kv().FlushAll().ok());
   }
 
-  void Compact() {
+  void StartCompaction() {
     etcdserverpb::CompactionRequest request;
     request.set_revision(reader().current_revision().value());
     Apply(EncodeCommand(CommandKind::kCompact, request.SerializeAsString()));
-    ASSERT_TRUE(Eventually([&] { return compactor().done() == reader().current_revision(); }));
+  }
+  bool IsCompacted() { return compactor().done() == reader().current_revision(); }
+  void Compact() {
+    StartCompaction();
+    ASSERT_TRUE(Eventually([&] { return IsCompacted(); }));
   }
 
   bool ShrinksTo(std::uint64_t values, std::uint64_t room = kAmple) {
@@ -252,6 +256,47 @@ TEST_F(DeadSpace, ARecordOfAnEarlierReleaseIsReadForItsSize) {
   Compact();
   EXPECT_GT(sized.size, kValue);
   EXPECT_EQ(schema::LatestVersion(member_->kv(), nullptr, row).value(), sized);
+}
+
+// In memory, with the inline worker: all work that is due has been done when a call returns.
+class LargeIndex : public DeadSpace {
+ protected:
+  void SetUp() override {
+    member_.reset();
+    member_.emplace(Member::InMemory());
+    Apply(RaiseToPackedRows());
+    etcdserverpb::PutRequest put;
+    for (int key = 0; key < 900; ++key) {  // Over 8 MiB, for an interval of two seconds.
+      put.set_key(std::to_string(key) + std::string(kValue, 'k'));
+      Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    }
+    Compact();
+    Fill(1);
+    StartCompaction();
+    ASSERT_FALSE(IsCompacted());
+  }
+};
+
+TEST_F(LargeIndex, FrequentCompactionsShareALaterScan) {
+  for (int tick = 0; tick < 20; ++tick) {
+    Fill(1);
+    StartCompaction();
+    ASSERT_TRUE(reader().sizes().counting) << tick;
+    member_->store->ReclaimSpace(kAmple);
+  }
+  EXPECT_TRUE(IsCompacted());
+}
+
+TEST_F(LargeIndex, APhysicalCompactionDoesNotWait) {
+  const auto result = std::make_shared<std::optional<absl::Status>>();
+  member_->store->WhenCompacted(reader().current_revision(),
+                                [result](const absl::Status& status) { *result = status; });
+  EXPECT_EQ(*result, absl::OkStatus());
+}
+
+TEST_F(LargeIndex, AStoreThatIsShortOfRoomDoesNotWait) {
+  member_->store->ReclaimSpace(900 * kValue);
+  EXPECT_TRUE(IsCompacted());
 }
 
 }  // namespace
