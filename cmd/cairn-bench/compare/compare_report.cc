@@ -9,6 +9,7 @@
 #include "cmd/cairn-bench/compare/goals.h"
 #include "cmd/cairn-bench/compare/round_stats.h"
 #include "cmd/cairn-bench/report/page_data.h"
+#include "raft/base/status.h"
 
 namespace cairn::bench {
 namespace {
@@ -132,6 +133,28 @@ Json GoalResultData(const GoalResult& result) {
           {"reached", result.reached}};
 }
 
+// Every measurement as numbers, by load and target, for scripts that compute their own statistics.
+Json RoundsData(const Comparison& comparison) {
+  Json data = Json::object();
+  for (const auto& [key, measurements] : comparison.measurements) {
+    Json& rounds = data[std::string(NameOf(key.second))][std::string(NameOf(key.first))];
+    for (const Measurement& round : measurements) {
+      rounds.push_back({{"per_second", round.PerSecond()},
+                        {"reached_rate", round.ReachedRate()},
+                        {"errors", round.total.errors},
+                        {"p50_ms", ValueOf(round, Metric::kP50)},
+                        {"p99_ms", ValueOf(round, Metric::kP99)},
+                        {"max_ms", static_cast<double>(round.total.latencies.max()) / 1e6},
+                        {"server_cpu_us", ValueOf(round, Metric::kServerCpu)},
+                        {"client_cpu_share", ValueOf(round, Metric::kClientShare)},
+                        {"memory_mb", ValueOf(round, Metric::kMemory)},
+                        {"peak_memory_mib", ValueOf(round, Metric::kPeakMemory)},
+                        {"disk_per_live_byte", round.disk_per_live_byte}});
+    }
+  }
+  return data;
+}
+
 }  // namespace
 
 std::string CompareText(const Comparison& comparison) {
@@ -163,6 +186,8 @@ Json CompareData(const Comparison& comparison) {
     const std::vector<NamedRun> runs = RunsOf(comparison, load);
     if (!runs.empty()) loads.push_back(LoadData(std::string(NameOf(load)), runs));
   }
+  std::vector<std::string> failures;
+  for (const absl::Status& status : comparison.failed_trials) failures.emplace_back(MessageOf(status));
   return {{"headline", Headline(results)},
           {"ran",
            "The same client, machine and disk for all, one after the other in several rounds; every write is "
@@ -173,7 +198,9 @@ Json CompareData(const Comparison& comparison) {
           {"secure", comparison.secure},
           {"warnings", ComparisonWarnings(comparison)},
           {"goals", goals},
-          {"loads", loads}};
+          {"loads", loads},
+          {"rounds", RoundsData(comparison)},
+          {"failed_trials", failures}};
 }
 
 }  // namespace cairn::bench

@@ -22,6 +22,7 @@ std::string VarianceWarning(const Comparison& comparison) {
   for (const auto& [key, measurements] : comparison.measurements) {
     // These turns are so short that background maintenance alone makes them vary.
     if (key.second == Load::kPutInSession || key.second == Load::kPutWithoutSession) continue;
+    if (key.second == Load::kPutEachPart) continue;  // A slowdown is that trial's result.
     std::vector<double> rates;
     for (const Measurement& measurement : measurements) rates.push_back(measurement.PerSecond());
     const RoundStats rounds = Summarize(rates);

@@ -260,6 +260,11 @@ constexpr std::array kGoals = {
          .theirs = std::nullopt,
          .threshold = 2,
          .aim = 1.5},
+    Goal{.name = "sustained puts, last tenth ÷ etcd",
+         .ours = {kCairn, kPutLastPart},
+         .theirs = {{kEtcd, kPutLastPart}},
+         .threshold = 2,
+         .aim = 4},
 };
 
 std::vector<double> Values(const Comparison& comparison, const Comparison::Key& key, Metric metric) {

@@ -54,6 +54,7 @@ constexpr std::array kLoadSpecs = {
     LoadSpec{.load = kNodeLeasesSustained, .name = "Node Leases over TLS, through two compactions"},
     LoadSpec{.load = kPutFirstPart, .name = "Sustained puts with compaction, first tenth"},
     LoadSpec{.load = kPutLastPart, .name = "Sustained puts with compaction, last tenth"},
+    LoadSpec{.load = kPutEachPart, .name = "Sustained puts with compaction, each tenth"},
     LoadSpec{.load = kPutLargeStore,
              .name = "Updates of 4 KB in a large store",
              .channels = 1,

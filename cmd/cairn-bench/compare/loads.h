@@ -56,6 +56,7 @@ enum class Load {
   kPutLastPart,
   kPutLargeStore,
   kGoClient,
+  kPutEachPart,
 };
 
 std::string_view NameOf(Load load);

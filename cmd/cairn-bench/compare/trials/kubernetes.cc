@@ -56,10 +56,11 @@ absl::Status RunSustainedLeaseTrial(const TrialContext& context) {
   load.duration = std::chrono::seconds(context.options.sustained_lease_seconds);
   load.compact_every = load.duration * 5 / 12;  // Five minutes in twelve.
   load.timeout = std::chrono::minutes(1);       // A failed request has no latency.
-  CAIRN_ASSIGN_OR_RETURN(Measurement measured,
-                         MeasureOverTls(BenchTarget::kCairn, Load::kNodeLeasesSustained, load, context));
-  context.comparison.measurements[{BenchTarget::kCairn, Load::kNodeLeasesSustained}].push_back(
-      std::move(measured));
+  for (const BenchTarget target : {BenchTarget::kCairn, BenchTarget::kEtcd}) {
+    CAIRN_ASSIGN_OR_RETURN(Measurement measured,
+                           MeasureOverTls(target, Load::kNodeLeasesSustained, load, context));
+    context.comparison.measurements[{target, Load::kNodeLeasesSustained}].push_back(std::move(measured));
+  }
   return absl::OkStatus();
 }
 

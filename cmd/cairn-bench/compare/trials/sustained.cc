@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -6,6 +7,7 @@
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
 
@@ -46,20 +48,31 @@ double BytesBelow(const std::string& directory) {
   return bytes;
 }
 
+absl::Status MeasureSustainedPuts(BenchTarget target, const TrialContext& context) {
+  const CompareOptions& options = context.options;
+  sync();
+  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
+  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, options, data.path()));
+  LoadDriver driver("sustained puts", target, servers->endpoints(), context.comparison);
+  LoadOptions load = OptionsOf(Load::kPutPeak, options);
+  load.duration = std::chrono::milliseconds(1000 * options.sustained_put_seconds / kSustainedParts);
+  double first_rate = 0;
+  return RunWithCompaction(*servers, driver, load, [&](int part, const Measurement& measured) {
+    if (part == 1) first_rate = measured.PerSecond();
+    fmt::print(stderr, "Sustained puts, {}, part {}: {:.0f}/s, {:.2f} of the first\n", NameOf(target), part,
+               measured.PerSecond(), measured.PerSecond() / first_rate);
+    driver.Record(Load::kPutEachPart, measured);
+    if (part == 1) driver.Record(Load::kPutFirstPart, measured);
+    if (part == kSustainedParts) driver.Record(Load::kPutLastPart, measured);
+  });
+}
+
 }  // namespace
 
 absl::Status RunSustainedPutTrial(const TrialContext& context) {
-  const CompareOptions& options = context.options;
-  if (options.sustained_put_seconds == 0) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(BenchTarget::kCairn, options, context.directory));
-  LoadDriver driver("sustained puts", BenchTarget::kCairn, servers->endpoints(), context.comparison);
-  LoadOptions load = OptionsOf(Load::kPutPeak, options);
-  load.duration = std::chrono::milliseconds(1000 * options.sustained_put_seconds / kSustainedParts);
-  return RunWithCompaction(*servers, driver, load, [&](int part, Measurement measured) {
-    fmt::print(stderr, "Sustained puts, part {}: {:.0f}/s\n", part, measured.PerSecond());
-    if (part == 1 || part == kSustainedParts)
-      driver.Record(part == 1 ? Load::kPutFirstPart : Load::kPutLastPart, std::move(measured));
-  });
+  if (context.options.sustained_put_seconds == 0) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(MeasureSustainedPuts(BenchTarget::kCairn, context));
+  return MeasureSustainedPuts(BenchTarget::kEtcd, context);
 }
 
 absl::Status RunLargeStoreTrial(const TrialContext& context) {

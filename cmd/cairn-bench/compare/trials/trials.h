@@ -24,9 +24,9 @@ absl::Status CompareOverTls(Load kind, const LoadOptions& load, int rounds, cons
 
 // Measures the CPU of 200 puts a second on such clusters.
 absl::Status RunLowRateTrial(const TrialContext& context);
-// Renews node Leases at their real rate through two compactions.
+// Renews node Leases at their real rate through two compactions, for cairn and etcd.
 absl::Status RunSustainedLeaseTrial(const TrialContext& context);
-// Compares the start and the end of a long run of puts with compactions.
+// Compares the start and the end of a long run of puts with compactions, for cairn and etcd.
 absl::Status RunSustainedPutTrial(const TrialContext& context);
 // Measures the memory and disk of one large member under updates and compactions.
 absl::Status RunLargeStoreTrial(const TrialContext& context);

@@ -15,6 +15,7 @@ for words in "puts, one node ÷ echo" "Kubernetes mix, TLS ÷ etcd" "one-put tra
   "puts by pipelined sessions ÷ etcd’s" "memory with many keys ÷ etcd" "restart with them to a read ÷ etcd" \
   "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms" \
   "puts, 1,024 in flight ÷ etcd" "sustained node Leases, p99 ms" "sustained puts, last tenth ÷ first" "large store, disk ÷ live data" \
+  "sustained puts, last tenth ÷ etcd" \
   "puts with TLS and auth ÷ plain" "first page after a restart ÷ etcd" "expiry of many leases, ms" "quiet put p99 beside large puts, ms"; do
   grep -q "^$words .* \(reached\|missed\)$" "$folder/text" || { echo "missing: $words"; failed=1; }
 done
