@@ -18,3 +18,6 @@ cairn_binary(cairn_micro_bench
           ${CMAKE_SOURCE_DIR}/tests/kv/watch/fake_store.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc
   DEPS cairn_apply cairn_core cairn_log cairn_transport cairn_watch benchmark::benchmark
   PCH grpc)
+
+add_test(NAME bench.publish COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/publish_test.py)
+set_tests_properties(bench.publish PROPERTIES TIMEOUT 30 LABELS tidy)

@@ -1,0 +1,283 @@
+"""Renders the results that publish.py has saved into the regions between <!-- bench:NAME --> and <!-- /bench --> of the pages.
+
+A figure without a result is shown as not measured, so that no page mixes the figures of two programs.
+"""
+
+import dataclasses
+import json
+import pathlib
+import re
+import statistics
+import subprocess
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+PAGES = ("README.md", "docs/reference/performance.md")
+REGION = re.compile(r"(<!-- bench:([\w-]+) -->).*?(<!-- /bench -->)", re.DOTALL)
+MISSING = "not measured"
+THREE, ONE = "three nodes", "one node"
+SERVERS = ("cairn", "etcd")
+RATE = "per_second"
+UNITS = {"memory_mb": " MB", "peak_memory_mib": " MiB"}
+
+
+def number(value: float) -> str:
+    return f"{value:,.{0 if value >= 9.95 else 1 if value >= 1.5 else 2}f}"
+
+
+def figure(values: Sequence[float], metric: str) -> str:
+    """The median, with the metric's unit."""
+    if not values:
+        return MISSING
+    value = statistics.median(values)
+    if not metric.endswith(("_ms", "_us")):
+        return number(value) + UNITS.get(metric, "")
+    millis = value / 1000 if metric.endswith("_us") else value
+    return f"{number(millis / 1000)} s" if millis >= 1000 else f"{number(millis)} ms"
+
+
+def ratios(ours: Sequence[float], theirs: Sequence[float]) -> list[float]:
+    return [a / b for a, b in zip(ours, theirs)]
+
+
+def with_range(values: Sequence[float]) -> str:
+    return figure(values, "") + (f" ({number(min(values))}–{number(max(values))})" if len(values) > 1 else "")
+
+
+def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    first, *rest = (f"| {' | '.join(cells)} |" for cells in (header, *rows))
+    return "\n".join(("\n", first, "|---" * len(header) + "|", *rest, "\n"))
+
+
+class Results:
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.parts: dict[str, Any] = {path.stem: json.loads(path.read_bytes()) for path in sorted(folder.glob("*.json"))}
+        if "setup" not in self.parts:
+            raise ValueError(f"{folder} has no results; './dev bench --publish' measures them")
+        self.setup: dict[str, str] = self.parts.pop("setup")
+
+    def not_passed(self, names: Iterable[str]) -> list[str]:
+        return [name for name in names if name not in self.parts or self.parts[name]["failures"]]
+
+    def rounds(self, part: str, load: str, server: str = "cairn", members: str = THREE) -> list[dict[str, float]]:
+        return list(self.parts.get(part, {}).get("report", {}).get("rounds", {}).get(load, {}).get(f"{server}, {members}", []))
+
+    def values(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> list[float]:
+        """One for each round. cairn-bench reports 0 for what it could not measure."""
+        values = [each[metric] for each in self.rounds(part, load, server, members)]
+        return values if all(values) else []
+
+    def cell(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> str:
+        """The figure, and what would make it misleading: a failed request has no latency, and a queue has no steady one."""
+        rounds = self.rounds(part, load, server, members)
+        text = figure(self.values(part, load, metric, server, members), metric)
+        if errors := sum(each["errors"] for each in rounds):
+            text += f" ({errors:,} failed)"
+        return text if all(each["reached_rate"] for each in rounds) else f"{text} (fell behind)"
+
+    def flag(self, part: str, name: str) -> str:
+        """The number with which the part ran."""
+        found = re.search(rf" --{name}=(\d+)", " ".join(self.parts.get(part, {}).get("command", [])))
+        return f"{int(found[1]):,}" if found else "some"
+
+    def printed(self, part: str, pattern: str, template: str) -> str:
+        """Fills the template with the numbers that a script printed in place of each # of the pattern."""
+        found = re.search(pattern.replace("#", r"(\d+(?:\.\d+)?)"), self.parts.get(part, {}).get("text", ""))
+        return template.format(*(number(float(each)) for each in found.groups())) if found else MISSING
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    label: str
+    part: str  # Without the suffix that names an etcd.
+    load: str
+    metric: str = RATE
+    members: str = THREE
+    etcd_load: str = ""  # If it differs.
+
+
+class Comparison:
+    """A row's figures, from the run whose etcd did best against cairn."""
+
+    def __init__(self, results: Results, row: Row) -> None:
+        etcd_load = row.etcd_load or row.load
+        runs = {part: ratios(results.values(part, row.load, row.metric, "cairn", row.members),
+                             results.values(part, etcd_load, row.metric, "etcd", row.members))
+                for part in (row.part, f"{row.part}-old", f"{row.part}-new")}
+        sign = 1 if row.metric == RATE else -1
+        part = min((part for part in runs if runs[part]), key=lambda part: sign * statistics.median(runs[part]), default=row.part)
+        self.ours = results.cell(part, row.load, row.metric, "cairn", row.members)
+        self.theirs = results.cell(part, etcd_load, row.metric, "etcd", row.members)
+        self.version = results.setup["etcd-old" if part.endswith("-old") else "etcd-new"]
+        self.ratios = runs[part]
+
+    def __str__(self) -> str:
+        return f"{figure(self.ratios, '')} times that of etcd {self.version}" if self.ratios else MISSING
+
+
+PEAK_PUTS = Row("Puts per second, lean client, 1,024 in flight", "short", "Puts, 1,024 in flight")
+PEAK_GETS = Row("Linearizable gets per second, lean client, 1,024 in flight", "short", "Linearizable gets, 1,024 in flight")
+PUTS = Row("Puts per second", "short", "Puts, 256 clients")
+MIX = Row("[Kubernetes mix](benchmarking.md#the-kubernetes-mix) over TLS, operations per second", "tls",
+          "Kubernetes mix over TLS, 256 clients")
+LOW_RATE = Row("Server CPU for [each of 200 puts a second](../adr/0040-peer-port.md), mutual TLS", "tls",
+               "200 puts a second over TLS", "server_cpu_us")
+MEMORY = Row("Memory without file-backed pages, one member with a million keys", "many-keys",
+             "Puts of many new keys, 256 clients", "memory_mb", ONE)
+RESTART = Row("Restart of that member, to the first linearizable read", "many-keys",
+              "First read after a restart with many keys", "p50_ms", ONE)
+BESIDE_SMALL = Row("p99 latency of 50 puts/s beside [another client's](../operating/sizing.md#fairness) 8,000 small puts",
+                   "neighbors", "50 puts a second beside 8,000 small puts", "p99_ms")
+BESIDE_LARGE = Row("The same beside 512 puts of 200 KB", "neighbors", "50 puts a second beside 512 puts of 200 KB", "p99_ms")
+COMPARED = (
+    PEAK_PUTS, PEAK_GETS, PUTS,
+    Row("Linearizable gets per second", "short", "Linearizable gets, 256 clients"),
+    Row("Serializable gets per second", "short", "Serializable gets, 256 clients"),
+    Row("[Pipelined puts](../applications/sessions.md#pipelining) per second, 8 streams, 100 per message; etcd's are unary",
+        "short", "Puts by 8 sessions, 100 in a message", etcd_load=PUTS.load),
+    Row("Transactions of one put per second, 100 clients", "short", "Transactions of one put, 100 clients"),
+    Row("Ranges of 1,000 keys per second, 16 clients", "short", "Ranges of 1,000 keys, 16 clients"),
+    MIX, LOW_RATE,
+    Row("Median put latency, one client", "short", "Puts, one client", "p50_ms"),
+    Row("p99 watch latency, 10,000 watchers at 5 puts/s", "short", "Events of 10,000 watchers, 5 puts a second", "p99_ms"),
+    Row("p99 watch latency, 100 watchers at 500 puts/s", "short", "Events of 100 watchers, 500 puts a second", "p99_ms"),
+    Row("Puts per second by etcd's Go client, 1,000 clients, 1 KiB values", "go-client", "etcdctl check perf"),
+    MEMORY, RESTART,
+    Row("Then the first page of 500 out of 500,000 keys", "many-keys", "First page of a list after that restart", "p50_ms", ONE),
+    BESIDE_SMALL, BESIDE_LARGE,
+    Row("The same beside 256 ranges of 10,000 keys", "neighbors", "50 puts a second beside 256 ranges of 10,000 keys", "p99_ms"),
+)
+FIRST_MINUTE = Row("Puts per second in the first minute", "sustained", "Sustained puts with compaction, first tenth")
+LAST_MINUTE = Row("In the last minute", "sustained", "Sustained puts with compaction, last tenth")
+KILLED = "First write after the leader was killed"
+
+
+def compared_rows(results: Results) -> Iterator[Sequence[str]]:
+    for row in COMPARED:
+        compared = Comparison(results, row)
+        yield row.label, compared.ours, compared.theirs, compared.version, with_range(compared.ratios)
+
+
+def own_rows(results: Results) -> Iterator[Sequence[str]]:
+    def throughput(load: str, baseline: str) -> str:
+        return with_range(ratios(results.values("features", load, RATE), results.values("features", baseline, RATE)))
+
+    def paced(part: str, load: str) -> str:
+        rates = results.values(part, load, RATE)
+        return f"{results.cell(part, load, 'p99_ms')} at {figure(rates, RATE)}/s" if rates else MISSING
+
+    yield "p99 put latency at half of the lean client's peak rate", paced("short-new", "Puts at half of cairn’s highest rate")
+    yield "p99 put latency with a million keys", paced("many-keys", "Puts at a quarter of the highest rate")
+    yield ("The same in the first seconds of a compaction, a backup and a learner's catch-up",
+           paced("many-keys", "Those puts beside a compaction, a backup and a learner"))
+    yield ("Put throughput with mutual TLS and authentication ÷ without",
+           throughput("Puts with TLS and auth, 256 clients", "Puts without TLS and auth, in turns with those"))
+    yield ("Put throughput in [sessions](../applications/sessions.md) ÷ without",
+           throughput("Puts in sessions, 256 clients", "Puts without sessions, in turns with those"))
+    yield (f"Expiry of {results.flag('features', 'expiring-leases')} leases whose deadlines are in one second",
+           results.cell("features", "Expiry of many leases", "p50_ms"))
+    for label, load in (("killed", KILLED), ("frozen with SIGSTOP", "First write after the leader was frozen")):
+        yield (f"Leader {label}, to the next acknowledged write: median and slowest of {results.flag('failover', 'failovers')}",
+               " and ".join(results.cell("failover", load, metric) for metric in ("p50_ms", "max_ms")))
+    yield "CPU of the lean client ÷ that of the members, for puts", results.cell("short-new", PEAK_PUTS.load, "client_cpu_share")
+
+
+def last_to_first(results: Results, server: str) -> str:
+    return figure(ratios(*(results.values(row.part, row.load, RATE, server) for row in (LAST_MINUTE, FIRST_MINUTE))), "")
+
+
+def sustained_rows(results: Results) -> Iterator[Sequence[str]]:
+    for row in (FIRST_MINUTE, LAST_MINUTE):
+        yield row.label, *(results.cell(row.part, row.load, RATE, server) for server in SERVERS)
+    minutes = (results.values("sustained", "Sustained puts with compaction, each tenth", RATE, server) for server in SERVERS)
+    yield "In the slowest minute", *(number(min(rates)) if len(rates) == 10 else MISSING for rates in minutes)
+    yield "Last minute ÷ first", *(last_to_first(results, server) for server in SERVERS)
+    leases = (f"Lease updates per second by {results.flag('node-leases', 'kubernetes-nodes')} Kubernetes nodes, "
+              f"for {results.flag('node-leases', 'sustained-lease-seconds')} s")
+    for label, metric in ((leases, RATE), ("Their median latency", "p50_ms"), ("Their p99 latency", "p99_ms")):
+        yield label, *(results.cell("node-leases", "Node Leases over TLS, through two compactions", metric, server)
+                       for server in SERVERS)
+
+
+def large_store_rows(results: Results) -> Iterator[Sequence[str]]:
+    for label, metric in (("Peak memory", "peak_memory_mib"), ("Peak disk use ÷ live data", "disk_per_live_byte")):
+        yield label, results.cell("large-store", "Updates of 4 KB in a large store", metric, members=ONE)
+
+
+def removal_rows(results: Results) -> Iterator[Sequence[str]]:
+    yield "Background CPU for each put, while it is written", results.printed("removal", "# s in the background", "{} µs")
+    yield (f"For each version, when a compaction removes {results.flag('removal', 'revisions')}",
+           results.printed("removal", "# s to remove a million", "{} µs"))
+
+
+def quota_rows(results: Results) -> Iterator[Sequence[str]]:
+    yield ("Put throughput with 1,000 quotas ÷ without",
+           results.printed("quotas", r"1,000 quotas: .* ratio # \(# to #\)", "{} ({}–{})"))
+    yield (f"Counting {results.flag('quotas', 'keys')} keys for a new quota, and another client's slowest put meanwhile",
+           results.printed("quotas", "with history: counted in # s, slowest put # ms", "{} s and {} ms"))
+
+
+def recovery_rows(results: Results) -> Iterator[Sequence[str]]:
+    yield ("A self-managed member is wiped during 500 puts/s",
+           results.printed("wiped", 'votes": #, "store MB": #', "It votes again after {} s, with a store of {} MB"))
+    yield ("The leader's data volume hangs during 100 puts of 1 MB",
+           results.printed("hung", 'slowest put": #', "The slowest put takes {} s"))
+    yield ("The leader runs at `nice` 19 beside two busy processes",
+           results.printed("starved", 'leads": #', "Another leads after {} s"))
+    yield ("An idle leader with a lease of one hour",
+           results.printed("idle", 'wake-ups/s": #, "log writes/s": #', "{} wake-ups and {} log writes a second"))
+
+
+def headline_rows(results: Results) -> Iterator[Sequence[str]]:
+    def of(row: Row) -> Comparison:
+        return Comparison(results, row)
+
+    yield "Put throughput, 1,024 in flight", str(of(PEAK_PUTS))
+    yield ("The same in the tenth minute, with compaction",
+           f"{of(LAST_MINUTE)}, and {last_to_first(results, 'cairn')} of the first minute's")
+    yield "Linearizable get throughput, 1,024 in flight", str(of(PEAK_GETS))
+    yield "Throughput of the Kubernetes mix, with TLS", str(of(MIX))
+    yield "Server CPU for 200 puts a second, with TLS", str(of(LOW_RATE))
+    yield ("A quiet client's p99 latency beside another's flood",
+           f"{of(BESIDE_SMALL).ours} beside small puts; {of(BESIDE_LARGE).ours} beside large ones")
+    yield "Failover after the leader is killed, median", results.cell("failover", KILLED, "p50_ms")
+    yield "Memory and restart time, one member with a million keys", f"{of(MEMORY).ours}, {of(RESTART).ours}"
+
+
+def regions(results: Results) -> dict[str, str]:
+    setup, plain = results.setup, ("Measure", "Result")
+    return {
+        "build": f"{setup['build']} of {setup['cairnd']}",
+        "machine": f"{setup['cores']} cores ({setup['cpu']}) under {setup['system']}",
+        "etcd-old": setup["etcd-old"],
+        "etcd-new": setup["etcd-new"],
+        "puts": str(Comparison(results, PUTS)),
+        "memory": str(Comparison(results, MEMORY)),
+        "headline": table(plain, headline_rows(results)),
+        "compared": table(("Measure", *SERVERS, "Version", "cairn ÷ etcd (range of rounds)"), compared_rows(results)),
+        "own": table(plain, own_rows(results)),
+        "sustained": table(("Measure", "cairn", f"etcd {setup['etcd-new']}"), sustained_rows(results)),
+        "large-store": table(plain, large_store_rows(results)),
+        "removal": table(plain, removal_rows(results)),
+        "quotas": table(plain, quota_rows(results)),
+        "recovery": table(("Situation", "Result"), recovery_rows(results)),
+    }
+
+
+def write_pages(root: pathlib.Path, results: Results) -> bool:
+    """Returns whether every figure had a result. Writes nothing if the pages' markers are damaged."""
+    texts = regions(results)
+    pages = {root / name: (root / name).read_text(encoding="utf-8") for name in PAGES}
+    for path, page in pages.items():
+        if page.count("<!-- bench:") != len(REGION.findall(page)):
+            raise ValueError(f"a region of {path} lacks its <!-- /bench -->")
+    if unmatched := texts.keys() ^ {found[2] for page in pages.values() for found in REGION.finditer(page)}:
+        raise ValueError(f"these regions are unknown, or on no page: {', '.join(sorted(unmatched))}")
+    for path, page in pages.items():
+        path.write_text(REGION.sub(lambda found: found[1] + texts[found[2]] + found[3], page), encoding="utf-8")
+    if (report := results.folder / "short-new.html").exists():
+        draw = pathlib.Path(__file__).with_name("latency_picture.py")
+        (root / "docs/images/latency.svg").write_bytes(subprocess.check_output([sys.executable, draw, report], timeout=60))
+    return not any(MISSING in text for text in texts.values())

@@ -1,0 +1,80 @@
+"""publish.py renders saved results into the real pages' regions, and resumes only with the same program."""
+
+import json
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from publish import ROOT, Part, measure, prepare, save
+from publish_pages import LOW_RATE, PAGES, PUTS, REGION, Results, write_pages
+
+SETUP = {"cairnd": "cairnd 9.9 (commit abc)", "sha256": "1", "build": "the default build", "cpu": "Z80", "cores": "2",
+         "system": "Debian", "etcd-old": "3.4.1", "etcd-new": "3.5.1"}
+
+
+class Publish(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.root / "results"
+        prepare(self.folder, SETUP, {})
+        for page in PAGES:
+            (self.root / page).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / page, self.root / page)
+
+    def pages(self):
+        return "".join((self.root / page).read_text(encoding="utf-8") for page in PAGES)
+
+    def render(self):
+        write_pages(self.root, Results(self.folder))
+        return self.pages()
+
+    def record(self, part, row, ours, theirs, **fields):
+        rounds = {f"{server}, three nodes": [{row.metric: each, "errors": 0, "reached_rate": True, **fields} for each in values]
+                  for server, values in (("cairn", ours), ("etcd", theirs))}
+        save(self.folder / f"{part}.json", {"report": {"rounds": {row.load: rounds}}})
+
+    def test_each_row_is_against_the_better_etcd(self):
+        self.record("short-old", PUTS, [8000, 9000, 6000], [4000, 3000, 4000])
+        self.record("short-new", PUTS, [9000], [3000])
+        self.record("tls-old", LOW_RATE, [2000], [8000])
+        self.record("tls-new", LOW_RATE, [2000], [4000])
+        pages = self.render()
+        self.assertIn("| Puts per second | 8,000 | 4,000 | 3.4.1 | 2.0 (1.5–3.0) |", pages)
+        self.assertIn("| 2.0 ms | 4.0 ms | 3.5.1 | 0.50 |", pages)
+        self.assertIn("| 0.50 times that of etcd 3.5.1 |", pages)
+
+    def test_errors_and_overload_are_shown(self):
+        self.record("tls-new", LOW_RATE, [2000], [4000], errors=7, reached_rate=False)
+        self.assertIn("| 2.0 ms (7 failed) (fell behind) |", self.render())
+
+    def test_no_earlier_figure_stays_and_the_prose_does(self):
+        before = self.pages()
+        self.assertFalse(write_pages(self.root, Results(self.folder)))
+        after = self.pages()
+        self.assertIn("| Puts per second | not measured | not measured |", after)
+        self.assertIn("the default build of cairnd 9.9 (commit abc)", after)
+        self.assertEqual(REGION.sub("", after), REGION.sub("", before))
+        self.assertEqual(self.render(), after)
+
+    def test_a_damaged_marker_changes_no_page(self):
+        page = self.root / PAGES[1]
+        page.write_bytes(page.read_bytes().replace(b"<!-- /bench -->", b"", 1))
+        before = self.pages()
+        self.assertRaisesRegex(ValueError, "lacks its", self.render)
+        self.assertEqual(self.pages(), before)
+
+    def test_only_failed_and_missing_parts_remain(self):
+        measure(Part("hung", 0, ["echo", 'hung {"seconds of the slowest put": 2.5}']), self.folder)
+        measure(Part("idle", 0, ["false"]), self.folder)
+        measure(Part("failover", 0, ["echo", json.dumps({"goals": [], "failed_trials": ["no leader"]})]), self.folder)
+        prepare(self.folder, SETUP, {})
+        self.assertEqual(Results(self.folder).not_passed(["hung", "idle", "failover", "wiped"]), ["idle", "failover", "wiped"])
+        self.assertIn("The slowest put takes 2.5 s", self.render())
+
+    def test_another_program_does_not_resume(self):
+        self.assertRaisesRegex(ValueError, "differ in sha256", prepare, self.folder, {**SETUP, "sha256": "2"}, {})
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
