@@ -80,6 +80,11 @@ SharedLimit::Share SharedLimit::TryTake(const Holder& holder, std::size_t amount
     if (Admits(ordinary_, limit_, holder, amount)) return Charge(ordinary_, holder, amount);
     if (priority == raft::Priority::kUrgent && Admits(reserve_, limit_ / kReserveDivisor, holder, amount))
       return Charge(reserve_, holder, amount);
+    // Reclaimed units return a little later, so a holder for which ReclaimFor() will take one gets it in
+    // advance. They may never return, so the bound leaves part of the margin to other hosts and users.
+    if (reclaim_from_ != nullptr && ordinary_.held + amount <= limit_ + limit_ / 10 &&
+        FarHeavierThan(holder) != nullptr)
+      return Charge(ordinary_, holder, amount);
   }
   CountRejection(holder);
   return nullptr;

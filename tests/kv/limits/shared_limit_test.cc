@@ -53,6 +53,17 @@ TEST_F(SharedLimitTest, OthersGetTheirShareBackFromTheConnectionThatHoldsFarMore
   EXPECT_FALSE(limit_.is_reclaiming());
 }
 
+TEST_F(SharedLimitTest, OthersDoNotWaitForAReclaimButStayWithinABound) {
+  TakeAll({"", "a:1"});
+  for (std::uint32_t i = 0; i < kLimit; ++i) {
+    shares_.push_back(limit_.TryTake({"", "a:2", i / 50}, 1));
+    limit_.ReclaimFor({"", "a:2", i / 50});
+    ASSERT_EQ(shares_.back() != nullptr, i < kLimit / 10) << i;
+    ASSERT_EQ(TakeAll({"", "a:1"}), 0U);
+  }
+  EXPECT_GT(TakeAll({"", "b:1"}), 0U);
+}
+
 TEST_F(SharedLimitTest, ALeakOverManyConnectionsTakesNothingFromASteadyOne) {
   shares_.push_back(limit_.TryTake({"", "a:1"}, kLimit / 6));
   for (std::uint32_t i = 0; i < 2 * kLimit; ++i) {
