@@ -2,11 +2,13 @@
 
 /usr/bin/python3 tests/bench/quotas.py build/release/bin [--before CAIRND]
 
-Each run has a new cluster of three. The variants take turns, and each ratio is the median of the rounds' ratios.
+Each round has a new cluster of three for each variant. They take turns of half a second, so that the machine's drift cancels.
+A ratio is the median over all turns, followed by the range of the rounds' medians. With --keys 0, a run takes less than a minute.
 """
 
 import argparse
 import concurrent.futures
+import contextlib
 import json
 import pathlib
 import statistics
@@ -20,6 +22,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integratio
 from cluster import Cluster, wait_for  # noqa: E402
 from rpc import Rpc  # noqa: E402
 
+TURN_SECONDS = 0.5
+
 
 def puts(programs, cluster, *flags):
     return json.loads(subprocess.check_output([programs / "cairn-bench", "put", "--lean", "--json", "--clients=1024",
@@ -31,15 +35,28 @@ def counted(rpc):
     return rpc.ListQuotas().quotas
 
 
-def throughput(programs, cairnd, count, seconds):
-    with Cluster(cairnd) as cluster:
-        rpc = Rpc(cluster.nodes[0].client)
-        # The keys are the numbers below 100,000 in 16 digits, so each has a quota.
-        for number in range(count):
-            rpc.start("SetQuota", prefix=b"%014d" % number, limit_bytes=1 << 40).result()
-        rate = puts(programs, cluster, f"--duration={seconds}")["per_second"]
-        assert not count or all(each.bytes > 0 for each in counted(rpc))
-        return rate
+def set_quotas(cluster, count):
+    """The keys are the numbers below 100,000 in 16 digits, so with 1,000 quotas each has one."""
+    rpc = Rpc(cluster.nodes[0].client)
+    for call in [rpc.start("SetQuota", prefix=b"%014d" % number, limit_bytes=1 << 40) for number in range(count)]:
+        call.result()
+    counted(rpc)
+
+
+def measure_round(programs, variants, seconds):
+    """For each turn, the puts per second of each variant."""
+    with contextlib.ExitStack() as stack:
+        clusters = {name: stack.enter_context(Cluster(cairnd)) for name, (cairnd, _) in variants.items()}
+        for name, (_, count) in variants.items():
+            set_quotas(clusters[name], count)
+        turns = [{name: puts(programs, clusters[name], f"--duration={TURN_SECONDS}", "--warm-up=0.1")["per_second"]
+                  for name in sorted(variants, reverse=number % 2 == 0)} for number in range(round(seconds / TURN_SECONDS))]
+        assert all(each.bytes > 0 for cluster in clusters.values() for each in counted(Rpc(cluster.nodes[0].client)))
+        return turns
+
+
+def median_ratio(turns, name):
+    return statistics.median(each[name] / each["no quota"] for each in turns)
 
 
 def slowest_put_during(action, rpc):
@@ -83,19 +100,19 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", type=pathlib.Path)
     parser.add_argument("--before", help="a cairnd without the code for quotas")
-    parser.add_argument("--rounds", type=int, default=10)
-    parser.add_argument("--seconds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=int, default=5, help="of each variant in each round")
     parser.add_argument("--keys", type=int, default=1_000_000)
     options = parser.parse_args()
     variants = {"no quota": (options.programs / "cairnd", 0), "1,000 quotas": (options.programs / "cairnd", 1000)}
     if options.before:
         variants["before"] = (options.before, 0)
-    rounds = [{name: throughput(options.programs, *variants[name], options.seconds)
-               for name in sorted(variants, reverse=number % 2 == 0)} for number in range(options.rounds)]
+    rounds = [measure_round(options.programs, variants, options.seconds) for _ in range(options.rounds)]
+    turns = [turn for each in rounds for turn in each]
     for name in variants if rounds else ():
-        ratios = [each[name] / each["no quota"] for each in rounds]
-        print(f"{name}: {statistics.median(each[name] for each in rounds):.0f} puts/s, "
-              f"ratio {statistics.median(ratios):.3f} ({min(ratios):.2f} to {max(ratios):.2f})")
+        ratios = [median_ratio(each, name) for each in rounds]
+        print(f"{name}: {statistics.median(each[name] for each in turns):.0f} puts/s, "
+              f"ratio {median_ratio(turns, name):.3f} ({min(ratios):.2f} to {max(ratios):.2f})")
     if options.keys:
         large_prefix(options.programs, options.keys)
 
