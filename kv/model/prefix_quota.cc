@@ -1,8 +1,10 @@
 #include "kv/model/prefix_quota.h"
 
+#include <endian.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
@@ -15,6 +17,49 @@ constexpr std::int64_t kSmallGrowthBytes = 1 << 10;
 constexpr std::int64_t kSmallWriteBytes = 32 << 10;
 constexpr std::int64_t kLargestScaledQuota = std::int64_t{1}
                                              << 47;  // Keeps the products below from overflowing.
+
+// How far a write may exceed the two limits of PrefixUsage::Admits().
+struct QuotaReserve {
+  std::int64_t live_bytes = 0;
+  std::int64_t sum = 0;
+};
+
+// Falls from `amount` at size 0 to nothing at `end`, so that a flood leaves space for smaller writes.
+std::int64_t ShrinkWithSize(std::int64_t amount, std::int64_t size, std::int64_t end) {
+  return amount * std::clamp<std::int64_t>(end - size, 0, end) / end;
+}
+
+// Every write that barely grows the live data has a reserve. Updates get the most, since a tenant needs them
+// to get out. Locks come next, so that no flood of other new keys, such as Kubernetes' Events, prevents an
+// election.
+QuotaReserve ReserveFor(const PrefixDemand& demand, bool is_lock, std::int64_t quota) {
+  if (demand.live_bytes > kSmallGrowthBytes) return {};
+  const std::int64_t sum = ShrinkWithSize(quota / 2, demand.bytes, kSmallWriteBytes);
+  if (is_lock) return {.live_bytes = 2 * quota / 9, .sum = sum};
+  if (demand.keys > 0)
+    return {.live_bytes = ShrinkWithSize(quota / 5, demand.live_bytes, kSmallGrowthBytes), .sum = sum / 2};
+  return demand.may_use_reserve ? QuotaReserve{.live_bytes = quota / 4, .sum = sum} : QuotaReserve{};
+}
+
+std::uint64_t BigEndianWordAt(const char* bytes) {
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes, sizeof(word));
+  return be64toh(word);
+}
+
+// Returns `prefix <= key`. Each put searches the quotas on each member, and with memcmp() most of that time
+// goes to calls and mispredicted branches.
+bool SortsAtOrBefore(std::string_view prefix, std::string_view key) {
+  constexpr std::size_t kWord = sizeof(std::uint64_t);
+  if (prefix.size() < kWord || key.size() < prefix.size()) return prefix <= key;
+  const std::size_t last = prefix.size() - kWord;
+  for (std::size_t at = 0; at < last; at += kWord) {
+    const std::uint64_t of_prefix = BigEndianWordAt(&prefix[at]);
+    const std::uint64_t of_key = BigEndianWordAt(&key[at]);
+    if (of_prefix != of_key) return of_prefix < of_key;
+  }
+  return BigEndianWordAt(&prefix[last]) <= BigEndianWordAt(&key[last]);
+}
 
 }  // namespace
 
@@ -38,12 +83,6 @@ void PrefixDemand::AddDeletion(std::string_view key, std::int64_t replaced_bytes
 // From then on, live data may fill the quota, and the history plus twice the live data may fill 2.5 quotas.
 // Live data counts twice because its deletion, which is never rejected, writes up to as much again. So no
 // deletion raises that sum, and deleting values lowers it at once.
-//
-// A write that barely grows the live data also gets a reserve: an eighth of a quota for live data, and half a
-// quota for the sum. The larger the write, the less of the second it may use, so that a flood leaves space
-// for smaller writes. A new key needs a lease for that, and gets half of each, because Kubernetes' Events
-// have leases and must leave space for updates. One that is as small as a lock gets nearly all, and a reserve
-// of keys.
 bool PrefixUsage::Admits(const PrefixDemand& demand) const {
   const bool is_lock = live_bytes && demand.keys > 0 && demand.may_use_reserve && demand.bytes <= kLockBytes;
   const std::int64_t reserved_keys = is_lock ? 1 + max_keys / 16 : 0;
@@ -51,15 +90,10 @@ bool PrefixUsage::Admits(const PrefixDemand& demand) const {
   if (bytes + demand.bytes <= max_bytes) return true;
   if (!live_bytes) return false;
   const std::int64_t quota = std::min(max_bytes, kLargestScaledQuota);
-  std::int64_t reserve = 0;
-  if (demand.live_bytes <= kSmallGrowthBytes && demand.may_use_reserve)
-    reserve = demand.keys > 0 && !is_lock ? quota / 4 : quota / 2;
-  if (demand.live_bytes > 0 && *live_bytes + demand.live_bytes > quota + reserve / (is_lock ? 5 : 4))
-    return false;
-  const std::int64_t usable =
-      reserve * std::max<std::int64_t>(kSmallWriteBytes - demand.bytes, 0) / kSmallWriteBytes;
+  const QuotaReserve reserve = ReserveFor(demand, is_lock, quota);
+  if (demand.live_bytes > 0 && *live_bytes + demand.live_bytes > quota + reserve.live_bytes) return false;
   const std::int64_t added = demand.bytes + demand.live_bytes;
-  return added <= 0 || bytes + *live_bytes + added <= 5 * quota / 2 + usable;
+  return added <= 0 || bytes + *live_bytes + added <= 5 * quota / 2 + reserve.sum;
 }
 
 double PrefixUsage::UsedRatio() const {
@@ -94,8 +128,14 @@ absl::Status CheckPrefixQuota(std::string_view prefix, std::int64_t max_bytes, s
   return absl::OkStatus();
 }
 
+// Unlike std::upper_bound(), this does not branch on a comparison, whose result is unpredictable.
 std::ptrdiff_t PrefixQuotaTable::CountUpTo(std::string_view key) const {
-  return std::upper_bound(prefixes_.begin(), prefixes_.end(), key) - prefixes_.begin();
+  std::size_t count = 0;
+  for (std::size_t rest = prefixes_.size(); rest > 0; rest /= 2) {
+    const auto passed = static_cast<std::size_t>(SortsAtOrBefore(prefixes_[count + rest / 2], key));
+    count += (rest - rest / 2) & (0 - passed);
+  }
+  return static_cast<std::ptrdiff_t>(count);
 }
 
 // Anything between a key and its prefix would overlap with that prefix.

@@ -3,6 +3,8 @@
 import json
 import random
 import re
+import signal
+import time
 
 import grpc
 
@@ -56,8 +58,8 @@ class TenantsTest(ArchiveCase):
         calls = [a.start("Put", key=b"a/k", value=LARGE + b"x") for _ in range(200)]
         self.assertEqual(sorted(outcome(call.result) for call in calls), ["OK"] * 22 + [NO_SPACE] * 178)
         self.assertIn("database space exceeded", migration.run(
-            migration.ETCDCTL, "--endpoints", third.client, "--command-timeout=60s", as_user("a"), "put", "a/k", "x" * len(LARGE),
-            code=1).stderr)
+            migration.ETCDCTL, "--endpoints", second.client, "--command-timeout=60s", as_user("a"), "put", "a/k",
+            "x" * len(LARGE), code=1).stderr)
         login(second, "b").Put(key=b"b/k", value=LARGE)
         self.assertEqual(list(root.Alarm().alarms), [])
         self.assertEqual(quotas(first, as_user("a")), {"a/": {
@@ -67,7 +69,7 @@ class TenantsTest(ArchiveCase):
         self.assertEqual([each.prefix for each in login(first, "b").Diagnose().quotas], [b"b/"])
         self.assertNotRegex(str(login(first, "b").Diagnose()), r"\ba/")  # The name of a directory may end in "a".
         self.assertEqual(a.LeaseKeepAlive(ID=lease).TTL, 600)
-        wait_for(lambda: first.metric("cairn_prefix_quota_rejections_total") == 179, "the count of rejections")
+        wait_for(lambda: second.metric("cairn_prefix_quota_rejections_total") == 179, "the count of rejections")
         self.assertGreater(first.metric("cairn_prefix_quota_max_used_ratio"), 0.9)
 
         undo = ("undo", "a/", "--prefix", f"--to={good}", "--yes")
@@ -80,16 +82,60 @@ class TenantsTest(ArchiveCase):
         self.assertEqual(a.Range(key=b"a/k").kvs[0].value, LARGE)
         txn(exempt, 30, login(second, "root").metadata)
         revision = a.DeleteRange(key=b"a/k").header.revision
-        self.assertEqual(outcome(a.Put, key=b"a/k"), NO_SPACE)
+        self.assertEqual(outcome(a.Put, key=b"a/k", value=bytes(1000)), NO_SPACE)
         root.Compact(revision=revision)
-        wait_for(lambda: outcome(a.Put, key=b"a/k") == "OK", "room")
-        self.assertEqual(quotas(third, as_user("root"))["a/"]["bytes"], 67)
+        wait_for(lambda: outcome(a.Put, key=b"a/k", value=bytes(1000)) == "OK", "room")
+        self.assertEqual(quotas(third, as_user("root"))["a/"]["bytes"], 1067)
         self.assertIn("permission denied", run(first, "quota", "remove", "a/", as_user("a"), code=1))
-        wait_for(lambda: "in its quota again" in first.log_text(), "the recovery in the log")
-        self.assertEqual(re.findall(r"(rejects writes|quota again).* prefix=(\S+)", first.log_text()),
+        wait_for(lambda: "in its quota again" in second.log_text(), "the recovery in the log")
+        self.assertEqual(re.findall(r"(rejects writes|quota again).* prefix=(\S+)", second.log_text()),
                          [("rejects writes", "a/"), ("quota again", "a/")])
         self.assertNotIn("prefix=", http_get(first.client, "/metrics")[1])
         run(first, "check", "--cluster", as_user("root"))
+
+    def test_rejected_writes_stay_out_of_the_log(self):
+        (node,) = self.shared(1).nodes
+        a, b, root = (login(node, name) for name in ("a", "b", "root"))
+        retried = {"metadata": [("cairn-session", str(a.Open().id)), ("cairn-sequence", "1")], "key": b"a/once", "value": LARGE}
+        revision = a.Put(**retried).header.revision
+        a.DeleteRange(key=b"a/once")
+        a.Put(key=b"a/old", value=LARGE)
+        a.Put(key=b"a/rest", value=bytes(899_000))
+        put = {"key": b"a/new", "value": LARGE}
+        before = root.Status().raftIndex
+        for _ in range(100):
+            self.assertEqual([outcome(a.Put, **put), outcome(a.Put, key=b"a/new", value=bytes(2000)),
+                              outcome(a.Txn, compare=[{"key": b"a/new", "version": 0}], success=[{"request_put": put}])],
+                             [NO_SPACE] * 3)
+        self.assertLess(root.Status().raftIndex - before, 100)  # The members propose entries of their own.
+
+        self.assertEqual(a.Put(**retried).header.revision, revision)
+        foreign = b.LeaseGrant(TTL=600).ID
+        b.Put(key=b"b/k", lease=foreign)
+        self.assertIn("permission denied", outcome(b.Put, **put))
+        self.assertIn("permission denied", outcome(a.Put, lease=foreign, **put))
+        self.assertIn("lease not found", outcome(a.Put, lease=1, **put))
+        self.assertIn("key not found", outcome(a.Put, ignore_lease=True, **put))
+        self.assertFalse(a.Txn(compare=[{"key": b"a/old", "version": 0}], success=[{"request_put": put}]).succeeded)
+        a.Put(key=b"a/old", value=LARGE)
+        a.Txn(success=[{"request_put": put}, {"request_delete_range": {"key": b"a/old"}}])
+
+    def test_a_member_that_lags_accepts_a_write_after_a_deletion(self):
+        cluster = self.shared(3)
+        leader = cluster.leader()
+        follower = next(node for node in cluster.nodes if node is not leader)
+        root, lagging = login(leader, "root"), login(follower, "a")
+        root.Put(key=b"a/rest", value=bytes(990_000))
+        root.Put(key=b"a/0", value=bytes(6000))
+        for turn in range(10):
+            put = {"key": b"a/%d" % (turn + 1), "value": bytes(6000)}
+            self.assertEqual(outcome(lagging.Put, **put), NO_SPACE)
+            follower.signal(signal.SIGSTOP)
+            root.Put(key=b"backlog", value=LARGE * 10)
+            root.DeleteRange(key=b"a/%d" % turn)
+            call = lagging.start("Put", **put)
+            follower.signal(signal.SIGCONT)
+            self.assertEqual(outcome(call.result), "OK")
 
     def test_denied_writes_reserve_no_space(self):
         (node,) = self.shared(1, f"--quota-backend-bytes={1 << 20}").nodes
@@ -189,6 +235,25 @@ class TenantsTest(ArchiveCase):
         Rpc(node.client).Put(key=b"k")
         wait_for(lambda: node.metric("etcd_debugging_mvcc_compact_revision") == old, "the compaction", 50)
 
+    def test_a_restored_cluster_keeps_its_history_for_a_period_despite_a_restart(self):
+        source = Cluster(cairnd_from_environment(), 1)
+        with shifted_clock(source.directory, -1000):
+            (node,) = self.enterContext(source).nodes
+        wait_for_newest_version(node)
+        for _ in range(3):
+            Rpc(node.client).Put(key=b"k")
+        self.at(node, f"snapshot save {source.directory}/old.db")
+        began = time.monotonic()
+        restored = self.enterContext(migration.restore(
+            source.directory / "old.db", Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=10s"]),
+            "--bump-revision=0"))
+        (node,) = restored.nodes
+        Rpc(node.client).Put(key=b"k")
+        self.stop(node)
+        self.start(restored)
+        wait_for(lambda: node.metric("etcd_debugging_mvcc_compact_revision") > 1, "the compaction", 50)
+        self.assertGreater(time.monotonic() - began, 8)
+
     def test_mistakes_in_the_setup_are_reported(self):
         monitoring = f"127.0.0.1:{free_ports(1)[0]}"
         (node,) = self.shared(1, "--auto-compaction-retention=0", f"--quota-backend-bytes={20 << 20}", "--quota-metrics",
@@ -245,7 +310,8 @@ class TenantsTest(ArchiveCase):
             wait_for_newest_version(member)
             self.assertEqual([(each["prefix"], each["bytes"], each["limit_keys"]) for each in quotas(member).values()],
                              [("a/", 68, 5)])
-            self.assertEqual([outcome(Rpc(member.client).Put, key=key) for key in (b"a/l", b"a/m")], ["OK", NO_SPACE])
+            self.assertEqual([outcome(Rpc(member.client).Put, key=key, value=bytes(50)) for key in (b"a/l", b"a/m")],
+                             ["OK", NO_SPACE])
 
         for source in (own, etcds, self.flag):
             with self.subTest(source), migration.restore(source, Cluster(cairnd_from_environment(), 1)) as restored:

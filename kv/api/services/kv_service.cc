@@ -7,7 +7,9 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/services/response_space.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/sizes/prefix_quota_precheck.h"
 #include "kv/api/services/space_check.h"
+#include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
@@ -143,9 +145,12 @@ Task ServeRange(UnaryCall& call) {
 Task ServePut(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<PutRequest>());
   CAIRN_CO_RETURN_IF_ERROR(CheckPut(*request));
+  if (ShouldPrecheck(call, CostOf(*request)))
+    CAIRN_CO_RETURN_IF_ERROR(co_await PrecheckPrefixQuotas(call, *request));
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
   if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kPut));  // Frees `request`.
+  NoteWriteResult(call.result().status);
   co_return call.Respond(call.result());
 }
 
@@ -167,9 +172,12 @@ Task ServeTxn(UnaryCall& call) {
     CAIRN_CO_RETURN_IF_ERROR(co_await turn);
     co_return co_await ReadTxn(call, *request);
   }
+  if (ShouldPrecheck(call, CostOf(*request)))
+    CAIRN_CO_RETURN_IF_ERROR(co_await PrecheckPrefixQuotas(call, *request));
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
   if (MayHaveLargeResponse(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn));
+  NoteWriteResult(call.result().status);
   co_return call.Respond(call.result());
 }
 

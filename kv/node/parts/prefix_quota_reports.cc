@@ -81,7 +81,7 @@ class PrefixQuotaReports final : public Part {
     out.Gauge("cairn_prefix_quota_max_used_ratio",
               "The used part of the fullest prefix quota; 0 without one.", fullest);
     out.Counter("cairn_prefix_quota_rejections_total",
-                "Writes that a prefix quota has rejected, through any member.", rejections_);
+                "Writes that this member has rejected for a prefix quota.", rejections_);
     // Tenants reach the client port, and must not learn of each other if monitoring has a port of its own.
     const Settings& settings = member_.settings;
     const bool named = settings.quota_metrics &&

@@ -131,6 +131,7 @@ void PrefixQuotaLedger::Correct(const PrefixQuotaCorrection& correction, const s
   if (quota == nullptr || (quota->version != correction.version && !Sabotaged("quota-corrected-twice")))
     return;
   hash_ -= HashOfQuota(*quota);
+  quota->version = 0;  // Tells a concurrent reader that the figures are changing.
   quota->bytes += correction.bytes;
   quota->keys += correction.keys;
   if (correction.live_bytes && quota->live == PrefixQuota::Live::kUncounted) {

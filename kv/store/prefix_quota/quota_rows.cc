@@ -109,10 +109,14 @@ PrefixQuotaCharge PrefixQuotaCharge::Of(const KeyValueView& kv, bool deletion,
 }
 
 void PrefixQuotaCharge::AddTo(PrefixQuota& quota) const {
-  quota.bytes += bytes;
-  if (keys != 0) quota.keys += keys;
-  if (live_bytes != 0 && quota.live != PrefixQuota::Live::kUntracked) quota.live_bytes += live_bytes;
-  if (replaced > quota.last_replaced.load()) quota.last_replaced = replaced;
+  // There is one writer, so no locked instruction is needed. Readers rely on `bytes` changing first.
+  const auto add = [](std::atomic<std::int64_t>& sum, std::int64_t amount) {
+    sum.store(sum + amount, std::memory_order_release);
+  };
+  add(quota.bytes, bytes);
+  add(quota.keys, keys);
+  if (quota.live != PrefixQuota::Live::kUntracked) add(quota.live_bytes, live_bytes);
+  if (replaced > quota.last_replaced.load()) quota.last_replaced.store(replaced, std::memory_order_release);
 }
 
 std::optional<std::int64_t> IndexedVersionBytes(std::string_view key, const VersionInfo& info) {

@@ -120,6 +120,22 @@ TEST_F(PrefixQuotas, PrefixesMustNotOverlap) {
   EXPECT_FALSE(Set(std::string(kMaxQuotaPrefixBytes + 1, 'x'), 1).ok());
 }
 
+TEST(PrefixQuotaSearch, AgreesWithAScanForPrefixesOfAnyLength) {
+  Rng rng(1);
+  PrefixQuotaTable table;
+  std::string key;
+  for (int i = 0; i < 20'000; ++i) {
+    key.resize(rng.Below(key.size() + 1));
+    for (const auto size = rng.Between(5, 30); key.size() < size;) key += "\0a\x80\xff"[rng.Below(4)];
+    const auto all = table.all();
+    const auto found =
+        std::ranges::find_if(all, [&](const auto& each) { return key.starts_with(each->prefix); });
+    ASSERT_EQ(table.Covering(key), found == all.end() ? nullptr : found->get());
+    if (all.size() < 1000 && table.Overlapping(key) == nullptr) table.Add(key);
+  }
+  EXPECT_TRUE(std::ranges::is_sorted(table.all(), {}, [](const auto& each) { return each->prefix; }));
+}
+
 class LiveQuotas : public PrefixQuotas {
  protected:
   static constexpr std::int64_t kQuota = 1 << 20;
@@ -153,19 +169,37 @@ class LiveQuotas : public PrefixQuotas {
 };
 
 TEST_F(LiveQuotas, AFullTenantTakesLocksAndUpdatesAndWritesAgainAfterADeletion) {
-  ASSERT_TRUE(Accepts("a/pod", 5000) && Accepts("a/large", kQuota / 8 + 20'000));
+  ASSERT_TRUE(Accepts("a/pod", 5000) && Accepts("a/large", kQuota / 4 + 20'000));
   FillWithKeys(20'000);
-  FillWithKeys(0);
+  FillWithKeys(1000);
   EXPECT_LE(usage().live_bytes, kQuota);
-  EXPECT_GT(usage().live_bytes, kQuota - 100);
+  EXPECT_GT(usage().live_bytes, kQuota - 1100);
   EXPECT_FALSE(Accepts("a/event", 2000, kLease));
   FillWithKeys(500, kLease);
+  EXPECT_TRUE(Accepts("a/failover", 100));
+  FillWithKeys(0);
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(Accepts(fmt::format("a/lock{}", i), 100, kLease));
   FillWithKeys(100, kLease);
   EXPECT_FALSE(Accepts("a/pod", 7000));
   EXPECT_TRUE(Accepts("a/pod", 5500));
   member_.Delete("a/large");
   EXPECT_TRUE(Accepts("a/new", 20'000));
+}
+
+TEST_F(LiveQuotas, AHeldLockOutlivesAFloodOfLocksWhichTheTenantCanRevoke) {
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(kLease + 1);
+  grant.set_ttl(1000);
+  member_.Apply(EncodeCommand(CommandKind::kLeaseGrant, grant.SerializeAsString()));
+  ASSERT_TRUE(Accepts("a/held", 10, kLease + 1));
+  FillWithKeys(0, kLease);
+  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(Accepts("a/held", 100, kLease + 1));
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(kLease);
+  member_.Apply(EncodeCommand(CommandKind::kLeaseRevoke, revoke.SerializeAsString()));
+  EXPECT_EQ(usage().keys, 1);
+  EXPECT_TRUE(Accepts("a/lock", 10, kLease + 1));
+  EXPECT_TRUE(Accepts("a/config", 500));
 }
 
 TEST_F(LiveQuotas, AFloodOfOverwritesLeavesSpaceForSmallerOnes) {
@@ -190,8 +224,8 @@ TEST_F(LiveQuotas, OnlyAFewLocksExceedTheKeyLimit) {
 }
 
 TEST_F(LiveQuotas, AKeyThatATransactionDeletesMakesRoomOnce) {
-  ASSERT_TRUE(Set("a/", 100 * kOne).ok());
-  ASSERT_TRUE(Accepts("a/1", 1) && Accepts("a/2", 98 * kOne + 1));
+  ASSERT_TRUE(Set("a/", kQuota, 2).ok());
+  ASSERT_TRUE(Accepts("a/1", 1) && Accepts("a/2", 1));
   etcdserverpb::TxnRequest txn = Puts({"a/3", "a/4"});
   for (const char* key : {"a/1", "a/1", "a/absent"})
     txn.add_success()->mutable_request_delete_range()->set_key(key);

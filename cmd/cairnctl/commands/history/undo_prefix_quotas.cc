@@ -34,6 +34,8 @@ void AddUndoWrite(const KeyDifference& write, UndoneUsage& result) {
   result.usage.bytes += demand.bytes;
   result.usage.keys += demand.keys;
   if (result.usage.live_bytes) *result.usage.live_bytes += demand.live_bytes;
+  result.rejects |=
+      demand.keys > 0 && result.usage.UsedRatio() > 1;  // Admits() has a reserve for any new key.
 }
 
 // By the prefixes that the plan changes.
