@@ -49,6 +49,7 @@ def measure_round(programs, variants, seconds):
         clusters = {name: stack.enter_context(Cluster(cairnd)) for name, (cairnd, _) in variants.items()}
         for name, (_, count) in variants.items():
             set_quotas(clusters[name], count)
+            puts(programs, clusters[name], "--keys=sequential", "--total=100000", "--warm-up=0")  # Each turn then overwrites.
         turns = [{name: puts(programs, clusters[name], f"--duration={TURN_SECONDS}", "--warm-up=0.1")["per_second"]
                   for name in sorted(variants, reverse=number % 2 == 0)} for number in range(round(seconds / TURN_SECONDS))]
         assert all(each.bytes > 0 for cluster in clusters.values() for each in counted(Rpc(cluster.nodes[0].client)))
@@ -101,7 +102,7 @@ def main():
     parser.add_argument("programs", type=pathlib.Path)
     parser.add_argument("--before", help="a cairnd without the code for quotas")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=5, help="of each variant in each round")
+    parser.add_argument("--seconds", type=int, default=3, help="of each variant in each round")
     parser.add_argument("--keys", type=int, default=1_000_000)
     options = parser.parse_args()
     variants = {"no quota": (options.programs / "cairnd", 0), "1,000 quotas": (options.programs / "cairnd", 1000)}
