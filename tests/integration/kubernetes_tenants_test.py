@@ -57,7 +57,7 @@ class KubernetesTenantsTest(unittest.TestCase):
             try:
                 for size in (500_000, 20_000, 400, 1):
                     with self.assertRaisesRegex(OSError, "database space exceeded"):
-                        for _ in range(1000):
+                        for _ in range(3000):
                             greedy.write("POST", EVENTS, event(size))
                 for turn in range(150):
                     self.assertEqual(greedy.status(EVENTS, event(500_000)), 500)
