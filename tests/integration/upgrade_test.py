@@ -47,6 +47,15 @@ def recorded_lineage(node):
                                    cwd=pathlib.Path(__file__).resolve().parents[2] / "proto", timeout=60).decode()
 
 
+def removal_progress(node):
+    """The compact revision whose removal the stopped node has finished, and the number of old versions in its index."""
+    (store,) = {manifest.parent for manifest in node.data.rglob("MANIFEST-*")}
+    scan = ["ldb", f"--db={store}", "--try_load_options=false", "scan", "--hex"]
+    meta = subprocess.check_output([*scan, "--column_family=meta"], text=True, timeout=60)
+    row = re.search(rf"^0x{b'compaction'.hex()} \S+ 0x(\w{{16}})", meta, re.MULTILINE | re.IGNORECASE)
+    return row and int(row[1], 16), subprocess.check_output(scan, timeout=60).count(b"\n")
+
+
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
 class UpgradeTest(unittest.TestCase):
     def replace_binary(self, cluster, node, binary, needs_snapshot):
@@ -111,20 +120,39 @@ class UpgradeTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
 
+    def stop_during_a_removal(self, cluster, node, key_count):
+        """Returns the last revision. No release reports its progress, so the stopped store tells whether the delay fitted."""
+        delay = 0.2
+        for _ in range(12):
+            run(cluster.leader(), "move-leader", cluster.nodes[-1].name)  # A follower stops sooner.
+            with Client(node) as client:
+                for batch in range(600):
+                    keys = [b"%04d" % ((batch * 128 + i) % key_count) for i in range(128)]
+                    revision = client.put_many((key, filler(b"%s%d" % (key, batch), 100)) for key in keys)
+                    if batch % 50 == 0:
+                        Rpc(node.client).DeleteRange(key=b"%04d" % (batch * 5), range_end=b"%04d" % (batch * 5 + 20))
+            Rpc(node.client).Compact(revision=revision - 5)
+            time.sleep(delay)
+            node.signal(signal.SIGTERM)
+            self.assertEqual(node.wait(), 0)
+            done, versions = removal_progress(node)
+            if 1000 < versions < 72_000:  # Of about 74,000.
+                return revision
+            delay *= 0.4 if done == revision - 5 else 2
+            node.start()
+            cluster.wait_ready(seconds=90)
+            Rpc(node.client).Compact(revision=revision, physical=True)
+        self.fail("no stop fell within a removal")
+
     def test_a_removal_that_one_build_began_is_finished_by_the_other(self):
         new = cairnd_from_environment()
         with Cluster(RELEASED, extra=["--auto-compaction-retention=0"]) as cluster:
             node = cluster.nodes[0]
             for number, binary in enumerate((new, RELEASED, new)):
-                with Client(node) as client:
-                    for batch in range(600):
-                        keys = [b"%04d" % ((batch * 128 + i) % (3000 - 500 * number)) for i in range(128)]
-                        revision = client.put_many((key, filler(b"%s%d" % (key, batch), 100)) for key in keys)
-                        if batch % 50 == 0:
-                            Rpc(node.client).DeleteRange(key=b"%04d" % (batch * 5), range_end=b"%04d" % (batch * 5 + 20))
-                Rpc(node.client).Compact(revision=revision - 5)
-                time.sleep(0.15)  # The removal of 76,000 versions takes longer, and the stop flushes what it has done.
-                self.replace_binary(cluster, node, binary, needs_snapshot=False)
+                revision = self.stop_during_a_removal(cluster, node, key_count=3000 - 500 * number)
+                cluster.binary = binary
+                node.start()
+                cluster.wait_ready(seconds=90)
                 wait_for_equal_hashes(cluster.nodes)
                 Rpc(node.client).Compact(revision=revision - 2, physical=True)
                 wait_for_equal_hashes(cluster.nodes)
