@@ -6,7 +6,6 @@
 # tests/tidy checks what it includes.
 
 include(CairnUnity)
-include(GoogleTest)
 
 # A test spends its time in what it tests. Under a sanitizer even -O1 makes it take three times as long to compile.
 if(NOT DEFINED CAIRN_TEST_OPTIMISATION)
@@ -119,32 +118,13 @@ function(cairn_binary name)
   cairn_sanitized_(${name})
 endfunction()
 
-# cairn_test(NAME SOURCES ... [DEPS ...] [PCH ...] [LABELS ...] [TIMEOUT s] [DATA dir])
-# Every TEST() becomes a ctest of its own, so the counts that `./dev test` prints are counts of promises.
-function(cairn_test name)
-  cmake_parse_arguments(ARG "" "PCH;TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
-  cairn_common_(${name} "${ARG_PCH}" _test)
-  target_link_libraries(${name} PRIVATE ${ARG_DEPS} GTest::gtest GTest::gmock GTest::gtest_main)
-  target_compile_options(${name} PRIVATE ${CAIRN_TEST_OPTIMISATION})
-  cairn_sanitized_(${name})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
-  if(CAIRN_SANITIZE)
-    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 10")
-  endif()
-  # The program's name is a label, so that `ctest -L` can run what was built alone.
-  gtest_discover_tests(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${name};${ARG_LABELS}" DISCOVERY_TIMEOUT 60)
-endfunction()
-
 # cairn_reads_source_tree(a_test.cc ...): files that read golden files or traces find them below CAIRN_SOURCE_DIR. Only they
 # are told, so that nothing else depends on where the clone is.
 function(cairn_reads_source_tree)
   set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS CAIRN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 endfunction()
 
-# cairn_bench(NAME SOURCES ... [DEPS ...]): Google Benchmark; built with the tests, run by hand.
+# cairn_bench(NAME SOURCES ... [DEPS ...]): Google Benchmark; built by the target cairn_benchmarks, run by hand.
 function(cairn_bench name)
   cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})

@@ -19,7 +19,7 @@ endif()
 cairn_reads_source_tree(main.cc)
 cairn_test(cairn_sim_test SOURCES cluster_test.cc health_test.cc idle_clock_test.cc managed/managed_cluster_test.cc repair_test.cc
           supervised/operator_test.cc
-  DEPS cairn_sim LABELS sim PCH grpc)
+  DEPS cairn_sim PCH grpc TIMEOUT 600)
 
 add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test.sh $<TARGET_FILE:cairn-sim>)
 # Other seeds each time: a failure prints its own.

@@ -4,8 +4,7 @@ cairn_test(cairn_bench_test
           load/open_loop_test.cc load/load_stats_test.cc load/workload_test.cc operation/kinds_test.cc report/json_report_test.cc load_flags_test.cc
           lean/lean_loop_test.cc load/rate_search_test.cc ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairn_bench_parts
-  PCH client
-  LABELS cmd)
+  PCH client)
 
 add_test(NAME cairn_bench.page COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/report/page_test.sh $<TARGET_FILE:cairn-bench>)
 set_tests_properties(cairn_bench.page PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 60 LABELS cmd)

@@ -8,15 +8,10 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
+#include "kv/model/message_writer.h"
 #include "kv/watch/hub.h"
 
 namespace cairn::kv {
-
-inline std::string Flatten(const EncodedMessage& message) {
-  std::string bytes;
-  for (const Bytes& piece : message) bytes.append(piece.view);
-  return bytes;
-}
 
 // "5:PUT a=1, DELETE b": the revision in the header and the events, for short expectations.
 std::string Describe(const etcdserverpb::WatchResponse& response);
