@@ -86,6 +86,10 @@ class Bench:
             return "permission denied" in str(error) or "user name is empty" in str(error)
         return False
 
+    def catch_up(self):
+        """Returns when every member has applied all that was acknowledged: /health makes a linearizable read."""
+        self.cluster.wait_ready()
+
     def root_files(self):
         """As client_files(), with the common name root: for clients that cannot log in."""
         return client_files(self.cluster) and (self.cluster.ca, *self.cluster.authority.issue("root"))

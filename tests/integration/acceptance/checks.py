@@ -138,6 +138,7 @@ def run_checks(report, client, checks, context_class, bench):
         error = None
         try:
             with time_limit(CHECK_SECONDS), context.stack:
+                bench.catch_up()
                 check.function(context)
         except Exception as exception:  # pylint: disable=broad-except
             frames = traceback.extract_tb(sys.exc_info()[2])

@@ -17,6 +17,9 @@ class Nothing:
     """As much of a bench as these checks need."""
     server, cluster = "etcd", None
 
+    def catch_up(self):
+        pass
+
 
 def run(*checks, not_yet=()):
     """(report, what it printed) of checks given as (function, needs...)."""

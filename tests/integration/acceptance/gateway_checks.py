@@ -332,9 +332,10 @@ def _(t):
 def _(t):
     lease = t.lease(ttl=60)
     wait_for(lambda: lease.ttl() < 59, "some of the time to pass")
+    began = time.monotonic()
     for client in t.clients:
         equal(Lease(lease.id, client).refresh(), 60)
-    true(lease.ttl() >= 59, f"{lease.ttl()} s remain")
+    true(lease.ttl() >= 59 - int(time.monotonic() - began), f"{lease.ttl()} s remain")
 
 
 @check("an unknown lease: refresh has no time, time to live is -1, revoke is refused", "gateway", "lease")

@@ -86,13 +86,13 @@ def _(t):
 @check("endpoint hashkv --rev is of that revision: it stays when more is written")
 def _(t):
     revision = t.put("a", "1")
-    for node in t.cluster.nodes:
-        t.out("get", t.key("a"), endpoints=node.client)  # So that none is behind.
+    t.bench.catch_up()
 
     def hashes():
         return {answer["HashKV"]["hash"] for answer in t.json("endpoint", "hashkv", f"--rev={revision}")}
     before = hashes()
     t.put("a", "2")
+    t.bench.catch_up()
     equal((len(before), hashes()), (1, before))
     now = t.json("endpoint", "hashkv", endpoints=t.cluster.nodes[0].client)[0]["HashKV"]["hash"]
     true({now} != before, "the hash of more is the same")
@@ -180,6 +180,7 @@ def _(t):
 def save_snapshot(t):
     directory = t.stack.enter_context(tempfile.TemporaryDirectory(prefix="acceptance-"))
     path = os.path.join(directory, "saved.db")
+    t.bench.catch_up()
     result = t.ctl("snapshot", "save", path, endpoints=t.cluster.nodes[0].client)
     equal((result.returncode, result.stdout), (0, f"Snapshot saved at {path}\n"))
     return path

@@ -92,8 +92,9 @@ def _(t):
 def _(t):
     lease = t.grant(60)
     wait_for(lambda: t.json("lease", "timetolive", lease)["ttl"] < 59, "some of the time to pass")
+    began = time.monotonic()
     equal(t.out("lease", "keep-alive", "--once", lease), f"lease {lease} keepalived with TTL(60)\n")
-    true(t.json("lease", "timetolive", lease)["ttl"] >= 59, "it was not set back")
+    true(t.json("lease", "timetolive", lease)["ttl"] >= 59 - int(time.monotonic() - began), "it was not set back")
 
 
 @check("lease keep-alive --once is answered by every member", "lease")

@@ -137,6 +137,7 @@ def _(t):
 def _(t):
     first = t.put("a", "1")
     t.out("compaction", str(t.put("a", "2")))
+    t.bench.catch_up()
     t.refused("watch was canceled (etcdserver: mvcc: required revision has been compacted)", "watch", t.key("a"), f"--rev={first}")
 
 

@@ -4,7 +4,7 @@
 const assert = require('assert');
 const crypto = require('crypto');
 
-const { check, clients, connect, equal, etcd3, options, refused, until, url, within } = require('./harness');
+const { catchUp, check, clients, connect, equal, etcd3, options, refused, until, url, within } = require('./harness');
 
 // --- the cluster ---
 
@@ -15,6 +15,7 @@ async function leading() {
 }
 
 async function members(t) {
+  await catchUp();
   return (await t.client.cluster.memberList({})).members;
 }
 
@@ -110,8 +111,7 @@ check('a learner is added, listed, not promoted before it is in sync, and remove
   const { ID } = added.member;
   t.ends.push(() => change(cluster => cluster.memberRemove({ ID })).catch(() => undefined));
   equal([added.member.isLearner, added.members.length], [true, 4]);
-  const urls = async () => (await members(t)).filter(member => member.ID === ID).flatMap(member => member.peerURLs);
-  equal(await until(async () => (await urls()).length && urls(), 'the member to be listed'), peerURLs);
+  equal((await members(t)).filter(member => member.ID === ID).flatMap(member => member.peerURLs), peerURLs);
   await refused(change(cluster => cluster.memberPromote({ ID })), Error,
     'etcdserver: can only promote a learner member which is in sync with leader');
   equal((await change(cluster => cluster.memberRemove({ ID }))).members.length, 3);

@@ -51,6 +51,7 @@ class Context {
 
   // A watch of `builder`, and its events as they come; with `create`, it is there when this resolves.
   async watch(builder, { create = true } = {}) {
+    await catchUp();
     const watcher = builder.watcher();
     const seen = { watcher, events: [], responses: [], errors: [] };
     watcher.on('data', response => {
@@ -80,6 +81,10 @@ const clients = {
   all: connect({ hosts: options.nodes }),
   each: options.nodes.map(hosts => connect({ hosts })),
 };
+
+// Resolves when every member has applied all that was acknowledged. `clients.all` sends each request to any member, and
+// a watch, a status and a member list are served from what that member has applied.
+const catchUp = () => Promise.all(clients.each.map(client => client.get('any').exec()));
 
 function within(promise, what, ms = EVENT_MS) {
   let timer;
@@ -122,4 +127,4 @@ async function refused(promise, kind, text) {
 
 const equal = assert.deepStrictEqual;
 
-module.exports = { Context, check, checks, clients, connect, equal, etcd3, events, options, refused, until, url, within };
+module.exports = { Context, catchUp, check, checks, clients, connect, equal, etcd3, events, options, refused, until, url, within };

@@ -4,7 +4,7 @@
 //   node main.js '{"modules": DIRECTORY, "nodes": ["127.0.0.1:1", ...], "single": "127.0.0.1:2", "unused": "127.0.0.1:3"}'
 'use strict';
 
-const { Context, checks, within } = require('./harness');
+const { Context, catchUp, checks, within } = require('./harness');
 
 const CHECK_MS = 40000;
 
@@ -25,6 +25,7 @@ async function main() {
     let error = null;
     stray = undefined;
     try {
+      await within(catchUp(), 'the members to catch up');
       await within(run(context), 'the end of the check', CHECK_MS);
       if (stray) throw stray;
     } catch (caught) {

@@ -102,7 +102,7 @@ check('a watch from before the compaction is cancelled', async t => {
   const first = await t.put('a', '1');
   await t.client.kv.compact({ revision: String(await t.put('a', '2')) });
   const seen = await t.watch(t.client.watch().key(t.key('a')).startRevision(String(first)), { create: false });
-  await until(() => seen.errors.length, 'the refusal');
+  await until(() => seen.errors.length, () => `the refusal; there are ${seen.events.length} events`);
   assert.ok(seen.errors[0].message.startsWith('Watcher canceled'), seen.errors[0].message);
 });
 

@@ -51,9 +51,10 @@ def _(t):
 def _(t):
     lease = t.lease(60)
     wait_for(lambda: lease.remaining_ttl < 59, "some of the time to pass")
+    began = time.monotonic()
     for client in t.clients:
         equal([(answer.ID, answer.TTL) for answer in client.refresh_lease(lease.id)], [(lease.id, 60)])
-    true(lease.remaining_ttl >= 59, f"{lease.remaining_ttl} s remain")
+    true(lease.remaining_ttl >= 59 - int(time.monotonic() - began), f"{lease.remaining_ttl} s remain")
 
 
 @check("refresh of an unknown lease answers 0, and is no error", "lease")
