@@ -27,8 +27,6 @@ cairn_binary(apply_alone SOURCES apply_alone.cc DEPS cairn_apply PCH grpc)
 cairn_binary(increments SOURCES increments.cc DEPS cairn_client PCH grpc)
 
 cairn_integration_test(suite)
-cairn_integration_test(etcdctl)
-cairn_integration_test(python_etcd3)
 cairn_integration_test(bad_input)
 cairn_integration_test(broken_responses)
 cairn_integration_test(cores)

@@ -79,7 +79,8 @@ def _(t):
     t.put("a", "1")
 
     def hashes():
-        return {(answer["HashKV"]["header"]["revision"], answer["HashKV"]["hash"]) for answer in t.json("endpoint", "hashkv")}
+        return {(answer["HashKV"]["header"]["revision"], answer["HashKV"]["compact_revision"], answer["HashKV"]["hash"])
+                for answer in t.json("endpoint", "hashkv")}
     wait_for(lambda: len(hashes()) == 1, lambda: f"one revision and hash; there are {hashes()}")
 
 

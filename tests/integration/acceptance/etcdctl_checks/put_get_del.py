@@ -4,7 +4,7 @@ import subprocess
 
 from etcd3 import etcdrpc
 
-from bench import JoiningNode, clean_environment, wait_for
+from bench import JoiningNode, clean_environment, leader_of, wait_for
 from checks import equal, true
 from etcdctl_checks.client import check, decoded
 
@@ -157,7 +157,8 @@ def _(t):
         for order, expected in (("ASCEND", letters), ("DESCEND", letters[::-1])):
             sort = ("--prefix", f"--sort-by={target}", f"--order={order}")
             equal((target, order, t.names(t.prefix, *sort)), (target, order, list(expected)))
-            equal((target, order, t.names(t.prefix, *sort, "--limit=1")), (target, order, [expected[0]]))
+            for limit in (1, 2):
+                equal((target, order, t.names(t.prefix, *sort, f"--limit={limit}")), (target, order, list(expected[:limit])))
 
 
 @check("get --rev shows the old value, in an answer of the current revision")
@@ -233,6 +234,20 @@ def _(t):
                  f"{node.name} to have the key")
 
 
+@check("a leader without a majority serves get --consistency=s, and not --consistency=l")
+def _(t):
+    cluster = t.stack.enter_context(t.bench.new_cluster())
+    leader = leader_of(cluster)
+    there = {"endpoints": leader.client, "user": ""}
+    t.out("put", "a", "1", **there)
+    equal(t.out("get", "a", "--consistency=l", **there), "a\n1\n")
+    for node in cluster.nodes:
+        if node is not leader:
+            node.kill()
+    equal(t.out("get", "a", "--consistency=s", **there), "a\n1\n")
+    t.refused("Error: ", "get", "a", "--consistency=l", "--command-timeout=2s", **there)
+
+
 @check("an endpoint that nobody listens at does not matter beside one that answers")
 def _(t):
     unused = JoiningNode(t.cluster, "unused").client
@@ -269,6 +284,13 @@ def _(t):
     t.fill({"a": "", "b": "", "c": ""})
     equal(t.out("del", t.key("a"), t.key("c")), "2\n")
     equal(t.names(t.prefix, "--prefix"), ["c"])
+
+
+@check("del of a range whose end is before its begin deletes nothing")
+def _(t):
+    t.fill({"a": "", "b": "", "c": ""})
+    equal(t.out("del", t.key("c"), t.key("a")), "0\n")
+    equal(t.names(t.prefix, "--prefix"), ["a", "b", "c"])
 
 
 @check("del --from-key goes on to the last key of all")

@@ -29,6 +29,18 @@ def _(t):
     equal([value for _, _, value in next_events(responses, 3)], [b"1", b"2", b"3"])
 
 
+@check("a watch from a revision that another member acknowledged sees each revision from there on")
+def _(t):
+    first = t.clients[0].put(t.key("a"), "1").header.revision
+    events, cancel = t.clients[1].watch_prefix(t.prefix, start_revision=first)
+    t.stack.callback(cancel)
+    t.clients[2].put(t.key("b"), "2")
+    t.clients[0].delete(t.key("a"))
+    a, b = t.key("a").encode(), t.key("b").encode()
+    equal([(type(event).__name__, event.key, event.mod_revision) for _, event in zip(range(3), events)],
+          [("PutEvent", a, first), ("PutEvent", b, first + 1), ("DeleteEvent", a, first + 2)])
+
+
 @check("watches of several keys on one stream do not get each other's events")
 def _(t):
     one, other = t.watch("one/"), t.watch("other/")
