@@ -2,12 +2,12 @@
 
 import json
 import pathlib
-import subprocess
 import unittest
 
 import suite
 from client import prefix_end
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import run_program
 from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
 
@@ -24,10 +24,8 @@ class KubernetesMixTest(unittest.TestCase):
     def run_mix(self, cluster, *flags):
         """A thousand operations."""
         tls = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
-        result = subprocess.run(
-            [BENCH, "kubernetes", "--endpoints", cluster.endpoints,
-             "--total=1000", "--warm-up=0", "--lease-ttl=600", "--timeout=60", "--clients=8", "--json", *tls, *flags],
-            capture_output=True, text=True, timeout=120, check=False)
+        result = run_program(BENCH, "kubernetes", "--endpoints", cluster.endpoints, "--total=1000", "--warm-up=0",
+                             "--lease-ttl=600", "--timeout=60", "--clients=8", "--json", *tls, *flags, code=None)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         self.assertEqual(json.loads(result.stdout)["operations"], 1000)
         return json.loads(result.stdout)
@@ -79,8 +77,7 @@ class KubernetesMixTest(unittest.TestCase):
     def test_the_lean_path_verifies_the_server(self):
         with TlsCluster(nodes=1) as cluster:
             _, cert, key = client_files(cluster)
-            result = subprocess.run([BENCH, "put", "--lean", "--endpoints", cluster.endpoints, "--cert", cert, "--key", key],
-                                    capture_output=True, text=True, timeout=120, check=False)
+            result = run_program(BENCH, "put", "--lean", "--endpoints", cluster.endpoints, "--cert", cert, "--key", key, code=None)
         self.assertNotEqual(result.returncode, 0)
         self.assertIn("the server's certificate", result.stderr)
 

@@ -10,7 +10,7 @@ import unittest
 import suite
 from client import Client
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT, Background, ctl
+from ctl import CAIRNCTL, Background, ctl, run_program
 from http2_mock import DATA, END_STREAM, Http2Mock, headers, message
 
 FIELDS = {b":status": b"200", b"content-type": b"application/grpc"}
@@ -32,8 +32,8 @@ COMMANDS = ("get k", "get k --stream", "put k v", "lease grant 9", "lease keep-a
 
 
 def run(mock, command, timeout="300ms"):
-    return subprocess.run([CAIRNCTL, f"--endpoints={mock.address}", f"--command-timeout={timeout}", *command.split()],
-                          env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
+    return run_program(CAIRNCTL, f"--endpoints={mock.address}", f"--command-timeout={timeout}", *command.split(),
+                       code=None)
 
 
 class BrokenResponsesTest(unittest.TestCase):

@@ -14,10 +14,9 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
 from cluster_version_test import wait_for_newest_version
+from ctl import CAIRNCTL, environment, run_program
 
-CAIRNCTL = os.environ["CAIRNCTL"]
 BENCH = pathlib.Path(CAIRNCTL).parent / "cairn-bench"
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
 ROOT, ALICE = "--user=root:top", "--user=alice:se:cret"
 
 
@@ -26,10 +25,7 @@ class Server(Cluster):
         super().__init__(cairnd_from_environment(), nodes=1, extra=["--bcrypt-cost=4"])
 
     def run(self, *arguments, program=CAIRNCTL, stdin="", endpoints=None, **variables):
-        # In a session of its own it has no terminal to prompt on.
-        return subprocess.run([program, *arguments, "--endpoints", endpoints or self.endpoints], input=stdin,
-                              env=ENVIRONMENT | variables, capture_output=True, errors="surrogateescape", timeout=60,
-                              start_new_session=True, check=False)
+        return run_program(program, *arguments, "--endpoints", endpoints or self.endpoints, code=None, stdin=stdin, **variables)
 
     def out(self, *arguments, **options):
         result = self.run(*arguments, **options)
@@ -82,7 +78,7 @@ class LoginTest(unittest.TestCase):
 
     def start(self, *command, **options):
         process = self.enterContext(subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", *command, "--endpoints", self.server.endpoints], env=ENVIRONMENT,
+            ["setpriv", "--pdeathsig", "KILL", *command, "--endpoints", self.server.endpoints], env=environment(),
             cwd=self.server.directory, **options))
         self.addCleanup(process.kill)
         return process

@@ -644,6 +644,7 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.assertIn("has been compacted", self.ctl("get", "compact/a", "--rev", str(first), code=1).stderr)
         self.assertIn("has been compacted", self.ctl("compaction", str(last), code=1).stderr)
         self.assertIn("future revision", self.ctl("compaction", "1000000", code=1).stderr)
+        self.cluster.wait_ready()
         # A watch from before it ends with the revision that helps.
         self.assertIn(f"--rev {last}", self.ctl("watch", "compact/a", "--rev", str(first), code=5).stderr)
 

@@ -12,15 +12,13 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL, environment, run_program
 
-CAIRNCTL = os.environ["CAIRNCTL"]
 BENCH = pathlib.Path(CAIRNCTL).parent / "cairn-bench"
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
 
 
 def run(*arguments, program=CAIRNCTL, cwd=None, **variables):
-    return subprocess.run([program, *arguments], env=ENVIRONMENT | variables, cwd=cwd, stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=120, check=False)
+    return run_program(program, *arguments, code=None, cwd=cwd, **variables)
 
 
 class SecureCluster(Cluster):
@@ -135,7 +133,7 @@ class TlsTest(unittest.TestCase):
 
     def start(self, cluster, *arguments, stderr=None):
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", CAIRNCTL, "--endpoints", cluster.endpoints,
-                                    *cluster.flags(), *arguments], env=ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=stderr)
+                                    *cluster.flags(), *arguments], env=environment(), stdout=subprocess.DEVNULL, stderr=stderr)
         self.addCleanup(process.wait, 30)
         self.addCleanup(process.kill)
         return process

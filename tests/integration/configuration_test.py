@@ -18,6 +18,7 @@ import unittest
 
 import suite
 from cluster import cairnd_from_environment, http_get, wait_for
+from ctl import CAIRNCTL, run_program
 
 CAIRND = os.path.abspath(cairnd_from_environment())
 ETCD = shutil.which(os.environ.get("ETCD", "etcd"))
@@ -73,8 +74,8 @@ class ConfigurationTest(unittest.TestCase):
             process.wait()
 
     def ctl(self, *arguments):
-        return subprocess.check_output([os.path.abspath(os.environ["CAIRNCTL"]), "--dial-timeout=30s", "--command-timeout=30s",
-                                        *arguments], cwd=self.directory, text=True, timeout=90)
+        return run_program(os.path.abspath(CAIRNCTL), "--dial-timeout=30s", "--command-timeout=30s", *arguments,
+                           cwd=self.directory).stdout
 
     def datagrams(self, path):
         receiver = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))

@@ -1,4 +1,4 @@
-"""Runs cairnctl with bytes for arguments and output, and without the settings of the caller's environment."""
+"""Runs cairnctl and other programs, without the client settings of the caller's environment."""
 
 import contextlib
 import os
@@ -8,14 +8,27 @@ import tempfile
 from cluster import wait_for
 
 CAIRNCTL = os.environ["CAIRNCTL"]
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_", "GRPC_DNS"))}
+
+
+def environment():
+    return {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_", "GRPC_DNS"))}
+
+
+def run_program(*command, code=0, stdin="", cwd=None, **variables):
+    """Returns the CompletedProcess, whose output is text or bytes as `stdin` is. A `code` of None accepts any exit code.
+
+    In a session of its own, the program has no terminal to prompt on.
+    """
+    words = [word if isinstance(word, bytes) else str(word) for word in command]
+    result = subprocess.run(words, input=stdin, env=environment() | variables, cwd=cwd, capture_output=True, timeout=300,
+                            errors="surrogateescape" if isinstance(stdin, str) else None, start_new_session=True, check=False)
+    assert code in (None, result.returncode), result
+    return result
 
 
 def ctl(endpoints, *arguments, code=0, stdin=b""):
     """Standard output, or standard error if `code` is that of a failure."""
-    result = subprocess.run([CAIRNCTL, "--endpoints", endpoints, *arguments], input=stdin, env=ENVIRONMENT, capture_output=True,
-                            timeout=120, start_new_session=True, check=False)
-    assert result.returncode == code, result
+    result = run_program(CAIRNCTL, "--endpoints", endpoints, *arguments, code=code, stdin=stdin)
     return result.stderr if code else result.stdout
 
 
@@ -24,7 +37,7 @@ class Background:
 
     def __init__(self, endpoints, *arguments):
         self.file = tempfile.TemporaryFile()
-        self.process = subprocess.Popen([CAIRNCTL, "--endpoints", endpoints, *arguments], env=ENVIRONMENT,
+        self.process = subprocess.Popen([CAIRNCTL, "--endpoints", endpoints, *arguments], env=environment(),
                                         stdin=subprocess.PIPE, stdout=self.file, stderr=self.file)
 
     def __enter__(self):

@@ -16,7 +16,7 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT, Background, ctl
+from ctl import CAIRNCTL, Background, ctl, environment, run_program
 from peer_proxy import PeerProxies
 from users import FAST
 
@@ -144,12 +144,12 @@ class DeadEndpointsTest(unittest.TestCase):
         for name, bad in faults.items():
             with self.subTest(name, login=True):
                 self.check_commands(cluster, f"{bad},{good}", good, "--user=root:r")
-                status = subprocess.run([CAIRNCTL, f"--endpoints={bad},{good}", "--user=root:r", "endpoint", "status"],
-                                        env=ENVIRONMENT, capture_output=True, text=True, timeout=60, check=False)
+                status = run_program(CAIRNCTL, f"--endpoints={bad},{good}", "--user=root:r", "endpoint", "status",
+                                     code=None)
                 self.assertTrue(status.stdout.startswith(good), status)
                 for example in ("registry", "topic", "job_queue"):
                     subprocess.run([pathlib.Path(CAIRNCTL).with_name(f"{example}_example"), f"{bad},{good}", "--user=root:r"],
-                                   env=ENVIRONMENT, stdout=subprocess.DEVNULL, timeout=60, check=True)
+                                   env=environment(), stdout=subprocess.DEVNULL, timeout=60, check=True)
 
     def test_a_member_without_a_leader(self):
         cluster = Cluster(cairnd_from_environment(), extra=FAST)

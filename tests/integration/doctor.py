@@ -8,6 +8,7 @@ import subprocess
 import unittest
 
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL, run_program
 from pki import client_files
 
 PROBLEMS_FOUND = 7
@@ -44,8 +45,7 @@ class DoctorCase(unittest.TestCase):
 
     def doctor(self, node, *flags):
         tls = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(self.cluster) or ())]
-        return subprocess.run([*self.launcher, os.environ["CAIRNCTL"], "doctor", "--endpoints", node.client, *tls, *flags],
-                              capture_output=True, text=True, timeout=60)
+        return run_program(*self.launcher, CAIRNCTL, "doctor", "--endpoints", node.client, *tls, *flags, code=None)
 
     def systemctl(self, verb, host):
         if verb in ("stop", "restart") and host.process:

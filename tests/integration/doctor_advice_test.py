@@ -6,6 +6,7 @@ import subprocess
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL, run_program
 from doctor import DoctorCase, settings_file, start_with_settings
 from doctor_test import EXPIRED
 from full_disk_test import MIB, fill, small_disk
@@ -122,8 +123,7 @@ class DoctorAdviceTest(DoctorCase):
     def test_certificates_of_cert_init_are_renewed(self):
         first, second, third = self.new_cluster()
         certs = self.cluster.directory / "certs"
-        subprocess.run([os.environ["CAIRNCTL"], "cert", "init", "--hosts=n1,n2,n3", "--days=3", f"--dir={certs}"], check=True,
-                       capture_output=True, timeout=60)
+        run_program(CAIRNCTL, "cert", "init", "--hosts=n1,n2,n3", "--days=3", f"--dir={certs}")
         for node in self.cluster.nodes:
             node.scheme, node.context = "https", client_context(certs / "ca.crt")
             node.extra = [f"--{port}{flag}={certs / file}" for port in ("", "peer-") for flag, file in

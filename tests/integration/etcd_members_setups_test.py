@@ -1,7 +1,6 @@
 """The comparison of etcd's members with learners, unreachable members, proxies, TLS, auth and mixed versions."""
 
 import shutil
-import subprocess
 import unittest
 
 import suite
@@ -47,8 +46,7 @@ class Setups(unittest.TestCase):
                                           code=1).stderr)
         cairn = start_cairn(self, "--follow-etcd", url(etcd.nodes[0]))
         cairn.wait_ready()
-        refused = subprocess.run([CAIRNCTL, "--endpoints", cairn.endpoints, "migrate", "cutover"],
-                                 capture_output=True, timeout=120)
+        refused = run(CAIRNCTL, "--endpoints", cairn.endpoints, "migrate", "cutover", code=None, stdin=b"")
         self.assertIn(b"cannot be compared with a majority", refused.stderr)
         restart(cairn, "--follow-etcd", url(etcd.nodes[0]), "--trust-etcd-member=n1")
         cairn.wait_ready()

@@ -6,14 +6,13 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import unittest.mock
 
 import migration
 import suite
 from archive_test import ArchiveCase
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL
+from ctl import CAIRNCTL, run_program
 from self_managed import findings, managed, readiness, resize, run, wait_for_reason, wait_until_ready, wipe
 
 ROOT = "--user=root:s3cret pw"
@@ -47,8 +46,7 @@ class FoundingTest(ArchiveCase):
         wait_for_reason(first, "--root-password-file")
 
         def attempt(words):
-            return subprocess.run([CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words],
-                                  capture_output=True, text=True, timeout=60).stderr
+            return run_program(CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words, code=None).stderr
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for error in pool.map(attempt, (["put", "k", "v"], ["get", "k", "--consistency=s"], ["user", "add", "root:other"],

@@ -14,7 +14,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT, Background, ctl
+from ctl import CAIRNCTL, Background, ctl, environment, run_program
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
 
@@ -334,7 +334,7 @@ class ArchivedHistoryTest(HistoryCase):
 
     def wait_for_archive(self, revision):
         command = [CAIRNCTL, "history", "none", f"--to={revision}", *self.archive]
-        wait_for(lambda: subprocess.run(command, env=ENVIRONMENT, capture_output=True, timeout=60).returncode == 0, "the archive")
+        wait_for(lambda: run_program(*command, code=None).returncode == 0, "the archive")
 
     def test_beyond_compaction_and_without_a_cluster(self):
         good = self.put(a="1", b="1")
@@ -422,7 +422,7 @@ class ArchivedHistoryTest(HistoryCase):
         scratch = self.directory / "scratch"
         scratch.mkdir()
         with subprocess.Popen([CAIRNCTL, "diff", *APP, "--full-values", "--from=1", "--to", last, *self.archive],
-                              env={**ENVIRONMENT, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE) as diff:
+                              env={**environment(), "TMPDIR": str(scratch)}, stdout=subprocess.PIPE) as diff:
             diff.stdout.read(1)  # It now waits for the pipe.
             self.assertNotEqual(os.listdir(scratch), [])
             diff.terminate()

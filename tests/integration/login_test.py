@@ -7,7 +7,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import tempfile
 import time
 import unittest
@@ -15,6 +14,7 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from cluster_version_test import at_first_version
+from ctl import CAIRNCTL, run_program
 from pki import Authority, TlsCluster, client_files
 from rpc import Rpc, outcome
 from users import BAD_LOGIN, BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
@@ -108,7 +108,7 @@ class Login(unittest.TestCase):
         file = self.cluster.directory / "backup"
 
         def cairnctl(*arguments):
-            subprocess.run([os.environ["CAIRNCTL"], *arguments], check=True, capture_output=True, timeout=60)
+            run_program(CAIRNCTL, *arguments)
 
         def restore():
             cairnctl("--endpoints", node.client, "--user", "root:" + password("root"), "snapshot", "save", file)

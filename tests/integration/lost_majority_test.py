@@ -2,11 +2,10 @@
 
 import os
 import shutil
-import subprocess
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT, ctl
+from ctl import CAIRNCTL, ctl, run_program
 from doctor import DoctorCase
 from rpc import Rpc, outcome
 
@@ -41,8 +40,7 @@ def wait_for_log(node, text):
 
 
 def warnings_of(node, *arguments):
-    return subprocess.run([CAIRNCTL, "--endpoints", node.client, *arguments], env=ENVIRONMENT, capture_output=True, text=True,
-                          timeout=120, check=True).stderr
+    return run_program(CAIRNCTL, "--endpoints", node.client, *arguments).stderr
 
 
 class LostMajorityCase(DoctorCase):

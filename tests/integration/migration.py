@@ -7,6 +7,8 @@ import os
 import shutil
 import subprocess
 
+from ctl import CAIRNCTL, run_program as run
+
 
 def etcd_program(name):
     return shutil.which(name, path=os.environ.get("ETCD_BIN"))
@@ -15,14 +17,6 @@ def etcd_program(name):
 ETCD = etcd_program("etcd")
 ETCDCTL = etcd_program("etcdctl")
 ETCDUTL = etcd_program("etcdutl") or ETCDCTL  # 3.4 has only etcdctl.
-CAIRNCTL = os.environ["CAIRNCTL"]
-
-
-def run(*command, code=0):
-    result = subprocess.run(list(map(str, command)), env={**os.environ, "ETCDCTL_API": "3"}, stdin=subprocess.DEVNULL,
-                            capture_output=True, text=True, timeout=300)
-    assert result.returncode == code, f"{command} exited with {result.returncode}: {result.stdout}{result.stderr}"
-    return result
 
 
 def endpoint(cluster):

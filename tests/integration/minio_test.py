@@ -11,6 +11,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from ctl import CAIRNCTL, run_program
 from object_stores import KEYS, LARGE, Contract, StoreTest, signed_curl
 from rpc import Rpc
 from s3_mock import KEY_ID, SECRET, xml
@@ -63,7 +64,7 @@ class MinioTest(StoreTest, Contract):
         for _ in range(6):
             revision = Rpc(node.client).Put(key=b"k").header.revision
             wait_for(lambda: node.metric("cairn_archive_revision") == revision, node.log_text, 60)
-        listed = subprocess.check_output([os.environ["CAIRNCTL"], "history", "k", "--archive", self.url], timeout=120)
+        listed = run_program(CAIRNCTL, "history", "k", "--archive", self.url, stdin=b"").stdout
         self.assertEqual(listed.count(b"PUT"), 6)
 
 

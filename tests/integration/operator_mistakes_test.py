@@ -3,12 +3,11 @@
 import secrets
 import shutil
 import signal
-import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT
+from ctl import CAIRNCTL, run_program
 from self_managed import findings, managed, member_id, resize, run, wait_for_reason, wait_until_ready, wipe
 
 THREE = ["n1", "n2", "n3"]
@@ -57,8 +56,8 @@ class CopiesTest(unittest.TestCase):
                 node.start()
                 wait_until_ready(node)
                 start_rejected(copy, "another process with its identity")
-                read = subprocess.run(["etcdctl", "--endpoints", copy.client, "get", "k", "--consistency=s"],
-                                      capture_output=True, timeout=60)
+                read = run_program("etcdctl", "--endpoints", copy.client, "get", "k", "--consistency=s", code=None,
+                                   stdin=b"")
                 self.assertEqual((read.returncode, read.stdout), (1, b""))
                 self.assertIn(copy.peer_url, wait_for(lambda: findings(first).get("copy"), "doctor's finding")["evidence"])
                 self.assertEqual(first.metric("cairn_membership_strangers"), 1)
@@ -143,9 +142,8 @@ class CopiesTest(unittest.TestCase):
             run(first, "snapshot", "save", str(backup))
             run(first, "put", "k", "new")
             drill = cluster.new_node("drill")
-            subprocess.run([CAIRNCTL, "snapshot", "restore", backup, "--name=drill", f"--data-dir={drill.data}",
-                            f"--initial-cluster=drill={drill.peer_url}", f"--initial-advertise-peer-urls={drill.peer_url}"],
-                           env=ENVIRONMENT, check=True, capture_output=True, timeout=60)
+            run_program(CAIRNCTL, "snapshot", "restore", backup, "--name=drill", f"--data-dir={drill.data}",
+                        f"--initial-cluster=drill={drill.peer_url}", f"--initial-advertise-peer-urls={drill.peer_url}")
             drill.start()
             wait_until_ready(drill)
             wait_for(lambda: "restored backup" in findings(first).get("copy", {}).get("cause", ""), "doctor to name it")
@@ -178,15 +176,14 @@ class ActsTest(unittest.TestCase):
         with plain() as cluster:
             first = fill(cluster)[0]
             backup = cluster.directory / "backup.db"
-            subprocess.run(["etcdctl", "--endpoints", first.client, "snapshot", "save", backup], check=True, capture_output=True,
-                           timeout=60)
+            run_program("etcdctl", "--endpoints", first.client, "snapshot", "save", backup)
             run(first, "put", "k", "bad")
 
             def restore(node):
                 wipe(node)
-                subprocess.run(["etcdctl", "snapshot", "restore", backup, "--name", node.name, "--data-dir", node.data,
-                                "--initial-cluster", cluster.founders, "--initial-cluster-token=integration",
-                                "--initial-advertise-peer-urls", node.peer_url], check=True, capture_output=True, timeout=60)
+                run_program("etcdctl", "snapshot", "restore", backup, "--name", node.name, "--data-dir", node.data,
+                            "--initial-cluster", cluster.founders, "--initial-cluster-token=integration",
+                            "--initial-advertise-peer-urls", node.peer_url)
                 node.start()
 
             for node in cluster.nodes[:2]:

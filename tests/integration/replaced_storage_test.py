@@ -10,7 +10,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT
+from ctl import CAIRNCTL, environment, run_program
 from self_managed import managed, member_id, resize, run, wait_for_reason, wait_until_ready
 
 THREE = ["n1", "n2", "n3"]
@@ -128,7 +128,7 @@ class NoFoundingTest(unittest.TestCase):
             with self.subTest(make.__name__), make(1) as cluster:
                 (node,) = fill(cluster)
                 backup = cluster.directory / "backup.db"
-                options = {"env": ENVIRONMENT, "check": True, "capture_output": True, "timeout": 60}
+                options = {"env": environment(), "check": True, "capture_output": True, "timeout": 60}
                 subprocess.run([tool, "--endpoints", node.client, "snapshot", "save", backup], **options)
                 delete(node.data)
                 self.assert_waiting([node], seconds=2)
@@ -146,7 +146,7 @@ class NoFoundingTest(unittest.TestCase):
                 volumes = [move_aside(node) for node in fill(cluster)]
                 self.assert_waiting(cluster.nodes, seconds=5)
                 for node, volume in zip(cluster.nodes, volumes):
-                    subprocess.run([CAIRNCTL, "check", "--data-dir", volume], check=True, capture_output=True, timeout=60)
+                    run_program(CAIRNCTL, "check", "--data-dir", volume)
                     volume.rename(node.data)
                 self.assert_restart_has_the_data(cluster.nodes)
 

@@ -1,10 +1,8 @@
 """Starts on existing data: with other flags, with --force-new-cluster, and after running out of descriptors."""
 
 import contextlib
-import os
 import shutil
 import socket
-import subprocess
 import unittest
 
 import grpc
@@ -12,6 +10,7 @@ import grpc
 import suite
 from client import Client, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL, run_program
 
 CAIRND = cairnd_from_environment()
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
@@ -19,8 +18,8 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
 class NodeTest(unittest.TestCase):
     def ctl(self, node, *arguments, succeeds=True):
-        result = subprocess.run([os.environ["CAIRNCTL"], "--endpoints", node.client, "--dial-timeout=30s",
-                                 "--command-timeout=30s", *arguments], capture_output=True, text=True, timeout=90, check=False)
+        result = run_program(CAIRNCTL, "--endpoints", node.client, "--dial-timeout=30s", "--command-timeout=30s", *arguments,
+                             code=None)
         self.assertEqual(result.returncode == 0, succeeds, result.stderr)
         return result.stdout if succeeds else result.stderr
 

@@ -11,6 +11,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
+from ctl import CAIRNCTL, run_program
 from object_stores import KEYS, LARGE, Contract, StoreTest, signed_curl
 from s3_mock import KEY_ID, SECRET
 
@@ -63,7 +64,7 @@ class SeaweedTest(StoreTest, Contract):
         self.assertEqual(store.list(), names)
 
     def ctl(self, *arguments, stdin=b"", check=True):
-        done = subprocess.run([os.environ["CAIRNCTL"], *arguments], input=stdin, capture_output=True, timeout=120)
+        done = run_program(CAIRNCTL, *arguments, code=None, stdin=stdin)
         self.assertFalse(check and done.returncode, done.stderr)
         return done.stdout
 

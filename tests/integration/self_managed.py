@@ -4,10 +4,9 @@ import base64
 import json
 import shutil
 import struct
-import subprocess
 
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from ctl import CAIRNCTL, ENVIRONMENT, ctl
+from ctl import CAIRNCTL, ctl, run_program
 from pki import client_files
 
 
@@ -63,6 +62,5 @@ def wipe(node):
 
 def findings(node):
     """The findings of `doctor`, by check."""
-    result = subprocess.run([CAIRNCTL, "--endpoints", node.client, "doctor", "-w", "json"], env=ENVIRONMENT, capture_output=True,
-                            timeout=60, check=False)
+    result = run_program(CAIRNCTL, "--endpoints", node.client, "doctor", "-w", "json", code=None)
     return {each["check"]: each for each in json.loads(result.stdout or "{}").get("findings", [])}

@@ -2,11 +2,11 @@
 
 import shutil
 import signal
-import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
+from ctl import run_program
 from self_managed import findings, is_recorded_voter, managed, member_id, resize, run, wait_for_reason, wait_until_ready, wipe
 
 THREE = ["n1", "n2", "n3"]
@@ -41,7 +41,7 @@ class SelfManagedTest(unittest.TestCase):
             first.start()
             self.assert_returns(first, founder)
             self.assertIn(founder, (first.data / "former-member/identity").read_text())
-            listed = subprocess.check_output(["etcdctl", "--endpoints", first.client, "member", "list"], text=True, timeout=60)
+            listed = run_program("etcdctl", "--endpoints", first.client, "member", "list").stdout
             self.assertEqual(listed.count(", started, "), 3)
 
     def test_damage_that_cannot_be_repaired_is_kept_aside(self):

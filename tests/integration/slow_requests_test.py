@@ -2,17 +2,16 @@
 
 import base64
 import json
-import os
 import re
 import signal
 import socket
-import subprocess
 import unittest
 
 import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from ctl import CAIRNCTL, run_program
 from rpc import Rpc
 from users import FAST, add_user, enable, password
 
@@ -20,8 +19,7 @@ STAGES = ("queue", "fsync", "quorum", "apply", "read", "other")
 
 
 def cairnctl(node, *flags):
-    return subprocess.run([os.environ["CAIRNCTL"], "slow-requests", f"--endpoints={node.client}", *flags],
-                          capture_output=True, text=True, timeout=60)
+    return run_program(CAIRNCTL, "slow-requests", f"--endpoints={node.client}", *flags, code=None)
 
 
 def listed(node, key, *flags):

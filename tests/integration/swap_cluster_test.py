@@ -2,12 +2,12 @@
 
 import re
 import shutil
-import subprocess
 import unittest
 import urllib.request
 
 import suite
 from cluster import http_get, wait_for
+from ctl import run_program
 from migration import ETCD, ETCDCTL
 from pki import TlsCluster
 from swap import (QUICK, contents, delete_cairn_files, etcd_cluster, kill, leader_first, members, on, rejection, start, stop,
@@ -17,8 +17,7 @@ from swap import (QUICK, contents, delete_cairn_files, etcd_cluster, kill, leade
 def change_members(node, *arguments):
     """etcd rejects changes until its members have been connected for a while."""
     def attempt():
-        result = subprocess.run([ETCDCTL, "--endpoints", node.client, "member", *arguments], capture_output=True, text=True,
-                                timeout=60)
+        result = run_program(ETCDCTL, "--endpoints", node.client, "member", *arguments, code=None)
         return result.returncode == 0 and result.stdout
     return wait_for(attempt, "the membership change")
 

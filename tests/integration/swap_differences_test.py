@@ -1,10 +1,10 @@
 """A swap compares etcd's members, and neither trusts one of them nor rejects those that only lag."""
 
 import re
-import subprocess
 import unittest
 
 import suite
+from ctl import run_program
 from migration import ETCD, ETCDCTL
 from rpc import Rpc
 from swap import contents, etcd_cluster, kill, leader_first, on, start, stop, wait_for_log
@@ -95,8 +95,8 @@ class SwapDifferencesTest(unittest.TestCase):
             database = node.data / "member/snap/db"
             early = database.read_bytes()
             start(node, program=ETCD)
-            subprocess.run([ETCDCTL, "--endpoints", node.client, "txn"], check=True, capture_output=True, timeout=60,
-                           input=b"\nput job/3 gone\ndel job/ --from-key\nput job/1 new\n\n\n")
+            run_program(ETCDCTL, "--endpoints", node.client, "txn",
+                        stdin=b"\nput job/3 gone\ndel job/ --from-key\nput job/1 new\n\n\n")
             before = contents(node), contents(node, "--rev=3")
             kill(node)
             database.write_bytes(early)

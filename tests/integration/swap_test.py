@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 import socket
-import subprocess
 import unittest
 import unittest.mock
 import urllib.error
@@ -31,13 +30,12 @@ def send_every_kind_of_request(node):
         on(node, *command.split())
     large = "\n" + "".join(f"put many/{i} v\n" for i in range(200)) + "\n\n"
     for command, text in [("txn", large), ("user passwd app --interactive=false", "second\n"), ("put large", "x" * 1_900_000)]:
-        subprocess.run([ETCDCTL, "--endpoints", node.client, *command.split()], input=text.encode(),
-                       check=True, capture_output=True, timeout=60)
+        run(ETCDCTL, "--endpoints", node.client, *command.split(), stdin=text.encode())
     on(node, "auth", "enable")
     on(node, APP, "put", "app/k", "1")
     for denied in ["put a 3", "del a", f"lease revoke {kept}", f"put app/k 2 --lease={kept}",
                    "put app/k 3 --lease=1", "role add mine"]:
-        result = subprocess.run([ETCDCTL, "--endpoints", node.client, APP, *denied.split()], capture_output=True, timeout=60)
+        result = run(ETCDCTL, "--endpoints", node.client, APP, *denied.split(), code=None, stdin=b"")
         assert result.returncode != 0, denied
 
 

@@ -2,16 +2,14 @@
 
 import concurrent.futures
 import contextlib
-import os
 import re
-import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL, run_program
 from pki import Authority, TlsCluster
 
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
 EXPIRED = ("-startdate", "200101000000Z", "-enddate", "200102000000Z")
 GET = ("get", "k")
 
@@ -26,8 +24,7 @@ class MessagesTest(unittest.TestCase):
         def run(case):
             # A server that does not respond to the diagnosis in time leaves gRPC's words, so a slow machine gets longer.
             for timeout in (1, 4, 16):
-                done = subprocess.run([os.environ["CAIRNCTL"], f"--endpoints={case[0]}", f"--dial-timeout={timeout}s", *case[1]],
-                                      env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
+                done = run_program(CAIRNCTL, f"--endpoints={case[0]}", f"--dial-timeout={timeout}s", *case[1], code=None)
                 if " is running" not in done.stderr:
                     break
             return done

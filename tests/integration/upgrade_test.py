@@ -21,6 +21,7 @@ from archive_test import ArchiveCase, now, read_all
 from client import Client, Traveller, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
 from cluster_version_test import may_raise_version
+from ctl import run_program
 from lost_majority_test import LostMajorityCase, start_listening, stop, wipe
 from migration import CAIRNCTL, ETCD, ctl
 from replace_etcd import FENCED, cut_over, follow_flags
@@ -284,7 +285,7 @@ class UpgradeTest(unittest.TestCase):
 
     def test_doctor_names_each_release(self):
         def releases(node):
-            done = subprocess.run([CAIRNCTL, "doctor", "--endpoints", node.client, "-w", "json"], capture_output=True, timeout=60)
+            done = run_program(CAIRNCTL, "doctor", "--endpoints", node.client, "-w", "json", code=None)
             return {member["name"]: member["release"] for member in json.loads(done.stdout or "{}").get("members", [])}
 
         with Cluster(RELEASED) as cluster:
