@@ -6,11 +6,11 @@
 include(CheckLinkerFlag)
 include(GoogleTest)
 
-# Only tests use the faster linker, so the released programs do not depend on which one is installed. Link-time optimisation
-# and cross-compilers keep the linker of their toolchain.
+# Only tests use the faster linker, so the released programs do not depend on which one is installed. Link-time optimisation,
+# sanitizers and cross-compilers keep the linker of their toolchain.
 add_library(cairn_test_main INTERFACE)
 target_link_libraries(cairn_test_main INTERFACE cairn_flags GTest::gtest_main)
-if(NOT (CAIRN_PROFILE OR CMAKE_INTERPROCEDURAL_OPTIMIZATION OR CMAKE_CROSSCOMPILING OR CMAKE_LINKER_TYPE))
+if(NOT (CMAKE_INTERPROCEDURAL_OPTIMIZATION OR CAIRN_SANITIZE OR CAIRN_FUZZERS OR CMAKE_CROSSCOMPILING OR CMAKE_LINKER_TYPE))
   find_program(CAIRN_MOLD ld.mold)  # Unlike the check, a search that failed is repeated at the next configuration.
   if(CAIRN_MOLD)
     check_linker_flag(CXX -fuse-ld=mold CAIRN_MOLD_WORKS)

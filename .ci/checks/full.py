@@ -3,6 +3,7 @@
 import argparse
 import fnmatch
 import pathlib
+import re
 import sys
 
 import results
@@ -10,10 +11,27 @@ import runner
 import stages
 
 
+def shard_of(text: str) -> tuple[int, int]:
+    match = re.fullmatch(r"(\d{1,3})/(\d{1,3})", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"'{text}' is not K/N with K from 1 to N, such as 2/6")
+    return int(match[1]), int(match[2])
+
+
+def result_on(commit: str | None, directory: pathlib.Path, name: str) -> results.Result:
+    """A result from another commit says nothing about this one. None accepts any commit."""
+    result = results.load(directory, name)
+    if commit is not None and result.commit not in ("", commit):
+        return results.Result("not run", f"{result.verdict} on {result.commit}")
+    return result
+
+
 def main(arguments: list[str], everything: list[stages.Stage], directory: pathlib.Path) -> int:
     parser = argparse.ArgumentParser(prog="./dev test --full", description=__doc__, allow_abbrev=False)
     parser.add_argument("names", nargs="*", metavar="STAGE", help="run only these; * matches any text")
-    parser.add_argument("--resume", action="store_true", help="leave out the stages that have passed, on whichever commit")
+    parser.add_argument("--resume", action="store_true", help="leave out the stages that have passed on this commit")
+    parser.add_argument("--any-commit", action="store_true", help="with --resume or --list, accept results of other commits")
+    parser.add_argument("--shard", type=shard_of, default=(1, 1), metavar="K/N", help="only part K of N parts of equal time")
     parser.add_argument("--list", action="store_true", help="run nothing, and print the table")
     options = parser.parse_intermixed_args(arguments)
     names = [stage.name for stage in everything]
@@ -21,8 +39,10 @@ def main(arguments: list[str], everything: list[stages.Stage], directory: pathli
         if not fnmatch.filter(names, pattern):
             parser.error(f"there is no stage '{pattern}'; './dev test --full --list' names them")
     chosen = [stage for stage in everything if any(fnmatch.fnmatch(stage.name, pattern) for pattern in options.names or "*")]
-    due = [] if options.list else [
-        stage for stage in chosen if not options.resume or results.load(directory, stage.name).verdict != "passed"]
+    chosen = stages.shards(chosen, options.shard[1])[options.shard[0] - 1]
+    commit = None if options.any_commit else runner.describe_commit()
+    found = {stage.name: result_on(commit, directory, stage.name) for stage in chosen}
+    due = [] if options.list else [stage for stage in chosen if not options.resume or found[stage.name].verdict != "passed"]
     # Otherwise --resume after an interruption would take an older run's results for this one's.
     for stage in due:
         results.path_of(directory, stage.name).unlink(missing_ok=True)
@@ -32,7 +52,7 @@ def main(arguments: list[str], everything: list[stages.Stage], directory: pathli
             results.save(directory, stage.name, runner.run(stage, directory))
     except KeyboardInterrupt:
         interrupted = True
-    found = {stage.name: results.load(directory, stage.name) for stage in chosen}
+    found |= {stage.name: results.load(directory, stage.name) for stage in due}
     print(f"\n{results.table(found)}")
     if options.list:
         return 0

@@ -79,7 +79,7 @@ def execute(command: list[str], environment: dict[str, str], log: pathlib.Path, 
 
 
 def describe_commit() -> str:
-    command = ["git", "describe", "--always", "--exclude=*", "--dirty=+"]
+    command = ["git", "describe", "--always", "--abbrev=8", "--exclude=*", "--dirty=+"]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout.strip()
 
 
@@ -94,8 +94,10 @@ def run(stage: Stage, directory: pathlib.Path, timeout: float | None = None) -> 
     result.seconds = round(time.monotonic() - began)
     output = log.read_text(encoding="utf-8", errors="replace")
     failed = read_report(report, result) if code is not None and report.exists() else []
-    if code is None:
-        result.verdict, result.reason = "skipped", "stopped at the time limit of the run"
+    if code is None:  # ctest writes its report only at its end, and the time limit must not hide a failure.
+        failed = re.findall(r"Test +#\d+: (\S+) \.*(?:\*\*\*(?:Failed|Timeout)|.*\*\*\*Exception)", output)
+    if code is None and not failed:
+        result.verdict, result.reason = "not run", "stopped at the time limit of the run"
     elif code == SKIPPED:
         result.verdict, result.reason = "skipped", skip_reason(output)
     elif code != 0 or failed:

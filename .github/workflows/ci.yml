@@ -20,6 +20,10 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[1,2,3,4,5,6,7,8]' || '[1]') }}
     container:
       image: debian:12
       # Tests wait for detached members to exit, so PID 1 must reap them. Without privileges, the tests that mount
@@ -40,7 +44,7 @@ jobs:
         with:
           fetch-depth: 0  # The checks compare with the last commit that passed, and build the releases.
           persist-credentials: false
-      # That commit's hash, the released programs, and ccache's objects.
+      # That commit's hash, the checks that are due, the released programs, and ccache's objects.
       - uses: actions/cache@v4
         with:
           path: ${{ env.XDG_CACHE_HOME }}
@@ -52,16 +56,42 @@ jobs:
           init-shell: none
       - if: env.FULL != 'true'
         run: .ci/run
+      # A job that is run again resumes with the stages that have not passed.
       - if: env.FULL == 'true'
-        run: ./dev test --full
+        uses: actions/cache/restore@v4
+        with:
+          path: build/full
+          key: full-${{ github.run_id }}-${{ matrix.shard }}-${{ github.run_attempt }}
+          restore-keys: full-${{ github.run_id }}-${{ matrix.shard }}-
+      - if: env.FULL == 'true'
+        run: ./dev test --full --resume --shard ${{ matrix.shard }}/${{ strategy.job-total }}
         timeout-minutes: 345
       - if: env.FULL == 'true' && !cancelled()
-        run: ./dev test --full --list
-      - if: failure()
+        uses: actions/cache/save@v4
+        with:
+          path: build/full
+          key: full-${{ github.run_id }}-${{ matrix.shard }}-${{ github.run_attempt }}
+      - if: failure() || (env.FULL == 'true' && !cancelled())
         uses: actions/upload-artifact@v4
         with:
-          name: stages
-          path: |
-            build/full
-            build/turn
+          name: stages-${{ matrix.shard }}
+          path: build/${{ env.FULL == 'true' && 'full' || 'turn' }}
           if-no-files-found: ignore
+          overwrite: true
+
+  table:
+    needs: check
+    if: (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && !cancelled()
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # So that the commit is abbreviated as in the results.
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: stages-*
+          path: build/full
+          merge-multiple: true
+      - run: ./dev test --full --list

@@ -1,14 +1,16 @@
-"""The scripts in .ci/checks: `./dev test --full`, and CI's turn at the long checks."""
+"""The scripts in .ci/checks: `./dev test --full`, and CI's turn at the checks outside the default set."""
 
 import contextlib
 import fnmatch
 import io
+import json
 import os
 import pathlib
 import re
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 import full
 import results
@@ -74,6 +76,26 @@ class FullTest(StagesCase):
         self.assertEqual(self.full("--resume"), 0)
         self.assertEqual(self.ran(), ["broken", "absent", "last"])
 
+    def test_a_pass_on_another_commit_counts_only_when_asked_for(self):
+        with unittest.mock.patch.object(runner, "describe_commit", return_value="0ld"):
+            self.full("first")
+        self.full("first", "--resume", "--any-commit")
+        self.full("--list")
+        self.assertRegex(self.printed.getvalue(), r"\nfirst +not run +passed on 0ld\n")
+        self.assertEqual(self.ran(), ["first"])
+        self.full("first", "--resume")
+        self.assertEqual(self.ran(), ["first"])
+
+    def test_shards_run_each_stage_once_and_fill_one_table(self):
+        self.assertEqual([self.full(f"--shard={number}/3") for number in (1, 2, 3)], [0, 1, 0])
+        self.assertEqual(self.ran(), ["first", "last", "broken", "absent"])
+        self.full("--list")
+        self.assertIn("2 passed, 1 failed, 1 skipped, 0 not run", self.printed.getvalue())
+        for bad in ("0/3", "4/3", "3"):
+            with self.assertRaises(SystemExit), contextlib.redirect_stderr(self.printed):
+                self.full(f"--shard={bad}")
+            self.assertIn(f"'{bad}' is not K/N", self.printed.getvalue())
+
     def test_an_interrupted_run_does_not_resume_from_an_older_one(self):
         self.full()
         self.stages[1] = self.stage("broken", f"test -e mended || {{ kill -INT {os.getpid()}; sleep 1; }}")
@@ -112,8 +134,25 @@ class RunnerTest(StagesCase):
 
     def test_the_time_limit_ends_all_processes_of_a_stage(self):
         result = runner.run(self.stage("s", "exec flock lock sleep 600"), self.directory, timeout=1)
-        self.assertEqual((result.verdict, result.reason), ("skipped", "stopped at the time limit of the run"))
+        self.assertEqual((result.verdict, result.reason), ("not run", "stopped at the time limit of the run"))
         subprocess.run(["flock", "--timeout=30", self.directory / "lock", "true"], check=True)
+
+    def test_the_time_limit_hides_no_failure(self):
+        execute = runner.execute
+
+        def stopped(*arguments):
+            execute(*arguments)
+
+        with unittest.mock.patch.object(runner, "execute", stopped):
+            result = self.ctest(good="true", off="false", skip='sh -c "exit 77"', bad="false", killed='sh -c "kill -9 $$"')
+        self.assertEqual((result.verdict, result.reason.partition(";")[0]), ("failed", "bad, killed"))
+
+    def test_the_busy_processes_end_with_their_command(self):
+        lock = self.directory / "lock"
+        done = subprocess.run(["flock", lock, ROOT / ".ci/beside-busy", "sh", "-c", "pgrep -c -P $PPID; exit 3"],
+                              capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, done.stdout), (3, "3\n"))
+        subprocess.run(["flock", "--timeout=30", lock, "true"], check=True)
 
     def test_a_process_that_is_left_behind_does_not_hold_up_the_run(self):
         os.mkfifo(self.directory / "fifo")
@@ -122,51 +161,99 @@ class RunnerTest(StagesCase):
         self.assertIn("said\n", self.printed.getvalue())
 
 
-class TurnTest(unittest.TestCase):
+class TurnTest(StagesCase):
     POOL = [Stage(f"s{i}", "", 60, touches=[f"kv/{i}/"], ci=True) for i in range(18)] + [Stage("flaky", "", 60, touches=["kv/"])]
 
     def chosen(self, changed, commit):
-        return [stage.name for stage in take_turn.choose(self.POOL, changed, commit)]
+        return [stage.name for stage in take_turn.choose(self.POOL, changed, commit, take_turn.Turns())]
 
     def test_touched_stages_come_first_and_then_a_share(self):
         chosen = self.chosen(["kv/3/a.cc", "kv/12/b/c.h", "kv/4/README.md", "docs/kv/5/x"], "a")
-        self.assertEqual((set(chosen[:2]), len(chosen)), ({"s3", "s12"}, 4))
+        self.assertEqual((set(chosen[:2]), len(chosen)), ({"s3", "s12"}, 5))
 
     def test_the_commit_chooses_the_share_and_every_reliable_stage_gets_a_turn(self):
         self.assertEqual(self.chosen([], "a"), self.chosen([], "a"))
         self.assertEqual({name for commit in range(60) for name in self.chosen([], str(commit))}, {f"s{i}" for i in range(18)})
 
-    def test_none_starts_after_45_minutes_or_may_run_past_60(self):
-        now, started = 30 * 60, []
+    def turn(self, pool, changed, minutes_left, verdict="passed"):
+        """The stages that start in one run of CI, in which each takes its usual time."""
+        now, started = (45 - minutes_left) * 60, []
 
         def run(stage, timeout):
             nonlocal now
-            self.assertLess(now + timeout, 60 * 60)
-            started.append(stage.name)
+            self.assertEqual(now + timeout, 50 * 60)
+            started.append(stage)
             now += stage.seconds
-            return Result("passed")
+            return Result(verdict)
 
-        minutes = {"a": 10, "too-long": 15, "b": 5, "too-late": 1}
-        found = take_turn.run_in_time([Stage(name, "", 60 * m) for name, m in minutes.items()], lambda: now, run)
-        self.assertEqual(started, ["a", "b"])
-        self.assertIn("might not end", found["too-long"].reason)
-        self.assertIn("after 45 minutes", found["too-late"].reason)
+        turns = take_turn.Turns.load(self.directory / "turns.json")
+        chosen = take_turn.choose(pool, changed, "a", turns)
+        turns.record(chosen, take_turn.run_in_time(chosen, lambda: now, run)[1])
+        turns.save(self.directory / "turns.json")
+        self.assertLessEqual(now, 45 * 60)
+        return started
+
+    def test_untouched_stages_take_turns(self):
+        self.assertCountEqual([stage for _ in range(6) for stage in self.turn(self.POOL, [], 45)], self.POOL[:18])
+
+    def test_what_does_not_fit_is_carried_over(self):
+        first = self.turn(self.POOL, [f"kv/{i}/a.cc" for i in range(18)], 5)
+        self.assertCountEqual(first + self.turn(self.POOL, [], 13), self.POOL[:18])
+
+    def test_what_fails_or_is_stopped_stays_due(self):
+        for verdict in ("failed", "not run"):
+            self.turn(self.POOL, [f"kv/{i}/a.cc" for i in range(18)], 45, verdict)
+            self.assertEqual(len(self.turn(self.POOL, [], 45)), 18)
+
+    def test_short_tests_run_three_at_a_time_before_the_long_ones(self):
+        short = [Stage(f"t{i}", "", 60, touches=["kv/"], ci=True, short=True) for i in range(30)]
+        *batches, last = self.turn(self.POOL + short, ["kv/3/a.cc"], 11)
+        self.assertCountEqual(re.findall(r"t\d+", "".join(batch.run for batch in batches)), [test.name for test in short])
+        self.assertEqual((len(batches), last.name), (2, "s3"))
 
 
 class TableTest(unittest.TestCase):
-    def test_every_long_test_has_a_stage(self):
+    BUILD = pathlib.Path(os.environ["BUILD"])
+
+    @classmethod
+    def setUpClass(cls):
         # ctest writes a log into the directory that it is run in.
         with tempfile.TemporaryDirectory() as directory:
-            pathlib.Path(directory, "CTestTestfile.cmake").write_text(f'subdirs("{os.environ["BUILD"]}")')
-            listed = subprocess.check_output(["ctest", "-N", "-L", "^long$"], cwd=directory, text=True)
-        staged = {match[1].replace("\\", "") for stage in stages.load() if (match := re.search(r"-R '\^(.*)\$'", stage.run))}
-        self.assertEqual({name for name in staged if "|" not in name}, set(re.findall(r"Test +#\d+: (\S+)", listed)))
+            pathlib.Path(directory, "CTestTestfile.cmake").write_text(f'subdirs("{cls.BUILD}")')
+            cls.tests = json.loads(subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=directory))["tests"]
+
+    def labelled(self, label):
+        return {test["name"] for test in self.tests for each in test["properties"]
+                if each["name"] == "LABELS" and label in each["value"]}
+
+    def test_every_test_outside_the_default_set_has_its_line_in_stages_toml(self):
+        self.assertEqual(self.labelled("short"), set(stages.TABLE["short_tests"]))
+        self.assertEqual(self.labelled("long"), {*stages.TABLE["long_tests"], "integration.upgrade"})
+
+    def test_every_test_file_is_run_or_compiled(self):
+        known = [(ROOT / "dev").read_text(), *(word for test in self.tests for word in test.get("command", []))]
+        for unit in json.loads((self.BUILD / "compile_commands.json").read_text()):
+            is_group = re.search(r"_objects_\d+\.cc$", unit["file"])
+            known.append(pathlib.Path(unit["file"]).read_text() if is_group else unit["file"])
+        text = "\n".join(known)
+        files = [str(path.relative_to(ROOT)) for path in ROOT.glob("tests/**/*_test.*") if path.suffix in (".cc", ".py", ".sh")]
+        self.assertEqual([file for file in files if file not in text], [], "no CMakeLists.txt lists these")
+
+    def test_a_helper_touches_the_tests_that_import_it_through_another(self):
+        self.assertIn("tests/integration/ctl.py", stages.test_sources("integration.migration"))
+
+    def test_each_shard_fits_the_weekly_workflow_at_half_speed_after_a_first_build(self):
+        workflow = (ROOT / ".github/workflows/ci.yml").read_text()
+        count = len(json.loads(re.search(r"&& '(\[.*?\])'", workflow)[1]))
+        minutes = int(re.search(r"--shard .*\n +timeout-minutes: (\d+)", workflow)[1])
+        for shard in stages.shards(stages.load(), count):
+            self.assertLess(3600 + 2 * sum(stage.seconds for stage in shard), 60 * minutes)
 
     @unittest.skipUnless((ROOT / ".git").exists(), "the sources are not a Git repository")
     def test_every_path_and_need_exists(self):
         files = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
         cases = " | ".join(re.findall(r"^    (\w[\w.|*\[\] -]*)\)", (ROOT / ".ci/with").read_text(), re.MULTILINE)).split(" | ")
-        for stage in stages.load():
+        for stage in stages.short_tests() + stages.load():
             for prefix in stage.touches:
                 self.assertTrue(fnmatch.filter(files.split("\n"), f"{prefix}*"), f"{stage.name}: {prefix}")
             for need in stage.needs:

@@ -77,7 +77,8 @@ class KubernetesMixTest(unittest.TestCase):
     def test_the_lean_path_verifies_the_server(self):
         with TlsCluster(nodes=1) as cluster:
             _, cert, key = client_files(cluster)
-            result = run_program(BENCH, "put", "--lean", "--endpoints", cluster.endpoints, "--cert", cert, "--key", key, code=None)
+            result = run_program(BENCH, "put", "--lean", "--endpoints", cluster.endpoints, "--cert", cert, "--key", key,
+                                 code=None)
         self.assertNotEqual(result.returncode, 0)
         self.assertIn("the server's certificate", result.stderr)
 

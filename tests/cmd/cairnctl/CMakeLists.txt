@@ -30,7 +30,7 @@ function(cairnctl_vs_etcdctl_test name server)
   add_test(NAME integration.${name}
     COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/integration/cairnctl_vs_etcdctl.py --cairnctl $<TARGET_FILE:cairnctl>
       --server ${server})
-  set_tests_properties(integration.${name} PROPERTIES TIMEOUT 300 LABELS integration SKIP_RETURN_CODE 77)
+  set_tests_properties(integration.${name} PROPERTIES TIMEOUT 300 LABELS "integration;short" SKIP_RETURN_CODE 77)
 endfunction()
 cairnctl_vs_etcdctl_test(cairnctl_vs_etcdctl etcd)
 if(TARGET cairnd)
