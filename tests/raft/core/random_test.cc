@@ -377,8 +377,8 @@ TEST_P(RandomTest, IsSafeAndConvergesAfterHealing) {
     const std::uint64_t length = std::min(kStepsPerRun, steps - done);
     const auto end = fmt::format_to_n(repeat_command, sizeof(repeat_command) - 1,
                                       "seed {} failed; repeat it with: CAIRN_SEED={} CAIRN_STEPS={} "
-                                      "build/release/bin/raft_core_random_test "
-                                      "--gtest_filter='*/{}'\n",
+                                      "./dev test --only raft_core_random_test "
+                                      "-R '/{}( |$)'\n",
                                       seed, seed, length, GetParam().name);
     *end.out = '\0';
     RandomRun run(GetParam(), seed);
