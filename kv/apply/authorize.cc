@@ -5,7 +5,6 @@
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"
 #include "kv/store/attached_keys.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -38,8 +37,7 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
 }
 
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
-  if (RulesOf(command.kind).sender == CommandRules::Sender::kMember || Sabotaged("auth-not-checked-at-apply"))
-    return Rejection{};
+  if (RulesOf(command.kind).sender == CommandRules::Sender::kMember) return Rejection{};
   Writer& writer = context.writer;
   const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(writer.auth(), context.principal);
   if (!rights.ok() || rights->unrestricted()) return Rejection{rights.status()};

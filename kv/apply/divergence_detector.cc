@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "raft/base/sabotage.h"
 #include "raft/core/quorum.h"
 
 namespace cairn::kv {
@@ -23,7 +22,7 @@ std::optional<std::uint64_t> DivergenceDetector::Round::MajorityDigest(
       const auto found = reported.find(voter);
       return found != reported.end() && found->second == digest;
     };
-    if (raft::QuorumAgrees(config, agrees) || Sabotaged("condemn-by-one-opinion")) return digest;
+    if (raft::QuorumAgrees(config, agrees)) return digest;
   }
   return std::nullopt;
 }

@@ -16,7 +16,6 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/wire.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 // Handlers that grant, renew, revoke and expire leases. They use the entry's cluster time, never a local
@@ -134,7 +133,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
     const std::optional<Lease> lease = writer.leases().Find(id);
-    const bool due = lease && (lease->deadline <= context.time || Sabotaged("end-a-lease-that-was-renewed"));
+    const bool due = lease && lease->deadline <= context.time;
     if (due && named.insert(id).second) ended.push_back(id);
   }
   CAIRN_RETURN_IF_ERROR(writer.CommitPendingAttachments(ended));

@@ -12,7 +12,6 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/session_command.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 // Session handlers (Raft thesis §6.3): a retried command gets the cached response and is not applied again.
@@ -65,8 +64,7 @@ std::uint64_t UserIdIn(const ApplyContext& context) {
 // With auth enabled, another user's session does not exist: its cached responses may hold any key.
 const SessionState* FindOwnSession(const ApplyContext& context, SessionId id) {
   const SessionState* const session = context.writer.sessions().Find(id);
-  if (session == nullptr || !context.writer.auth().enabled || Sabotaged("auth-sessions-have-no-owner"))
-    return session;
+  if (session == nullptr || !context.writer.auth().enabled) return session;
   return session->owner == UserIdIn(context) ? session : nullptr;
 }
 
@@ -156,18 +154,15 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, 
   if (session == nullptr) return RejectedResult(context, errors::SessionNotFound());
   const std::uint64_t acknowledged = std::max(session->acknowledged, position.acknowledged);
   if (position.sequence <= acknowledged) {
-    if (Sabotaged("apply-what-the-session-has-forgotten")) return DispatchCommand(context, envelope->command);
     return RejectedResult(context, errors::SequenceAcknowledged());
   }
   if (const std::string* cached = FindResponse(*session, position.sequence)) {
-    if (Sabotaged("apply-a-repeated-request-again")) return DispatchCommand(context, envelope->command);
     RefreshSessionDeadline(context, position.session);
     return ReplayCachedResponse(*cached);
   }
   // The preceding command was lost; the client will retry it.
   if (position.in_order && position.sequence - 1 > acknowledged &&
-      FindResponse(*session, position.sequence - 1) == nullptr &&
-      !Sabotaged("apply-a-pipeline-out-of-order")) {
+      FindResponse(*session, position.sequence - 1) == nullptr) {
     return RejectedResult(context, errors::SequenceOutOfOrder());
   }
   if (!HasCacheSpace(sessions, *session, acknowledged)) return RejectedResult(context, errors::SessionFull());

@@ -9,7 +9,6 @@
 #include "kv/model/errors.h"
 #include "kv/store/compare.h"
 #include "kv/store/range/range_query.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 // A transaction is applied in three passes: choose the branches, check their operations, execute them. The
@@ -72,7 +71,6 @@ absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnReques
     Rejection rejection;
     if (op.has_request_range()) {
       // Checked even if no client waits here, so that all members reject the same transactions.
-      if (!context.wants_response && Sabotaged("skip-reads-that-nobody-waits-for")) continue;
       rejection.status =
           CheckReadable(Revision{op.request_range().revision()}, writer.revision(), writer.compacted());
     } else if (op.has_request_put()) {
@@ -173,7 +171,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
   if (rejection.status.ok() && !quotas.empty() && !IgnoresQuotas(context, body)) {
     CAIRN_ASSIGN_OR_RETURN(rejection, quotas.Decide());
   }
-  if (!rejection.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
+  if (!rejection.status.ok()) {
     return RejectedResult(context, std::move(rejection.status));
   }
   MessageWriter out = context.NewBody();

@@ -4,7 +4,6 @@
 
 #include "kv/auth/errors.h"
 #include "kv/model/range.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::auth {
@@ -74,7 +73,7 @@ absl::Status ChangePassword(State& state, const AuthChange& change) {
   ++state.revision;
   // As in etcd, a user who was added without a password never gets one.
   if (!user.password_hash.empty()) user.password_hash = change.password_hash();
-  if (!Sabotaged("auth-token-survives-password-change")) user.password_revision = state.revision;
+  user.password_revision = state.revision;
   state.users.Put(std::move(user));
   return absl::OkStatus();
 }

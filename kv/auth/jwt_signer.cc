@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <nlohmann/json.hpp>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::auth {
@@ -85,7 +84,6 @@ std::optional<JwtSigner::Claims> JwtSigner::Verify(std::string_view token) const
   const std::optional<std::string> claims = FromBase64Url(token.substr(first + 1, last - first - 1));
   const std::optional<std::string> signature = FromBase64Url(token.substr(last + 1));
   if (!header || !claims || !signature) return std::nullopt;
-  if (signature->empty() && Sabotaged("auth-jwt-trusts-its-header")) return ParseClaims(*claims);
   // The configured method decides, and no JSON is parsed before the signature is known to be good.
   if (!key_.Verify(token.substr(0, last), *signature)) return std::nullopt;
   const json fields = json::parse(*header, nullptr, false);

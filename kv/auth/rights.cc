@@ -2,7 +2,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/auth/errors.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::auth {
@@ -10,9 +9,7 @@ namespace {
 
 constexpr std::size_t kLookupsBeforeCache = 16;
 
-Access AccessForWrite(bool prev_kv) {
-  return prev_kv && !Sabotaged("auth-prev-kv-needs-no-read") ? Access::kReadWrite : Access::kWrite;
-}
+Access AccessForWrite(bool prev_kv) { return prev_kv ? Access::kReadWrite : Access::kWrite; }
 
 }  // namespace
 
@@ -85,7 +82,7 @@ std::optional<std::string_view> Rights::FirstDenied(Access access, std::string_v
 bool Rights::Allows(Access access, const KeyRange& range) const {
   const std::optional<std::string_view> denied = FirstDenied(access, range.begin);
   if (!denied) return true;
-  return *denied != range.begin && (!range.Contains(*denied) || Sabotaged("auth-checks-only-the-first-key"));
+  return *denied != range.begin && !range.Contains(*denied);
 }
 
 bool Rights::Allows(Access access, std::string_view key, std::string_view range_end) const {
@@ -108,12 +105,12 @@ bool Rights::AllowsPut(std::string_view key, bool prev_kv) const {
 // NOLINTBEGIN(misc-no-recursion): protobuf's parser bounds the depth.
 bool Rights::Allows(const etcdserverpb::TxnRequest& request, std::vector<LeaseId>& leases) const {
   const auto allows_compare = [this](const etcdserverpb::Compare& compare) {
-    return Allows(Access::kRead, compare.key(), compare.range_end()) || Sabotaged("auth-skips-compares");
+    return Allows(Access::kRead, compare.key(), compare.range_end());
   };
   const auto allows_op = [&](const etcdserverpb::RequestOp& op) {
     if (op.has_request_range()) return Allows(op.request_range());
     if (op.has_request_delete_range()) return Allows(op.request_delete_range());
-    if (op.has_request_txn()) return Sabotaged("auth-skips-nested-txn") || Allows(op.request_txn(), leases);
+    if (op.has_request_txn()) return Allows(op.request_txn(), leases);
     const etcdserverpb::PutRequest& put = op.request_put();
     if (put.lease() != 0) leases.emplace_back(put.lease());
     return AllowsPut(put.key(), put.prev_kv());
@@ -125,7 +122,6 @@ bool Rights::Allows(const etcdserverpb::TxnRequest& request, std::vector<LeaseId
 // NOLINTEND(misc-no-recursion)
 
 absl::StatusOr<bool> Rights::AllowsAll(Access access, Seek seek) const {
-  if (Sabotaged("auth-skips-leased-keys")) return true;
   std::string key(1, '\0');  // `denied` may point into it.
   for (std::optional<std::string_view> denied = FirstDenied(access, key); denied;) {
     CAIRN_ASSIGN_OR_RETURN(std::optional<std::string> next, seek(*denied));

@@ -8,7 +8,6 @@
 #include <charconv>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::auth {
 namespace {
@@ -80,8 +79,7 @@ std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end() || found->second->index != index) return std::nullopt;
   Entry& entry = *found->second;
-  if ((now.steady - entry.used > ttl_ || now.wall >= entry.expiry) && !Sabotaged("auth-token-never-expires"))
-    return std::nullopt;
+  if (now.steady - entry.used > ttl_ || now.wall >= entry.expiry) return std::nullopt;
   entry.used = now.steady;
   by_use_.splice(by_use_.end(), by_use_, found->second);
   return entry.principal;

@@ -5,8 +5,6 @@
 
 #include <cerrno>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::kv {
 namespace {
 
@@ -33,7 +31,6 @@ std::vector<std::string> PinnedPaths::Directories() const {
 }
 
 absl::Status PinnedPaths::Check() {
-  if (Sabotaged("ignore-a-replaced-directory")) return absl::OkStatus();
   for (Pin& pin : pins_) {
     std::optional<FileId> now;
     if (struct stat found{}; ::stat(pin.path.c_str(), &found) == 0) {

@@ -7,7 +7,6 @@
 
 #include "kv/datadir/checksummed_file.h"
 #include "kv/store/schema/schema.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
@@ -48,9 +47,7 @@ std::uint64_t RepairHistory::RecentAttempts(absl::Time now) const {
   return now >= last_attempt && now - last_attempt < absl::Hours(1) ? attempts : 0;
 }
 
-bool RepairHistory::BacksOff(absl::Time now) const {
-  return RecentAttempts(now) >= kAttemptsWithoutDelay && !Sabotaged("repair-never-backs-off");
-}
+bool RepairHistory::BacksOff(absl::Time now) const { return RecentAttempts(now) >= kAttemptsWithoutDelay; }
 
 absl::Duration RepairHistory::DelayLeft(absl::Time now) const {
   if (!BacksOff(now)) return absl::ZeroDuration();

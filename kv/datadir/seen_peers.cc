@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "kv/datadir/checksummed_file.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -60,7 +59,7 @@ absl::Status SeenPeers::Prune(const Members& members) {
     return members.Find(peer.first) == nullptr &&
            (members.WasRemoved(peer.first) || ++unknown > kMaxUnknownPeers);
   });
-  if (dropped == 0 || Sabotaged("enroll-before-checking-settings")) return absl::OkStatus();
+  if (dropped == 0) return absl::OkStatus();
   return Store(std::move(next));
 }
 

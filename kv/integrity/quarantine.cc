@@ -6,7 +6,6 @@
 
 #include "kv/datadir/finding_file.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -32,7 +31,6 @@ void Quarantine::PersistFinding() {
             "on, while the other members keep serving; put a new "
             "member in its place ('cairnctl member replace')";
   LogError(consequence, {{"finding", finding.text}});
-  if (Sabotaged("forget-damage-after-a-restart")) return;
   if (const absl::Status recorded = RecordFinding(options_.directory, finding); !recorded.ok()) {
     LogWarning(
         "could not record the corruption; after a restart this member serves until it detects it again",

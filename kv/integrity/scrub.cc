@@ -8,7 +8,6 @@
 #include <system_error>
 #include <utility>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
@@ -54,7 +53,7 @@ void Scrub::CheckAll(const ScrubbedFiles& files) {
     DropFromPageCache(path);
     const absl::Status status = files.check(path);
     // Other errors are transient, or are reported by the file's next reader.
-    if (absl::IsDataLoss(status) && !Sabotaged("scrub-passes-over-damage")) on_damage_(status);
+    if (absl::IsDataLoss(status)) on_damage_(status);
     if (SleepOrStop(std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second))) return;
   }
 }

@@ -5,7 +5,6 @@
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 
@@ -20,9 +19,7 @@ void StateComparison::Step(Clock::time_point now) {
     return ReportAsLeader(now);
   }
   if (!undecided_since_) undecided_since_ = now;
-  const auto timeout =
-      Sabotaged("raise-corrupt-before-all-have-spoken") ? Clock::duration(0) : options_.timeout;
-  if (now - *undecided_since_ >= timeout && RaiseCorrupt()) return;
+  if (now - *undecided_since_ >= options_.timeout && RaiseCorrupt()) return;
   ReportAsLeader(now);  // A returning member may no longer have the digest of the disputed index.
 }
 

@@ -11,7 +11,6 @@
 #include "kv/lease/expiry_order.h"
 #include "kv/model/command.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/replica/cluster_clock.h"
 
 namespace cairn::kv {
@@ -62,8 +61,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
 
  private:
   [[nodiscard]] Due FindDue(const LeaseState& state) {
-    const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
-    const std::uint64_t grace = Sabotaged("end-leases-at-their-deadline") ? 0 : timeout;
+    const auto grace = static_cast<std::uint64_t>(options_.election_timeout.count());
     if (state.expiry_suspended || state.time.value() < grace) return {};
     const ClusterTime by{state.time.value() - grace};
     absl::MutexLock lock(&mu_);

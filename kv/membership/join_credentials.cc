@@ -15,7 +15,6 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"
 
@@ -92,7 +91,6 @@ absl::StatusOr<std::string> JoinCredentials::Prove(const v1::EnrollRequest& requ
 
 absl::Status JoinCredentials::Verify(const v1::EnrollRequest& request, std::string_view challenge,
                                      std::string_view proof) const {
-  if (Sabotaged("join-without-credentials")) return absl::OkStatus();
   if (settings_.join_secret_file.empty()) {
     if (!VerifiesCertificates() || std::ranges::all_of(request.peer_urls(), raft::IsTlsTarget))
       return absl::OkStatus();

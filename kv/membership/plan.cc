@@ -8,7 +8,6 @@
 #include "cairn/command.pb.h"
 #include "kv/model/errors.h"
 #include "kv/store/schema/schema.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"
 
@@ -51,7 +50,7 @@ std::string RetirementOf(const Members& members, const MemberInfo& leaves) {
   const bool host_stays = std::ranges::any_of(members.members, [&](const MemberInfo& other) {
     return other.id != leaves.id && SharePeerUrl(other, leaves);
   });
-  if (host_stays || Sabotaged("removal-is-undone")) return "";
+  if (host_stays) return "";
   return schema::EncodeMemberDirectory(
       {.retired = {{.id = leaves.id, .name = leaves.name, .peer_urls = leaves.peer_urls}}});
 }

@@ -8,7 +8,6 @@
 
 #include "cairn/members.pb.h"
 #include "kv/model/text.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
@@ -33,7 +32,7 @@ std::optional<ClusterVersion> SupportedBy(const MemberInfo& member, const raft::
 absl::Status CheckMembersSupport(ClusterVersion version, const Members& members, raft::NodeId self,
                                  const raft::TlsCredentialsFor& tls) {
   for (const MemberInfo& member : members.members) {
-    if (member.id == self || Sabotaged("raise-the-cluster-version-unasked")) continue;
+    if (member.id == self) continue;
     const std::optional<ClusterVersion> supported = SupportedBy(member, tls);
     // A member that was added but has not started is checked when it joins.
     if (!supported && !member.incarnation && !members.config.IsVoter(member.id)) continue;

@@ -9,7 +9,6 @@
 #include "kv/model/command.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/files.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
@@ -59,7 +58,7 @@ absl::Status NodeAuth::Open(const Settings& settings) {
 
 LoginListener NodeAuth::login_listener() {
   return [this](AppliedLogin login) {
-    if (raft::AtLeastAsUpToDate(replayed_, login.entry) && !Sabotaged("auth-replay-revives-tokens")) return;
+    if (raft::AtLeastAsUpToDate(replayed_, login.entry)) return;
     tokens_->AddLogin(login.entry.index.value(), std::move(login.secret_digest), std::move(login.principal),
                       auth::Tokens::Time::Now());
   };

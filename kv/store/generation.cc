@@ -20,7 +20,6 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -63,8 +62,7 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   }
   CAIRN_RETURN_IF_ERROR(UpgradeFormat(generation->kv()));
   CAIRN_RETURN_IF_ERROR(generation->Load());
-  if (!Sabotaged("keep-half-a-request-after-a-crash"))
-    CAIRN_RETURN_IF_ERROR(generation->RollBackPartialRequest());
+  CAIRN_RETURN_IF_ERROR(generation->RollBackPartialRequest());
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
@@ -104,8 +102,7 @@ absl::Status Generation::Load() {
   if (state_row == nullptr || members_row == nullptr) {
     return absl::DataLossError("the store has a format but no state: remove the member and add it anew");
   }
-  CAIRN_ASSIGN_OR_RETURN(schema::State state, schema::DecodeState(state_row->bytes()));
-  if (Sabotaged("revision-falls-at-a-restart")) state.revision = Previous(state.revision);
+  CAIRN_ASSIGN_OR_RETURN(const schema::State state, schema::DecodeState(state_row->bytes()));
   CAIRN_ASSIGN_OR_RETURN(Members members, schema::DecodeMembers(members_row->bytes()));
   // Stores that predate membership changes lack this row; their current members are the initial ones.
   CAIRN_ASSIGN_OR_RETURN(const auto genesis_row, kv().Get(Family::kMeta, schema::kGenesisRow));
@@ -126,10 +123,8 @@ absl::Status Generation::Load() {
                          schema::ReadMeta(kv(), schema::kAlarmsRow, schema::DecodeAlarms, Alarms{}));
   CAIRN_RETURN_IF_ERROR(compactor_.Load());
   CAIRN_ASSIGN_OR_RETURN(open_stamps_, schema::ReadOpenStampRow(kv(), nullptr));
-  if (Sabotaged("forget-alarms-after-a-restart")) alarms = Alarms{};
   CAIRN_ASSIGN_OR_RETURN(cluster_version_, schema::ReadClusterVersion(kv()));
   CAIRN_ASSIGN_OR_RETURN(auth::State auth, schema::ReadAuth(kv()));
-  if (Sabotaged("auth-is-off-after-a-restart")) auth.enabled = false;
   PublishAuth(std::make_shared<const auth::State>(std::move(auth)));
   CAIRN_ASSIGN_OR_RETURN(FollowState follow,
                          schema::ReadMeta(kv(), schema::kFollowRow, schema::DecodeFollow, FollowState{}));
@@ -204,7 +199,6 @@ absl::Status Generation::LoadSessions() {
     sessions_.Add(named.id, std::move(named.session));
   }
   CAIRN_RETURN_IF_ERROR(sessions->status());
-  if (Sabotaged("forget-answers-at-a-restart")) return absl::OkStatus();
   return responses_.Load(kv());
 }
 

@@ -13,7 +13,6 @@
 #include "kv/store/schema/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -160,7 +159,7 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
   CAIRN_RETURN_IF_ERROR(ForEachChange(
       view, RevisionId{}, revision,
       [&](RevisionId id, const schema::Change& change, const KeyValueView& kv) -> absl::StatusOr<bool> {
-        if (id.main < compacted && !Sabotaged("hash-range-deleted-records")) {
+        if (id.main < compacted) {
           CAIRN_ASSIGN_OR_RETURN(const bool counts, IsLiveAtCompactRevision(view, kv.key, id));
           if (!counts) return true;
         }

@@ -13,7 +13,6 @@
 #include "kv/store/store_reader.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -143,7 +142,7 @@ void Store::StartFlush() {
 void Store::DiscardIncoming(raft::Index applied) {
   {
     absl::MutexLock lock(&mu_);
-    if (!receiving_.expired() && !Sabotaged("remove-a-snapshot-that-is-arriving")) return;
+    if (!receiving_.expired()) return;
     discarding_ = true;
   }
   store_directory_.DiscardIncoming(
@@ -154,7 +153,7 @@ void Store::DiscardIncoming(raft::Index applied) {
 
 absl::Status Store::Flush(Generation& generation) {
   const raft::EntryId applied = generation.state().applied;  // Published, so the flush covers it.
-  if (!Sabotaged("say-flushed-before-the-flush")) CAIRN_RETURN_IF_ERROR(generation.kv().FlushAll());
+  CAIRN_RETURN_IF_ERROR(generation.kv().FlushAll());
   absl::MutexLock lock(&mu_);
   if (generation_.get() == &generation && applied.index > flushed_.index) flushed_ = applied;
   return absl::OkStatus();

@@ -13,7 +13,6 @@
 #include "kv/store/range/range_query.h"
 #include "kv/store/stamps/read_stamps.h"
 #include "kv/store/view.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -143,7 +142,7 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
   if (!made) return absl::DataLossError("store: a record is not a key and value");
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
   // Below the compact revision, the index may have kept an older version and not the one that is wanted.
-  if (revision <= view.compacted() && !Sabotaged("sweep-the-version-before-the-mark")) return std::nullopt;
+  if (revision <= view.compacted()) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> before,
                          view.Lookup(made->key, schema::EndOf(Previous(revision))));
   if (!before) return std::nullopt;

@@ -12,7 +12,6 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -77,7 +76,7 @@ absl::Status Writer::PutRecord(const KeyValueView& kv, const std::optional<Versi
   if (!previous) ++live_keys_added_;
   const LeaseId old_lease = previous ? previous->lease : LeaseId{0};
   if (old_lease != kv.lease) {
-    if (!Sabotaged("leave-key-with-its-old-lease")) Detach(old_lease, kv.key);
+    Detach(old_lease, kv.key);
     Attach(kv.lease, kv.key);
   }
   sum_added_ += AppendChange(kv.key, head, info, previous) - replaced_hash;
@@ -270,7 +269,7 @@ void Writer::SetCompacted(Revision compacted) {
   CAIRN_ASSERT(compacted > compacted_, "compacted {} after {}", compacted, compacted_);
   compacted_ = compacted;
   compacted_changed_ = true;
-  if (!Sabotaged("quota-compacts-unstored-changes")) generation_->quotas().StoreWithNextBatch();
+  generation_->quotas().StoreWithNextBatch();
   digest_parts_.compacted = compacted;
   batch_->Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(compacted));
 }
@@ -285,7 +284,7 @@ void Writer::SetMembers(Members members) {
 void Writer::SetAlarms(Alarms alarms) {
   const std::string row = schema::EncodeAlarms(alarms);
   batch_->Put(Family::kMeta, schema::kAlarmsRow, row);
-  if (!Sabotaged("digest-leaves-out-the-alarms")) digest_parts_.alarms = Checksum(row);
+  digest_parts_.alarms = Checksum(row);
   alarms_ = std::make_shared<const Alarms>(std::move(alarms));
   alarms_changed_ = true;
 }
@@ -300,8 +299,7 @@ void Writer::RaiseClusterVersion(ClusterVersion version) {
 void Writer::SetAuth(auth::State state) {
   CAIRN_ASSERT(cluster_version() >= kClusterVersionWithAuth, "cluster version {}", cluster_version());
   if (StoreObserver* observer = generation_->options().observer) observer->OnAuth(*this, state);
-  const std::uint64_t difference = schema::PutAuth(*auth_, state, *batch_);
-  if (!Sabotaged("digest-leaves-out-auth")) digest_parts_.auth += difference;
+  digest_parts_.auth += schema::PutAuth(*auth_, state, *batch_);
   auth_ = std::make_shared<const auth::State>(std::move(state));
   auth_changed_ = true;
 }
@@ -408,11 +406,7 @@ absl::Status Writer::WriteBatchOut() {
   generation_->quotas().MaybeStore(state_.revision, *batch_);
   if (std::exchange(stamps_changed_, false))
     batch_->Put(Family::kStamps, schema::kOpenStampRow, schema::EncodeStampRow(generation_->open_stamps()));
-  schema::State stored = state_;
-  if (open_ && Sabotaged("save-applied-index-before-the-changes"))
-    stored.applied.index = Next(stored.applied.index);
-  if (Sabotaged("apply-twice-after-a-restart")) stored.applied.index = Previous(stored.applied.index);
-  batch_->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(stored));
+  batch_->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state_));
   generation_->GrowTail(batch_->bytes());
   CAIRN_RETURN_IF_ERROR(generation_->kv().Write(*batch_));
   batch_->Clear();

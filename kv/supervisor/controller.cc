@@ -9,7 +9,6 @@
 
 #include "kv/store/schema/schema.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"
 
@@ -106,7 +105,7 @@ void MembershipController::Observe(const ClusterView& view, MemberFitness fitnes
   const std::uint32_t size = view.members.declared_size;
   const bool shrinks =
       std::exchange(declared_size_, size) > size || (size > 0 && view.members.config.voters.size() > size);
-  if (shrinks && !Sabotaged("grow-during-a-shrink")) may_grow_at_ = now + Timing::kGrowthPause;
+  if (shrinks) may_grow_at_ = now + Timing::kGrowthPause;
   std::erase_if(heard_, [&](const auto& each) { return view.members.WasRemoved(each.first); });
   std::erase_if(responded_, [&](raft::NodeId id) { return !heard_.contains(id); });
   std::erase_if(waiting_, [&](const auto& each) { return now - each.second > Timing::kCall; });
@@ -138,8 +137,7 @@ Time::duration MembershipController::SilenceOf(raft::NodeId id) const {
 // same URL the leader has reached the successor, so the member has gone. Elsewhere it may only be restarting.
 bool MembershipController::HasStopped(const MemberInfo& member, const MemberInfo& successor) const {
   return SilenceOf(member.id) >=
-             (SharePeerUrl(member, successor) ? Timing::kSilenceAtSameUrl : Timing::kSilenceAtOtherUrl) ||
-         Sabotaged("displace-a-running-member");
+         (SharePeerUrl(member, successor) ? Timing::kSilenceAtSameUrl : Timing::kSilenceAtOtherUrl);
 }
 
 std::string MembershipController::DescribeSilence(const MemberInfo& member) const {
@@ -173,7 +171,6 @@ absl::StatusOr<MembershipController::Enrollment> MembershipController::PlanEnrol
     return absl::UnavailableError("not all members have responded with --self-managed yet");
   CAIRN_ASSIGN_OR_RETURN(const Predecessors before, FindPredecessors(view.members, applicant));
   const auto [voter, learner] = before;
-  if (voter != nullptr && Sabotaged("empty-member-keeps-its-id")) return Enrollment{.id = voter->id};
   // A response was lost, or an operator has added the member and waits for that ID.
   if (learner != nullptr &&
       (learner->incarnation ? learner->incarnation == member.incarnation
@@ -211,7 +208,7 @@ absl::Status MembershipController::CheckRoom(const Members& members, const Appli
       std::ranges::count_if(members.members,
                             [](const MemberInfo& each) { return !each.learner || IsNewcomer(each); }) +
       std::ranges::count_if(waiting_, [&](const auto& each) { return NamePrecedes(each.first, name); });
-  if (taken < members.declared_size || Sabotaged("join-beyond-the-declared-size")) return absl::OkStatus();
+  if (taken < members.declared_size) return absl::OkStatus();
   if (applicant.grow_to > members.declared_size && applicant.grow_to <= kMaxDeclaredSize) {
     if (now_ < may_grow_at_) {
       return absl::UnavailableError(
@@ -239,8 +236,7 @@ MembershipController::Action MembershipController::PlanNext(const ClusterView& v
   std::size_t places = members.config.voters.size();
   for (const MemberInfo& member : ByName(members.members)) {
     if (!member.enrolled) continue;
-    const bool has_room = !IsNewcomer(member) || ++places <= members.declared_size ||
-                          Sabotaged("join-beyond-the-declared-size");
+    const bool has_room = !IsNewcomer(member) || ++places <= members.declared_size;
     if (Action action = PlanForLearner(view, member, has_room); action.acts()) return action;
   }
   return members.config.voters.size() > members.declared_size ? PlanShrink(view) : Action();
@@ -260,7 +256,7 @@ MembershipController::Action MembershipController::PlanForLearner(const ClusterV
                         : has_returned ? "its predecessor has returned"
                                        : DescribeSilence(learner)};
   }
-  if (must_wait || (!IsPresent(view, learner.id) && !Sabotaged("promote-a-learner-that-lags"))) return {};
+  if (must_wait || !IsPresent(view, learner.id)) return {};
   Action action{.change = OneStep(StepKind::kAddVoter, learner.id), .evidence = "it has caught up"};
   if (predecessor != nullptr) {
     // Even a slow voter is better than one that is gone.
@@ -285,9 +281,7 @@ MembershipController::Action MembershipController::PlanShrink(const ClusterView&
     return {.obstacle =
                 fmt::format("member {:x} has published no name; start it or remove it", voters.front().id)};
   const MemberInfo leaves = voters.back();
-  const auto is_healthy = [&](const MemberInfo& member) {
-    return IsHealthy(view, member.id) || Sabotaged("shrink-without-a-healthy-majority");
-  };
+  const auto is_healthy = [&](const MemberInfo& member) { return IsHealthy(view, member.id); };
   const auto held_by = [&](const MemberInfo& stays) {
     return Action{.obstacle = fmt::format("{} cannot leave while {}, which stays, is down, behind or "
                                           "unhealthy; repair that member, or remove it",
@@ -301,9 +295,7 @@ MembershipController::Action MembershipController::PlanShrink(const ClusterView&
   }
   // The cluster would have its size, but not the redundancy that the operator expects of it.
   for (const MemberInfo& stays : voters) {
-    if (!IsPresent(view, stays.id) && IsPresent(view, leaves.id) &&
-        !Sabotaged("shrink-without-a-healthy-majority"))
-      return held_by(stays);
+    if (!IsPresent(view, stays.id) && IsPresent(view, leaves.id)) return held_by(stays);
   }
   Action action{.evidence = fmt::format("the declared size is {}, and {} has the last name",
                                         view.members.declared_size, leaves.name)};

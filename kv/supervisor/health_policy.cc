@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::kv::supervisor {
 namespace {
 
@@ -84,7 +82,6 @@ bool HealthPolicy::IsAlike(const v1::HealthReport& peer) const {
 }
 
 bool HealthPolicy::IsMuchBetter(const v1::HealthReport& peer) const {
-  if (Sabotaged("degrade-without-comparing")) return true;
   return peer.serves() && peer.symptom().empty() && !IsAlike(peer);
 }
 

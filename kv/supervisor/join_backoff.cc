@@ -6,8 +6,6 @@
 #include <array>
 #include <cstddef>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::kv::supervisor {
 namespace {
 
@@ -26,7 +24,6 @@ Time JoinBackoff::Host::NextAttempt() const {
 }
 
 absl::Status JoinBackoff::Admit(const MemberInfo& applicant, Time now) {
-  if (Sabotaged("enroll-before-checking-settings")) return absl::OkStatus();
   for (const std::string& key : HostKeysOf(applicant)) {
     const auto found = hosts_.find(key);
     if (found == hosts_.end() || found->second.incarnation == applicant.incarnation) continue;

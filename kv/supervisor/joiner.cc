@@ -10,7 +10,6 @@
 
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/wire_convert.h"
 
@@ -56,7 +55,7 @@ absl::Status CheckPeerAgrees(const v1::MemberProbe& own, const std::string& url,
     return absl::FailedPreconditionError(fmt::format("{} {}", url, why));
   };
   if (peer.token() != own.token()) return reject("has another --initial-cluster-token");
-  if (HasPast(peer) && !Sabotaged("found-beside-a-member-with-data")) {
+  if (HasPast(peer)) {
     return reject(
         "has data of the cluster, but there is no leader. Start the other voters; if a majority is lost for "
         "good, a "
@@ -82,7 +81,7 @@ absl::Status CheckMayFound(const v1::MemberProbe& own, const ProbeRound& round,
   for (const auto& [url, peer] : round) {
     if (absl::IsUnimplemented(peer.status()))
       return absl::FailedPreconditionError(url + " runs without --self-managed");
-    if (peer.ok() || Sabotaged("found-without-asking-every-founder")) continue;
+    if (peer.ok()) continue;
     return absl::UnavailableError(fmt::format("{} may have the cluster's data, and does not respond: {}", url,
                                               MessageOf(peer.status())));
   }
@@ -142,10 +141,9 @@ ProbeRound Joiner::OwnClusterIn(const ProbeRound& round) const {
   }
   std::erase_if(callers, [&](const auto& each) {
     const v1::MemberProbe& caller = *each.second;
-    if (Sabotaged("join-any-cluster-that-calls")) return false;
     if (listed.empty()) {
       return (!caller.lists_caller() && !options_.own_clusters.contains(raft::ClusterId{caller.cluster()})) ||
-             (caller.caller_differs() && !Sabotaged("join-by-the-address-alone"));
+             caller.caller_differs();
     }
     return std::ranges::none_of(listed,
                                 [&](const auto& one) { return AreOfOneCluster(*one.second, caller); });
@@ -245,7 +243,7 @@ absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono
         "set that to a time shortly ahead, such as the output of 'date -u -d +1hour +%FT%TZ'");
   }
   const absl::Status may_found = CheckMayFound(own(), round, waited);
-  if (may_found.ok() && !options_.restorer.empty() && !Sabotaged("found-beside-a-restore"))
+  if (may_found.ok() && !options_.restorer.empty())
     return absl::UnavailableError(options_.restorer + " restores the cluster's data");
   if (may_found.ok()) return Plan{.evidence = "all listed members are empty, and no other has called"};
   if (!options_.missed_deadline.empty() && std::ranges::all_of(round, [](const auto& each) {

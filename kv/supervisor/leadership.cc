@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::kv::supervisor {
 namespace {
 
@@ -36,8 +34,7 @@ bool Helps(LeaveReason reason, const Situation& situation, const HealthPolicy& h
   if (reason == kSurplus) return std::ranges::count(staying, id) > 0;
   const v1::HealthReport* const report = health.ReportOf(situation.view, id);
   if (report == nullptr || !IsInSync(situation.facts.cluster(), id)) return false;
-  if (reason != kStalled && CountCutOff(situation, id) > 0 && !Sabotaged("transfer-cuts-off-a-member"))
-    return false;
+  if (reason != kStalled && CountCutOff(situation, id) > 0) return false;
   return reason == kPriority ? health.IsPreferred(*report) : health.IsMuchBetter(*report);
 }
 
@@ -46,7 +43,7 @@ bool Applies(LeaveReason reason, const Step& step, const HealthPolicy& health, b
   const Members& members = step.members();
   switch (reason) {
     case LeaveReason::kCorrupt:
-      return step.facts.is_corrupt && !Sabotaged("unfit-member-leads-on");
+      return step.facts.is_corrupt;
     case LeaveReason::kStalled:
       return has_reports && is_degraded && !health.is_starved();
     case LeaveReason::kLacksFollowFlag:

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/transport/wire_convert.h"
 
 namespace cairn::kv::supervisor {
@@ -168,7 +167,7 @@ absl::Status PeerSurvey::EndRound(const Situation& situation, const Round& round
     // Whatever its cluster ID: a restore changes that, but not the one that an empty member derives.
     if (HasCommitted(peer)) lineage_.NoteSomePast();
     const bool lost = peer.caller_lost_data() && HasEntries(peer) && lineage_.log_is_empty();
-    if (!lost || Sabotaged("empty-member-founds-without-asking")) continue;
+    if (!lost) continue;
     CAIRN_PROBE("survey_member_lost_its_data");
     lineage_.NoteSomePast();
     return absl::FailedPreconditionError(fmt::format(

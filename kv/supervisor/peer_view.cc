@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::supervisor {
 namespace {
@@ -81,7 +80,7 @@ bool PeerView::AddReport(const v1::PeerReport& report) {
 
 bool PeerView::IsSecondProcess(const v1::PeerReport& report) const {
   const auto stream = streams_.find(SenderOf(report));
-  return stream != streams_.end() && stream->second.run.value() != report.run() && !Sabotaged("admit-a-copy");
+  return stream != streams_.end() && stream->second.run.value() != report.run();
 }
 
 bool PeerView::HasResultAt(const std::string& url, Time since) const {

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/transport/wire_convert.h"
 
 namespace cairn::kv::supervisor {
@@ -77,7 +76,7 @@ RunCheck::RunCheck(const raft::Lineage& recorded) {
 
 Verdict RunCheck::Judge(const Situation& situation, const Process& process) {
   if (situation.members().Find(process.member) == nullptr || process.member == situation.self() ||
-      HasItsStream(situation, process) || Sabotaged("admit-a-copy"))
+      HasItsStream(situation, process))
     return {.kind = Verdict::Kind::kAdmitted};
   auto claim = std::ranges::find_if(claims_, [&](const Claim& each) {
     return each.process.member == process.member && each.process.run == process.run;
@@ -148,8 +147,7 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
           fmt::format("another process with its identity runs at {}", fmt::join(member->peer_urls, ",")));
     const bool has_searched =
         situation.view.HasResults(*member, claim.first) || situation.view.Hangs(*member);
-    if ((waited < timing.twin_search() && !has_searched) || Sabotaged("silence-is-evidence"))
-      return {.kind = Verdict::Kind::kKeptWaiting};
+    if (waited < timing.twin_search() && !has_searched) return {.kind = Verdict::Kind::kKeptWaiting};
     if (HasForeignToken(situation, process))
       return Rejection("its --initial-cluster-token differs from the other members'");
   }
@@ -158,8 +156,7 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
 }
 
 bool RunCheck::HasOlderLog(const Process& process) const {
-  return process.last != raft::Index{} && process.last < Acknowledged(process.member) &&
-         !Sabotaged("admit-an-older-log");
+  return process.last != raft::Index{} && process.last < Acknowledged(process.member);
 }
 
 // A log that lacks what its member has acknowledged would vote for a candidate that lacks it too, and the two

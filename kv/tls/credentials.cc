@@ -7,7 +7,6 @@
 
 #include "kv/tls/names.h"
 #include "kv/tls/session_tickets.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::tls {
@@ -122,8 +121,7 @@ absl::Status Credentials::LoadTrust(const FileContents& files) {
     trust_.emplace(*std::move(authorities));
   }
   if (!trust_ && !policy_.client_cert_auth) return absl::OkStatus();
-  const int required = Sabotaged("tls-certificate-optional") ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-  SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | required, nullptr);
+  SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_cert_verify_callback(context_.get(), &VerifyInHandshake, this);
   return absl::OkStatus();
 }
@@ -151,7 +149,7 @@ int Credentials::VerifyInHandshake(X509_STORE_CTX* chain, void* credentials) {
 
 absl::Status Credentials::RecheckClient(const SSL& session) const {
   const Certificates chain = ClientChainOf(session);
-  if (chain.empty() || Sabotaged("tls-keep-revoked-connections")) return absl::OkStatus();
+  if (chain.empty()) return absl::OkStatus();
   const std::optional<Rejection> rejection = VerifyClient(AsPresented(chain), VerifyMode::kOpenConnection);
   return rejection ? rejection->ToStatus(*chain.front()) : absl::OkStatus();
 }
@@ -187,7 +185,7 @@ std::optional<Rejection> Credentials::CheckRevocation(const PresentedChain& by_s
   const bool revoked =
       std::ranges::any_of(by_serial, [this](X509* each) { return revocations_.HasSerialOf(*each); }) ||
       std::ranges::any_of(path, revoked_by_issuer);
-  if (!revoked || Sabotaged("tls-ignore-revocation")) return std::nullopt;
+  if (!revoked) return std::nullopt;
   return Rejection{.error = X509_V_ERR_CERT_REVOKED, .reason = "revoked by " + policy_.crl_file};
 }
 
@@ -197,7 +195,7 @@ std::optional<Rejection> Credentials::CheckAllowedNames(const X509& leaf) const 
                        std::ranges::any_of(policy_.allowed_hosts, [&](const std::string& host) {
                          return IsValidForHost(leaf, host);
                        });
-  if (allowed || Sabotaged("tls-ignore-allowed-names")) return std::nullopt;
+  if (allowed) return std::nullopt;
   return Rejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "it has none of the allowed names"};
 }
 

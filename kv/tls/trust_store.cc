@@ -7,7 +7,6 @@
 
 #include "kv/tls/names.h"
 #include "kv/tls/system_authorities.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::tls {
 namespace {
@@ -154,16 +153,13 @@ bool TrustStore::Contains(const X509& certificate) const {
 Verdict TrustStore::Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const {
   Verdict verdict = Search(*this, presented, purpose, check).Run();
   ERR_clear_error();  // A leftover error would fail another connection on this thread.
-  if (verdict.rejection && Sabotaged("tls-trust-any-chain"))
-    return {.rejection = std::nullopt, .path = presented};
   return verdict;
 }
 
 Verdict TrustStore::VerifyServer(const PresentedChain& presented, const std::string& host,
                                  VerifyMode check) const {
   Verdict verdict = Verify(presented, Purpose::kServer, check);
-  if (verdict.rejection || IsValidForHost(*presented.front(), host) || Sabotaged("tls-any-server-name"))
-    return verdict;
+  if (verdict.rejection || IsValidForHost(*presented.front(), host)) return verdict;
   const AlternativeNames names = AlternativeNamesOf(*presented.front());
   const std::string reason = fmt::format(
       "no subject alternative name matches {}; {}", host,

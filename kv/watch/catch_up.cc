@@ -7,7 +7,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -26,10 +25,7 @@ absl::StatusOr<WatchScan> FromHistory(const WatchScan& scan, const KeyRange& ran
                                       const WatchScanLimits& limits) {
   WatchScan read{.from = scan.from};
   const Revision readable = reader.current_revision();
-  RevisionId from = scan.from;
-  if (Sabotaged("skip-what-was-compacted-under-a-watch"))
-    from.main = std::max(from.main, reader.compacted_revision());
-  CAIRN_ASSIGN_OR_RETURN(HistoryChunk chunk, reader.ReadHistory(from, &range,
+  CAIRN_ASSIGN_OR_RETURN(HistoryChunk chunk, reader.ReadHistory(scan.from, &range,
                                                                 {.revisions = limits.revisions,
                                                                  .bytes = limits.bytes,
                                                                  .revision_bytes = limits.fragment_bytes}));
@@ -42,7 +38,6 @@ absl::StatusOr<WatchScan> FromHistory(const WatchScan& scan, const KeyRange& ran
     // Not cached: each lagging watcher reads the history itself.
     read.parts.push_back({.slot = std::make_shared<RevisionSlot>(std::move(events), nullptr)});
   }
-  if (!read.parts.empty() && Sabotaged("drop-a-watch-event-at-catch-up")) read.parts.pop_back();
   CAIRN_ASSERT(read.end > scan.from, "reading the history made no progress: from={}.{} end={}.{}",
                scan.from.main, scan.from.sub, read.end.main, read.end.sub);
   return read;
@@ -114,7 +109,6 @@ absl::StatusOr<WatchScanResult> SelectEvents(WatchResponseBuilder& builder, cons
         builder.AdvanceTo(same_revision ? events[i].id : RevisionId{.main = revision});
         return same_revision ? WatchScanResult::kFragment : WatchScanResult::kComplete;
       }
-      if (Sabotaged("tell-an-event-twice")) builder.Add(part.slot, event, bytes);
       builder.Add(part.slot, std::move(event), bytes);
       added += bytes;
       if (watcher.fragment || MaybeKeepInMemory(builder, limits)) continue;

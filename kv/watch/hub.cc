@@ -13,7 +13,6 @@
 #include "kv/watch/stream.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
@@ -40,10 +39,8 @@ void Call(const Wakes& wakes) {
 void ReleaseWaiting(RangeGroup& group, Revision from, Revision revision, Wakes& wakes) {
   for (auto next = group.waiting.begin(); next != group.waiting.end();) {
     const auto watcher = next++;  // MakeReady() unlinks it.
-    if (watcher->next <= revision || Sabotaged("show-old-events-to-a-future-watch")) {
-      Revision at = Sabotaged("show-old-events-to-a-future-watch") ? from : std::max(watcher->next, from);
-      if (at == from && Sabotaged("watch-goes-back-after-a-snapshot")) at = Previous(at);
-      watcher->stream.MakeReady(*watcher, at);
+    if (watcher->next <= revision) {
+      watcher->stream.MakeReady(*watcher, std::max(watcher->next, from));
       WakeIfParked(watcher->stream, wakes);
     }
   }

@@ -10,7 +10,6 @@
 #include "kv/watch/hub_state.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -334,8 +333,7 @@ std::optional<EncodedMessage> Stream::Deliver(const WatchScan& scan) {
     return CancelFailed(builder_->watcher(), step.status());
   }
   const absl::Status permitted = Authorize(builder_->watcher().group->range);
-  if (!permitted.ok() && !Sabotaged("auth-watch-outlives-its-permission"))
-    return CancelFailed(builder_->watcher(), permitted);
+  if (!permitted.ok()) return CancelFailed(builder_->watcher(), permitted);
   switch (*step) {
     case WatchScanResult::kUnfinished:
       return std::nullopt;
@@ -491,9 +489,7 @@ void Stream::StartProgress(Revision readable) {
     if (watcher->next <= target) ++blockers;
   }
   if (watching == 0) return;
-  if (Sabotaged("progress-ahead-of-its-stream")) blockers = 0;
   progress_.Start(target, blockers);
-  if (Sabotaged("progress-below-delivered-event")) progress_.LiftEventLimit();
   if (progress_.awaits_more_than(hub_.ring.last())) hub_.awaiting_revision.push_back(this);
 }
 
@@ -525,9 +521,7 @@ void Stream::PreferProgressBlocker() {
   while (ready_.begin() != blocker) ready_.splice(ready_.end(), ready_, ready_.begin());
 }
 
-void Stream::NoteReported(Revision revision) {
-  if (!Sabotaged("progress-below-delivered-event")) reported_ = std::max(reported_, revision);
-}
+void Stream::NoteReported(Revision revision) { reported_ = std::max(reported_, revision); }
 
 std::shared_ptr<WakeGate> Stream::TakeWake() {
   hub_.mu.AssertHeld();

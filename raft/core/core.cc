@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/core_state.h"
 #include "raft/core/election.h"
@@ -60,9 +59,7 @@ void RejectStaleMessage(CoreState& state, NodeId from, const Body& body) {
 template <typename Body>
 void StepInTerm(CoreState& state, NodeId from, Term term, Body&& body) {
   constexpr bool kFromLeader = kOnlyFromLeader<std::decay_t<Body>>;
-  if (term < state.term && !(kFromLeader && Sabotaged("obey-a-leader-of-an-old-term"))) {
-    return RejectStaleMessage(state, from, body);
-  }
+  if (term < state.term) return RejectStaleMessage(state, from, body);
   if (term > state.term) {
     // Raft §5.1: a higher term turns any role into a follower.
     BecomeFollower(state, term, kFromLeader ? std::optional(from) : std::nullopt);
@@ -105,8 +102,7 @@ void TakeWrites(CoreState& state, Output& output) {
 
 void TakeCommitted(CoreState& state, Output& output) {
   if (!HasEntriesToApply(state)) return;
-  const Index up_to = Sabotaged("apply-before-commit") ? state.log.last().index : state.log.commit();
-  const std::size_t count = up_to.value() - state.applying.value();
+  const std::size_t count = state.log.commit().value() - state.applying.value();
   const auto page = state.log.From(Next(state.applying), count, state.options.max_committed_bytes);
   output.committed.assign(page.begin(), page.end());
   state.applying = page.back().id.index;

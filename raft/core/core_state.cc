@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -21,8 +20,8 @@ MemberConfig ConfigOf(const Entry& entry) {
 CoreState::CoreState(const CoreOptions& core_options, RestoredState restored)
     : options(core_options),
       rng(core_options.seed),
-      term(Sabotaged("forget-term-after-restart") ? Term{} : restored.hard_state.term),
-      vote(Sabotaged("forget-vote-after-restart") ? std::nullopt : restored.hard_state.vote),
+      term(restored.hard_state.term),
+      vote(restored.hard_state.vote),
       written_hard_state(restored.hard_state),
       log(restored.base.last, restored.base.time, std::move(restored.entries), restored.applied),
       configs(restored.base.last.index, std::move(restored.base.config)),
@@ -60,8 +59,8 @@ void CoreState::AppendEntry(Entry entry) {
 
 void CoreState::TruncateLog(Index from) {
   log.Truncate(from);
-  if (!Sabotaged("count-overwritten-entries-as-durable")) writes.InvalidateFrom(from);
-  if (!Sabotaged("keep-configuration-of-a-cut-entry")) configs.Truncate(from);
+  writes.InvalidateFrom(from);
+  configs.Truncate(from);
 }
 
 }  // namespace cairn::raft

@@ -4,15 +4,13 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/core/follower.h"
 #include "raft/core/leader.h"
 #include "raft/core/quorum.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
 
-// election.h describes the additions to the Raft paper. Sabotaged() is always false in production, and
-// CAIRN_PROBE only counts test coverage.
+// election.h describes the additions to the Raft paper. CAIRN_PROBE only counts test coverage.
 namespace cairn::raft {
 namespace {
 
@@ -23,13 +21,12 @@ namespace {
 // change commits.
 bool MayCampaign(const CoreState& state) {
   if (state.storage_stalled) return false;
-  if (state.installing && !Sabotaged("campaign-while-installing")) return false;
+  if (state.installing) return false;
   if (state.config().IsVoter(state.self())) return true;
   // The previous configuration is always committed, because changes happen one at a time. The one at the
   // commit index may be older, because a crash can lower the commit index.
   const Index changed = state.configs.last_changed();
-  return changed > state.log.commit() && state.configs.At(Previous(changed)).IsVoter(state.self()) &&
-         !Sabotaged("voter-on-its-way-out-is-silent");
+  return changed > state.log.commit() && state.configs.At(Previous(changed)).IsVoter(state.self());
 }
 
 // A sole voter campaigns without waiting for a timeout. It does wait while it still follows a leader that is
@@ -80,8 +77,7 @@ void BecomeLeader(CoreState& state) {
   state.role = std::move(leader);
   SyncPeersWithConfig(state);
   // Append a no-op: entries of earlier terms commit only through one of the current term (Raft §5.4.2, §8).
-  if (!Sabotaged("lead-without-an-entry-of-the-own-term"))
-    AppendAsLeader(state, EntryKind::kEmpty, {.sequence = state.options.nonce}, {}, state.log.last_time());
+  AppendAsLeader(state, EntryKind::kEmpty, {.sequence = state.options.nonce}, {}, state.log.last_time());
   AdvanceCommit(state);
 }
 
@@ -90,16 +86,12 @@ void StartElection(CoreState& state, CampaignReason reason) {
   state.vote = state.self();
   state.timer.RestartRandomized(state.rng);
   state.role = Candidate{.votes = {}, .self_vote_write = state.writes.next()};
-  if (Sabotaged("count-own-vote-before-fsync")) CountDurableSelfVote(state, state.writes.next());
   // Requests wait until the new term is durable. Otherwise this member could crash and campaign again in the
   // same term with a shorter log, and win with votes that were granted for the longer one.
   const VoteRequest request{.pre_vote = false,
                             .last_log = state.log.last(),
                             .leadership_transfer = reason == CampaignReason::kTransfer};
-  ForEachOtherVoter(state, [&](NodeId id) {
-    if (Sabotaged("ask-for-votes-before-fsync")) return state.outbox.SendNow(id, state.term, request);
-    state.outbox.SendAfterSync(id, state.term, request);
-  });
+  ForEachOtherVoter(state, [&](NodeId id) { state.outbox.SendAfterSync(id, state.term, request); });
 }
 
 void StartPreVote(CoreState& state, CampaignReason reason) {
@@ -172,11 +164,9 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
   // This member could not persist the real vote, so the candidate would raise the term in vain.
   if (request.pre_vote && state.storage_stalled) return RejectVote(state, from, request.pre_vote);
   // One vote per term (Raft §5.2), and no new one once the term has a leader. Pre-votes are not limited.
-  const bool can_vote = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader()) ||
-                        Sabotaged("vote-twice-in-a-term");
+  const bool can_vote = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader());
   // The election restriction (Raft §5.4.1): a candidate that lacks a committed entry gets no majority.
-  const bool up_to_date =
-      AtLeastAsUpToDate(request.last_log, state.log.last()) || Sabotaged("vote-for-a-shorter-log");
+  const bool up_to_date = AtLeastAsUpToDate(request.last_log, state.log.last());
   if (!can_vote || !up_to_date) {
     return RejectVote(state, from, request.pre_vote);
   }
@@ -187,18 +177,17 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
   }
   state.vote = from;
   state.timer.Restart();
-  if (Sabotaged("vote-before-fsync")) return state.outbox.SendNow(from, state.term, granted);
   // The reply waits until the vote, and the entries compared above, are durable.
   state.outbox.SendAfterSync(from, state.term, granted);
 }
 
 void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& reply) {
-  if (reply.pre_vote && !Sabotaged("count-pre-votes-as-votes")) {
+  if (reply.pre_vote) {
     return HandlePreVoteReply(state, from, term, reply.granted);
   }
   if (term > state.term) return BecomeFollower(state, term, std::nullopt);
   auto* candidate = std::get_if<Candidate>(&state.role);
-  if (candidate == nullptr || (term < state.term && !Sabotaged("count-votes-of-an-earlier-term"))) return;
+  if (candidate == nullptr || term < state.term) return;
   candidate->votes.emplace(from, reply.granted);
   TallyVotes(state);
 }

@@ -5,7 +5,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/core/reads.h"
 
 namespace cairn::raft {
@@ -14,8 +13,7 @@ namespace {
 // The consistency check of Raft §5.3. Committed entries match every later leader's (Leader Completeness),
 // even if compaction has dropped their term.
 bool HasPrevious(const LogView& log, const EntryId& previous) {
-  return previous.index <= log.commit() || log.Matches(previous) ||
-         (previous.index <= log.last().index && Sabotaged("append-after-another-terms-entry"));
+  return previous.index <= log.commit() || log.Matches(previous);
 }
 
 void Reject(CoreState& state, NodeId from, const EntryId& previous) {
@@ -30,7 +28,7 @@ void Reject(CoreState& state, NodeId from, const EntryId& previous) {
 void AppendMissingEntries(CoreState& state, std::vector<Entry>& entries) {
   for (Entry& entry : entries) {
     if (entry.id.index <= state.log.commit()) continue;
-    if (state.log.Matches(entry.id) && !Sabotaged("append-cuts-what-agrees")) continue;
+    if (state.log.Matches(entry.id)) continue;
     if (entry.id.index <= state.log.last().index) {
       CAIRN_PROBE("append_cut_tail");
       state.TruncateLog(entry.id.index);
@@ -100,8 +98,7 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   const Index last_verified = Advance(request.previous.index, request.entries.size());
   AppendMissingEntries(state, request.entries);
   // Entries beyond this request are unverified and may be stale, so they must not be committed.
-  const Index commit =
-      std::min(request.commit, Sabotaged("commit-a-stale-tail") ? state.log.last().index : last_verified);
+  const Index commit = std::min(request.commit, last_verified);
   if (commit > state.log.commit()) state.log.Commit(commit);
   AcknowledgeUpTo(state, from, std::max(last_verified, state.log.commit()));
 }
@@ -109,8 +106,7 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
 void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatRequest& request) {
   // The leader goes by earlier acknowledgements, which an older copy of this member's disk does not back. A
   // log that ends in the leader's term matches the leader's in any case.
-  const bool matches =
-      state.log.last().term == state.term || Sabotaged("heartbeat-commits-what-a-peer-lacks");
+  const bool matches = state.log.last().term == state.term;
   if (matches && !state.installing && request.commit > state.log.commit() &&
       request.commit <= state.log.last().index) {
     state.log.Commit(request.commit);
@@ -120,7 +116,6 @@ void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatReques
 
 void AcknowledgeUpTo(CoreState& state, NodeId leader, Index match) {
   const AppendReply reply{.accepted = true, .match = match};
-  if (Sabotaged("acknowledge-before-fsync")) return state.outbox.SendNow(leader, state.term, reply);
   state.outbox.SendAfterSync(leader, state.term, reply);
 }
 

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::raft {
 
 bool ForwardedReads::Add(ReadToken token) {
@@ -27,7 +25,7 @@ std::optional<ReadToken> ForwardedReads::Tick(int timeout) {
 }
 
 std::vector<ReadToken> ForwardedReads::Finish(ReadToken batch) {
-  if (batch != batch_ && !Sabotaged("take-an-answer-to-an-earlier-read")) return {};
+  if (batch != batch_) return {};
   return std::exchange(in_flight_, {});
 }
 

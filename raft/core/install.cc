@@ -5,7 +5,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/core/follower.h"
 
 namespace cairn::raft {
@@ -27,7 +26,7 @@ void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot&
     CAIRN_PROBE("snapshot_ignored");
     return AcknowledgeUpTo(state, from, state.log.commit());
   }
-  if (state.log.Matches(meta.last) && !Sabotaged("install-snapshot-over-newer-entries")) {
+  if (state.log.Matches(meta.last)) {
     // The log already has these entries; only the commit index advances.
     CAIRN_PROBE("snapshot_in_log");
     state.log.Commit(meta.last.index);
@@ -35,7 +34,6 @@ void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot&
   }
   state.installing = meta;
   state.outbox.Install(meta);
-  if (Sabotaged("acknowledge-snapshot-before-it-is-installed")) AcknowledgeUpTo(state, from, meta.last.index);
 }
 
 void FinishInstall(CoreState& state, Index index) {
@@ -44,7 +42,6 @@ void FinishInstall(CoreState& state, Index index) {
   CAIRN_ASSERT(meta.last.index == index, "index={} asked={}", index, meta.last.index);
   // Discard the whole log: it conflicts with the snapshot or ends before it.
   state.log.Restart(meta.last, meta.time);
-  if (Sabotaged("keep-old-members-after-a-snapshot")) meta.config = state.config();
   state.configs.Restart(index, std::move(meta.config));
   state.writes.Restart(index);
   state.applying = index;

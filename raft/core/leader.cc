@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/core/follower.h"
 #include "raft/core/membership.h"
 #include "raft/core/quorum.h"
@@ -17,14 +16,9 @@ namespace {
 
 Index QuorumMatch(const CoreState& state) {
   const Leader& leader = *state.as_leader();
-  const bool counts_itself =
-      Sabotaged("removed-leader-counts-itself") && !state.config().IsVoter(state.self());
-  const MemberConfig& config = counts_itself ? state.configs.At(state.log.commit()) : state.config();
-  const Index own =
-      Sabotaged("leader-counts-itself-before-fsync") ? state.log.last().index : state.writes.durable();
-  return Index{QuorumReached(config, [&](NodeId id) {
+  return Index{QuorumReached(state.config(), [&](NodeId id) {
     // The leader counts only its durable entries (thesis 10.2.1), and only while it is a voter.
-    return (id == state.self() ? own : leader.peers.at(id).match()).value();
+    return (id == state.self() ? state.writes.durable() : leader.peers.at(id).match()).value();
   })};
 }
 
@@ -44,7 +38,7 @@ void CheckQuorum(CoreState& state) {
     return id == state.self() || leader.peers.at(id).recently_active ||
            leader.peers.at(id).reconnect_ticks > 0;
   });
-  if (state.options.check_quorum && !quorum_active && !Sabotaged("lead-without-a-quorum")) {
+  if (state.options.check_quorum && !quorum_active) {
     CAIRN_PROBE("check_quorum_stepped_down");
     return BecomeFollower(state, state.term, std::nullopt);
   }
@@ -63,7 +57,7 @@ void AdvanceCommit(CoreState& state) {
     if (quorum_match <= state.log.commit()) return;
     // Raft §5.4.2, Figure 8: entries of earlier terms are never committed by counting replicas. A leader of a
     // later term may still overwrite them; they commit when the first entry of our own term does.
-    if (state.log.TermAt(quorum_match) != state.term && !Sabotaged("commit-old-term-by-counting")) return;
+    if (state.log.TermAt(quorum_match) != state.term) return;
     for (Index index = Next(state.log.commit()); index <= quorum_match; index = Next(index)) {
       leader->uncommitted_bytes -= state.log.At(index).payload.size();
     }
@@ -99,8 +93,7 @@ void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& r
   peer->second.recently_active = true;
   peer->second.reconnect_ticks = 0;
   peer->second.OnHeartbeatReply(state.log.last().index);
-  const ReadRound round = Sabotaged("confirm-reads-with-an-old-answer") ? leader->reads.round() : reply.round;
-  peer->second.confirmed_round = std::max(peer->second.confirmed_round, round);
+  peer->second.confirmed_round = std::max(peer->second.confirmed_round, reply.round);
   leader->flush_due = true;
   ConfirmReads(state);
   ContinueTransfer(state, from);

@@ -8,7 +8,6 @@
 #include <cstring>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -189,7 +188,7 @@ absl::StatusOr<MemberConfig> ApplyChange(const MemberConfig& config, const Membe
 
   // Majorities of two sets that differ by one voter overlap; those of sets that differ by more need not
   // (thesis 4.3).
-  const bool joint = voter_steps > 1 && !Sabotaged("skip-the-joint-phase");
+  const bool joint = voter_steps > 1;
   MemberConfig next = config;
   if (joint) next.outgoing = config.voters;
   for (const MembershipStep& step : change.steps) Apply(step, joint, next);

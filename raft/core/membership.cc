@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/follower.h"
 #include "raft/core/reads.h"
@@ -16,11 +15,11 @@ absl::Status MayChange(const CoreState& state) {
   if (state.as_leader() == nullptr) return absl::FailedPreconditionError("this member does not lead");
   // Without this, leaders of two terms could each append a change to the same old configuration and count
   // majorities that do not overlap (the bug in single-server changes, found after thesis 4.1).
-  if (!HasCommittedInOwnTerm(state) && !Sabotaged("change-members-before-own-terms-commit")) {
+  if (!HasCommittedInOwnTerm(state)) {
     return absl::FailedPreconditionError("the leader has not committed an entry of its term yet; try again");
   }
   const bool in_flight = state.configs.last_changed() > state.log.commit() || state.config().joint();
-  if (in_flight && !Sabotaged("two-changes-of-members-at-once")) {
+  if (in_flight) {
     return absl::FailedPreconditionError("another membership change is under way; try again");
   }
   return absl::OkStatus();
@@ -62,7 +61,7 @@ void ActOnCommittedConfig(CoreState& state) {
     return AppendConfig(state, {}, {.config = LeaveJoint(state.config()), .context = {}},
                         state.log.last_time());
   }
-  if (state.config().IsVoter(state.self()) || Sabotaged("removed-leader-goes-on")) return;
+  if (state.config().IsVoter(state.self())) return;
   CAIRN_PROBE("leader_removed_itself");
   // Send the commit index first, so that the successor knows that the removal is committed.
   SendAppends(state);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 
@@ -45,7 +44,7 @@ bool Progress::OnAccepted(Index match, Index first_usable) {
   // Even a stale acknowledgement ends probing: it shows that the peer is reachable and its log matches.
   const bool advanced = match > match_ || state_ == State::kProbe;
   if (match >= match_) lost_acknowledged_ = false;
-  match_ = Sabotaged("believe-a-late-acknowledgement") ? match : std::max(match_, match);
+  match_ = std::max(match_, match);
   next_ = std::max(next_, cairn::Next(match_));
   switch (state_) {
     case State::kProbe:

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -18,8 +17,7 @@ std::uint64_t MajorityReached(const std::vector<NodeId>& voters,
   absl::InlinedVector<std::uint64_t, 9> values(voters.size());
   std::transform(voters.begin(), voters.end(), values.begin(), reached);
   // A majority has reached the (n/2+1)-th greatest value.
-  const std::size_t others = Sabotaged("half-is-a-majority") ? (values.size() - 1) / 2 : values.size() / 2;
-  const auto middle = values.begin() + static_cast<std::ptrdiff_t>(others);
+  const auto middle = values.begin() + static_cast<std::ptrdiff_t>(values.size() / 2);
   std::nth_element(values.begin(), middle, values.end(), std::greater<>());
   return *middle;
 }
@@ -41,9 +39,8 @@ VoteOutcome CountHalf(const std::vector<NodeId>& voters, const std::map<NodeId, 
 
 std::uint64_t QuorumReached(const MemberConfig& config, absl::FunctionRef<std::uint64_t(NodeId)> reached) {
   if (config.voters.empty()) return 0;
-  if (Sabotaged("learners-count")) return MajorityReached(config.All(), reached);
   const std::uint64_t incoming = MajorityReached(config.voters, reached);
-  if (!config.joint() || Sabotaged("joint-majority-of-one-half")) return incoming;
+  if (!config.joint()) return incoming;
   return std::min(incoming, MajorityReached(config.outgoing, reached));
 }
 
@@ -53,7 +50,7 @@ bool QuorumAgrees(const MemberConfig& config, absl::FunctionRef<bool(NodeId)> ye
 
 VoteOutcome CountVotes(const MemberConfig& config, const std::map<NodeId, bool>& votes) {
   const VoteOutcome incoming = CountHalf(config.voters, votes);
-  if (!config.joint() || Sabotaged("joint-majority-of-one-half")) return incoming;
+  if (!config.joint()) return incoming;
   const VoteOutcome outgoing = CountHalf(config.outgoing, votes);
   if (incoming == VoteOutcome::kLost || outgoing == VoteOutcome::kLost) return VoteOutcome::kLost;
   if (incoming == VoteOutcome::kWon && outgoing == VoteOutcome::kWon) return VoteOutcome::kWon;

@@ -3,7 +3,6 @@
 #include <optional>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/core/quorum.h"
 #include "raft/core/replication.h"
 
@@ -31,9 +30,8 @@ void EnqueueRead(CoreState& state, Leader& leader, const PendingRead& read) {
 // A follower's request shows that it was in our term after its reads began, as a heartbeat response would. If
 // the two of us are a majority, no later leader can have committed anything before those reads.
 bool ConfirmedByRequest(const CoreState& state, NodeId from) {
-  if (!HasCommittedInOwnTerm(state) && !Sabotaged("read-before-own-terms-commit")) return false;
-  return QuorumAgrees(state.config(), [&](NodeId id) { return id == state.self() || id == from; }) ||
-         Sabotaged("any-read-request-is-a-majority");
+  if (!HasCommittedInOwnTerm(state)) return false;
+  return QuorumAgrees(state.config(), [&](NodeId id) { return id == state.self() || id == from; });
 }
 
 }  // namespace
@@ -60,7 +58,6 @@ void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply) {
 }
 
 void FailReads(CoreState& state) {
-  if (Sabotaged("forget-reads-with-the-lead")) return;
   if (Leader* leader = state.as_leader()) {
     for (const PendingRead& read : leader->reads.TakeAll()) Reject(state, read);
   }
@@ -72,9 +69,7 @@ void FailReads(CoreState& state) {
 void StartReadRound(CoreState& state) {
   if (Leader* leader = state.as_leader()) {
     // The commit index may be stale until an entry of the current term commits (Raft §8).
-    const bool knows_commit = HasCommittedInOwnTerm(state) || Sabotaged("read-before-own-terms-commit");
-    const Index index = Sabotaged("read-at-the-applied-index") ? state.applied : state.log.commit();
-    if (!knows_commit || !leader->reads.StartRound(index)) return;
+    if (!HasCommittedInOwnTerm(state) || !leader->reads.StartRound(state.log.commit())) return;
     SendHeartbeats(state, HeartbeatScope::kVoters);
     return ConfirmReads(state);  // A sole voter is its own quorum.
   }
@@ -87,10 +82,9 @@ void StartReadRound(CoreState& state) {
 void ConfirmReads(CoreState& state) {
   Leader& leader = *state.as_leader();
   if (!leader.reads.round_in_flight()) return;
-  std::uint64_t round = QuorumReached(state.config(), [&](NodeId id) {
+  const std::uint64_t round = QuorumReached(state.config(), [&](NodeId id) {
     return (id == state.self() ? leader.reads.round() : leader.peers.at(id).confirmed_round).value();
   });
-  if (Sabotaged("read-without-confirmation")) round = leader.reads.round().value();
   const ReadQueue::Confirmed confirmed = leader.reads.Confirm(ReadRound{round});
   for (const PendingRead& read : confirmed.reads) Respond(state, read, confirmed.index);
   if (leader.reads.waiting()) leader.flush_due = true;

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -71,7 +70,7 @@ void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload pay
   leader.flush_due = true;
   state.AppendEntry({.id = {.term = state.term, .index = Next(state.log.last().index)},
                      .kind = kind,
-                     .time = Sabotaged("cluster-time-falls") ? now : std::max(now, state.log.last_time()),
+                     .time = std::max(now, state.log.last_time()),
                      .proposal = id,
                      .payload = std::move(payload)});
   if (kind == EntryKind::kMembership) SyncPeersWithConfig(state);
@@ -103,9 +102,7 @@ void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
     if (scope == HeartbeatScope::kAllPeers) peer.OnHeartbeatSent();
     state.outbox.SendNow(id, state.term,
                          HeartbeatRequest{// Beyond its match index, the peer's log may differ.
-                                          .commit = Sabotaged("heartbeat-commits-what-a-peer-lacks")
-                                                        ? state.log.commit()
-                                                        : std::min(state.log.commit(), peer.match()),
+                                          .commit = std::min(state.log.commit(), peer.match()),
                                           .round = leader.reads.round(),
                                           .time = state.log.last_time()});
   }

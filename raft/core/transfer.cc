@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "raft/base/sabotage.h"
 #include "raft/core/message.h"
 
 namespace cairn::raft {
@@ -25,7 +24,7 @@ void ContinueTransfer(CoreState& state, NodeId peer) {
   Leader* leader = state.as_leader();
   if (leader == nullptr || !leader->transfer || leader->transfer->to != peer) return;
   const bool has_all = leader->peers.at(peer).match() == state.log.last().index;
-  if (!has_all && !Sabotaged("hand-over-to-one-that-lags")) return;
+  if (!has_all) return;
   state.outbox.SendNow(peer, state.term, TimeoutNow{});
 }
 

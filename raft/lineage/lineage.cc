@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "raft/base/sabotage.h"
-
 namespace cairn::raft {
 namespace {
 
@@ -28,7 +26,6 @@ std::vector<TermStart> AllTermsOf(const Lineage& lineage) {
 }  // namespace
 
 std::optional<std::string> FindContradiction(const Lineage& a, const Lineage& b) {
-  if (Sabotaged("split-histories-mix")) return std::nullopt;
   for (const auto& [member, incarnation] : a.incarnations) {
     const auto other = b.incarnations.find(member);
     if (other != b.incarnations.end() && other->second != incarnation)

@@ -8,7 +8,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -183,9 +182,6 @@ void LineageTracker::HoldElections(bool hold) {
 
 bool LineageTracker::MayElect(const VoteRequest& request) const {
   const absl::MutexLock lock(&mu_);
-  if (last_ == Index{} ? Sabotaged("empty-member-founds-without-asking")
-                       : Sabotaged("old-copy-votes-without-asking"))
-    return true;
   if ((held_ || !known_.other_history.empty()) && !request.leadership_transfer) return false;
   // The core compares the candidate with this member's own log.
   return known_.committed == own_committed_ || AtLeastAsUpToDate(request.last_log, known_.committed);
@@ -197,7 +193,6 @@ std::uint64_t LineageTracker::NonceOf(Term term) const {
 }
 
 bool LineageTracker::Contradicts(const AppendRequest& request) const {
-  if (Sabotaged("follow-a-leader-of-another-history")) return false;
   const absl::MutexLock lock(&mu_);
   if (!FitInOneLog(request.previous, own_committed_)) return true;
   // Two histories can reach the same term and index, which Raft would take for matching logs.

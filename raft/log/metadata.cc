@@ -6,7 +6,6 @@
 #include <tuple>
 #include <utility>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -101,8 +100,7 @@ absl::Status LogMetadataWriter::Update(const LogMetadata& metadata) {
   const MetadataRecord record = EncodeMetadata(metadata);
   const std::string_view bytes = BytesOf(record);
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(kLatestRecordAt, {&bytes, 1}));
-  if (synced_ && synced_->generation == metadata.generation &&
-      (synced_->hard_state == metadata.hard_state || Sabotaged("log-metadata-vote-is-not-synced"))) {
+  if (synced_ && synced_->generation == metadata.generation && synced_->hard_state == metadata.hard_state) {
     return absl::OkStatus();
   }
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(kSyncedRecordAt, {&bytes, 1}));

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/metadata.h"
 #include "raft/log/recovery.h"
@@ -30,8 +29,6 @@ absl::Status CheckSegments(Disk& disk, std::optional<Index> applied = std::nullo
 absl::StatusOr<LogMetadata> RequireMetadata(Disk& disk) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
   if (metadata) return *metadata;
-  if (Sabotaged("repair-guesses-the-vote"))
-    return LogMetadata{.hard_state = {}, .generation = Generation{1}, .next_batch = BatchNumber{1}};
   return absl::DataLossError(
       fmt::format("term and vote are lost: the log is damaged, and its file '{}' is missing or damaged too",
                   kLogMetadataFile));
@@ -67,8 +64,7 @@ absl::Status RebuildLog(Disk& disk, const EntryId& base) {
   // An interrupted rebuild may have removed the damaged segment, and a power loss would bring it back.
   if (damage.ok()) return disk.SyncDirectory();
   if (!absl::IsDataLoss(damage)) return damage;
-  CAIRN_ASSIGN_OR_RETURN(LogMetadata metadata, RequireMetadata(disk));
-  if (Sabotaged("repair-forgets-the-vote")) metadata.hard_state.vote.reset();
+  CAIRN_ASSIGN_OR_RETURN(const LogMetadata metadata, RequireMetadata(disk));
   CAIRN_ASSIGN_OR_RETURN(const Generation highest, RemoveSegments(disk, MessageOf(damage)));
 
   // A segment without a salt takes no batches, so it can be small: the first write begins a regular one.

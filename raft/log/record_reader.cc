@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -43,7 +42,7 @@ std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<c
       Entry& entry = record->entry;
       entry.payload =
           Payload::FromParts(payload.empty() ? nullptr : segment, payload, record->payload_checksum);
-      if (!entry.payload.Verify() && !Sabotaged("log-returns-damaged-payload")) {
+      if (!entry.payload.Verify()) {
         return BatchDamage{
             at, fmt::format("the payload of entry {} does not match its checksum", entry.id.index)};
       }
@@ -60,8 +59,7 @@ std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<c
     at += record->header_bytes + padded;
   }
   // Intact records may be left over from an earlier torn batch at this offset.
-  if ((chain != header.chain || records.size() != header.records) &&
-      !Sabotaged("log-completes-batch-with-another")) {
+  if (chain != header.chain || records.size() != header.records) {
     return BatchDamage{offset,
                        fmt::format("the records are not those that batch {} was written with", header.batch)};
   }

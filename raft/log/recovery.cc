@@ -11,7 +11,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/metadata.h"
 #include "raft/log/record_reader.h"
@@ -79,13 +78,11 @@ void TrackHighestBatch(Frames& frames, std::uint64_t offset, const FrameHeader& 
 
 // False for a stale frame in a recycled file, and for a payload that resembles a header.
 bool BelongsToSegment(const FrameHeader& header, const SegmentHeader& segment) {
-  return (header.generation == segment.generation || Sabotaged("log-reads-earlier-life-of-file")) &&
-         (header.salt == segment.salt || Sabotaged("log-takes-payload-for-frame"));
+  return header.generation == segment.generation && header.salt == segment.salt;
 }
 
 // Scans the rest of the file. A valid header of a later batch proves that the chain's end is not a torn tail.
 void ScanForLaterFrames(std::string_view file, const SegmentHeader& segment, Frames& frames) {
-  if (Sabotaged("log-cuts-rot-like-torn-tail")) return;
   for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
     if (!HasFrameMagic(file.substr(at))) continue;
     const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
@@ -118,8 +115,7 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
       frames.has_sync_marker = true;
       // Frames follow a sync marker only if the disk lost the write that replaced it. Without a salt, a match
       // could as well be a client's value.
-      if (segment.salt != kNoSalt && !Sabotaged("log-believes-stale-mark"))
-        ScanForLaterFrames(file, segment, frames);
+      if (segment.salt != kNoSalt) ScanForLaterFrames(file, segment, frames);
       return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {
@@ -361,7 +357,7 @@ absl::Status CheckWhileWritten(Disk& disk, const std::string& name, Generation g
 // From the segments alone, a missing last file or a zeroed tail looks like a shorter log.
 absl::Status CheckAgainstMetadata(Disk& disk, const RecoveredLog& found) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
-  if (!metadata || Sabotaged("log-overlooks-a-lost-tail")) return absl::OkStatus();
+  if (!metadata) return absl::OkStatus();
   if (found.segments.empty() || found.segments.back().generation < metadata->generation) {
     return Corruption(SegmentName(metadata->generation), 0, "the segment is missing");
   }
@@ -375,9 +371,8 @@ absl::Status CheckAgainstMetadata(Disk& disk, const RecoveredLog& found) {
 
 absl::StatusOr<RecoveredLog> Recover(Disk& disk) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<SegmentFile> found, FindSegments(disk));
-  const auto last_reset = std::find_if(found.rbegin(), found.rend(), [](const SegmentFile& segment) {
-    return segment.header.resets_log && !Sabotaged("log-forgets-reset");
-  });
+  const auto last_reset = std::find_if(found.rbegin(), found.rend(),
+                                       [](const SegmentFile& segment) { return segment.header.resets_log; });
   const std::size_t first =
       last_reset == found.rend() ? 0 : static_cast<std::size_t>(found.rend() - last_reset) - 1;
 
@@ -416,7 +411,6 @@ absl::Status CheckSealedSegment(Disk& disk, const std::string& name) {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> next, disk.Open(next_name, {.read_only = true}));
     CAIRN_ASSIGN_OR_RETURN(const SegmentHeader header, ReadHeader(*file, name, *generation));
     CAIRN_ASSIGN_OR_RETURN(const SegmentHeader after, ReadHeader(*next, next_name, Next(*generation)));
-    if (Sabotaged("log-scrub-reads-headers-only")) return absl::OkStatus();
     if (after.resets_log) return absl::OkStatus();  // A reset made this segment obsolete.
     return ForEachSealedBatch(*file, name, header, after.previous_end,
                               [](const auto&...) { return absl::OkStatus(); });

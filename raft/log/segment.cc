@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -34,12 +33,12 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
     // The header records the size, so the size must be durable. An earlier process's sync may have failed.
     CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, header.bytes - 1, header.bytes));
     // Sync before the rename, so that a bad header in a segment always means corruption.
-    if (!Sabotaged("log-names-segment-before-header-is-synced")) CAIRN_RETURN_IF_ERROR(file->Sync());
+    CAIRN_RETURN_IF_ERROR(file->Sync());
   }
   const std::string name = SegmentName(header.generation);
   CAIRN_RETURN_IF_ERROR(disk.Rename(spare, name));
   // The name must be durable before a batch in this file is acknowledged.
-  if (!Sabotaged("log-writes-segment-before-name-is-synced")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+  CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Its errors carry the new name.
   return std::unique_ptr<Segment>(
       new Segment(std::move(file), header.generation, header.salt, kSegmentHeaderBytes, header.bytes));
@@ -48,17 +47,16 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
 absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Recovered& recovered) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(SegmentName(recovered.generation), {}));
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file->Size());
-  if (recovered.clear_tail && !Sabotaged("log-leaves-cut-tail"))
-    CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, recovered.end, bytes));
+  if (recovered.clear_tail) CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, recovered.end, bytes));
   // The previous process may have died of a failed fdatasync. Linux then treats the pages as clean: reads
   // return the batch, but no later sync writes it. Only the last batch can be affected, since each is synced
   // before the next is written.
   const auto& [offset, bytes_again] = recovered.last_batch;
-  if (!bytes_again.empty() && !Sabotaged("log-trusts-cache-after-failed-sync")) {
+  if (!bytes_again.empty()) {
     const std::string_view piece = bytes_again;
     CAIRN_RETURN_IF_ERROR(file->WriteAt(offset, {&piece, 1}));
   }
-  if (!Sabotaged("log-shows-unsynced-tail")) CAIRN_RETURN_IF_ERROR(file->Sync());
+  CAIRN_RETURN_IF_ERROR(file->Sync());
   return std::unique_ptr<Segment>(
       new Segment(std::move(file), recovered.generation, recovered.salt, recovered.end, bytes));
 }
@@ -67,19 +65,16 @@ absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
   const std::uint64_t frame_bytes = batch.frame_bytes();
   CAIRN_ASSERT(frame_bytes <= free_bytes(), "frame={} free={}", frame_bytes, free_bytes());
   const std::uint64_t end_bytes =
-      Sabotaged("log-leaves-old-bytes-behind-batch")
-          ? 0
-          : std::min(TrailingZeroBytes(end_, end_ + frame_bytes), free_bytes() - frame_bytes);
+      std::min(TrailingZeroBytes(end_, end_ + frame_bytes), free_bytes() - frame_bytes);
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, batch.Finish(generation_, salt_, number, end_bytes)));
-  if (!Sabotaged("log-answers-before-sync")) CAIRN_RETURN_IF_ERROR(file_->Sync());
+  CAIRN_RETURN_IF_ERROR(file_->Sync());
   end_ += frame_bytes;
   has_sync_marker_ = false;
   return absl::OkStatus();
 }
 
 absl::Status Segment::WriteSyncMarker(BatchNumber next) {
-  if (has_sync_marker_ || free_bytes() < kFrameHeaderBytes || Sabotaged("log-never-marks-synced"))
-    return absl::OkStatus();
+  if (has_sync_marker_ || free_bytes() < kFrameHeaderBytes) return absl::OkStatus();
   std::array<char, kFrameHeaderBytes> marker;
   EncodeFrameHeader(
       {.kind = FrameHeader::Kind::kSyncMarker, .generation = generation_, .salt = salt_, .batch = next},

@@ -8,7 +8,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/format.h"
@@ -46,7 +45,7 @@ struct SegmentedLog::State {
 
   // A failed operation leaves the disk in an unknown state, which only recovery can resolve.
   absl::Status LatchError(absl::Status status) {
-    if (!Sabotaged("log-goes-on-after-error")) failed = status;
+    failed = status;
     return status;
   }
 
@@ -75,7 +74,7 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   if (found.segments.empty() && options.must_exist) return absl::NotFoundError("there is no segment");
   // After a process crash, the recovered data may exist only in the page cache. Make it durable before
   // building on it: the directory here, the last segment below.
-  if (!Sabotaged("log-shows-unsynced-names")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+  CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   CAIRN_ASSIGN_OR_RETURN(SparePool pool,
                          SparePool::Open(disk, RoundUp(options.segment_bytes, kSegmentHeaderBytes),
                                          options.spare_segments, options.extra_spare_segments));
@@ -164,8 +163,7 @@ std::uint64_t SegmentedLog::bytes_on_disk() const {
 bool SegmentedLog::State::MaybeAdvanceCommitted() {
   const Index index = std::min(reported_commit.index, terms.last().index);
   if (index <= std::max(committed, terms.base().index)) return false;
-  if (terms.At(index).term != reported_commit.term && !Sabotaged("log-records-a-stale-tail-as-committed"))
-    return false;
+  if (terms.At(index).term != reported_commit.term) return false;
   committed = index;
   return true;
 }
@@ -246,7 +244,7 @@ absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
   while (segments.size() > 1 && segments.front().last <= index) {
     const SegmentInfo& oldest = segments.front();
     CAIRN_RETURN_IF_ERROR(pool.Recycle(SegmentName(oldest.generation), oldest.bytes));
-    if (!Sabotaged("log-reuses-file-before-release-is-synced")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+    CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
     terms.ReleaseUpTo(std::max(oldest.last, terms.base().index));
     segments.pop_front();
   }

@@ -3,16 +3,13 @@
 #include <algorithm>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 
 void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
-  anchor_time_ =
-      std::max({time, applied_, Sabotaged("keep-the-time-of-a-discarded-entry") ? anchor_time_ : time});
+  anchor_time_ = std::max(time, applied_);
   anchor_now_ = now;
   idle_ = {};
-  if (Sabotaged("extend-leases-at-a-change-of-leader")) anchor_now_ = MonotonicTime{now.value() + 60'000};
 }
 
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
@@ -27,8 +24,7 @@ ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const ClusterTime wanted{anchor_time_.value() + elapsed};
   if (wanted > limit) CAIRN_PROBE("replica_cluster_time_capped");
   // Moving the anchor discards the capped time. An anchor above the limit stays: time never decreases.
-  anchor_time_ = std::max(anchor_time_,
-                          Sabotaged("end-leases-that-nobody-could-renew") ? wanted : std::min(wanted, limit));
+  anchor_time_ = std::max(anchor_time_, std::min(wanted, limit));
   anchor_now_ = std::max(anchor_now_, now);
   return anchor_time_;
 }

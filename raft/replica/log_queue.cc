@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -39,7 +38,7 @@ void LogQueue::Reset(SnapshotMeta installed, std::uint64_t tick) {
 }
 
 std::vector<Envelope> LogQueue::HoldUntil(WriteNumber core_write, std::vector<Envelope> envelopes) {
-  if (core_write <= persisted_ || Sabotaged("send-what-waits-for-the-disk")) return envelopes;
+  if (core_write <= persisted_) return envelopes;
   held_.push_back({.until = core_write, .envelopes = std::move(envelopes)});
   return {};
 }

@@ -4,7 +4,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -20,7 +19,7 @@ LogRetention::LogRetention(const ReplicaOptions& options, const RestoredState& r
       interval_ticks_(static_cast<std::uint64_t>(options.snapshot_interval / options.tick)),
       first_kept_(restored.base.last.index),
       applied_(restored.applied),
-      flushed_(flushed && !Sabotaged("replayed-entries-count-as-flushed") ? *flushed : restored.applied) {
+      flushed_(flushed.value_or(restored.applied)) {
   for (const Entry& entry : restored.entries) {
     if (entry.id.index > restored.applied) break;  // The core will report it as committed again.
     Committed(entry);
@@ -89,8 +88,7 @@ bool LogRetention::UpdateFollowerLag(const std::vector<PeerStatus>& peers) {
 }
 
 std::optional<Index> LogRetention::Release() {
-  const Index safe =
-      Sabotaged("truncate-log-past-the-flushed-state") ? applied_ : std::min(flushed_, applied_);
+  const Index safe = std::min(flushed_, applied_);
   Index to = std::min(MarginBelow(safe), applied_);
   for (const auto& [peer, from] : pins_) {
     if (from < to) CAIRN_PROBE("replica_log_pinned_for_snapshot");

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -48,7 +47,6 @@ absl::StatusOr<RestoredState> Reconcile(LogContents contents, const SnapshotMeta
   // committed the older entry (Raft §5.4.2, Figure 8).
   CAIRN_PROBE("reconcile_state_ahead_of_log");
   CAIRN_RETURN_IF_ERROR(Annotate(log.Reset(state.last), "restarting the log after the state"));
-  if (Sabotaged("forget-vote-when-the-log-restarts")) contents.hard_state.vote.reset();
   return RestoredState{.hard_state = AtLeast(contents.hard_state, state.last.term),
                        .base = state,
                        .entries = {},

@@ -6,7 +6,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -44,10 +43,9 @@ bool CommitsAlone(NodeId self, const LogContents& contents, const StateMachine& 
 
 absl::Status ReplayCommitted(NodeId self, const LogContents& contents, StateMachine& machine,
                              SegmentedLog& log) {
-  if (!contents.Contains(machine.recovered().last) || Sabotaged("commit-index-not-recovered"))
-    return absl::OkStatus();
+  if (!contents.Contains(machine.recovered().last)) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(ReplayUpTo(contents.committed, contents, machine));
-  if (CommitsAlone(self, contents, machine) || Sabotaged("replay-uncommitted-entries")) {
+  if (CommitsAlone(self, contents, machine)) {
     CAIRN_PROBE("replay_by_sole_voter");
     CAIRN_RETURN_IF_ERROR(ReplayUpTo(contents.last().index, contents, machine));
   }

@@ -8,7 +8,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/log_view.h"
 #include "raft/core/quorum.h"
@@ -333,7 +332,6 @@ void Replica::OnSnapshotSent(NodeId to, std::optional<Index> index) {
 void Replica::OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) {
   if (!failure_.ok()) return ports_.apply.Discard(std::move(sink));
   Message message{.term = term, .body = InstallSnapshot{.meta = sink->meta()}};
-  if (Sabotaged("drop-a-snapshot-when-another-comes")) received_.TakeRejected().clear();
   received_.Add(std::move(sink));
   core_.Step(from, std::move(message));
 }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/codec.h"
 #include "raft/transport/framing.h"
@@ -162,7 +161,6 @@ void Exchange::HandleHello(const Frame& frame) {
            .ping = {},
            .pong = {}});
     state_ = State::kConfirming;
-    if (Sabotaged("transport-agrees-alone")) Establish();
   }
 }
 

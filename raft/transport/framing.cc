@@ -9,7 +9,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -175,8 +174,7 @@ absl::StatusOr<std::string_view> FrameReader::ReadHeader(FrameMagic magic) {
     TakeInto(header_.data(), header_bytes);
     header = header_;
   }
-  if (!Sabotaged("transport-takes-damaged-header") &&
-      HeaderChecksum(View(prefix, sizeof(prefix)), header) != GetFixed<std::uint64_t>(prefix + 16)) {
+  if (HeaderChecksum(View(prefix, sizeof(prefix)), header) != GetFixed<std::uint64_t>(prefix + 16)) {
     return absl::DataLossError("the header of a frame does not match its checksum");
   }
   return header;
@@ -196,7 +194,7 @@ absl::StatusOr<Payload> FrameReader::ReadPayload(std::uint64_t length, std::uint
     const std::string_view bytes = View(copy.get(), length);
     payload = Payload::FromParts(std::move(copy), bytes, checksum);
   }
-  if (!Sabotaged("transport-takes-damaged-payload") && !payload.Verify()) {
+  if (!payload.Verify()) {
     return absl::DataLossError(fmt::format("a payload of {} bytes does not match its checksum", length));
   }
   return payload;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -38,7 +37,7 @@ absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMem
         "cairn that go together",
         hello.member, hello.protocol, self.self, Hello::kProtocol));
   }
-  if (!Sabotaged("transport-admits-other-cluster") && hello.cluster != self.cluster) {
+  if (hello.cluster != self.cluster) {
     return absl::FailedPreconditionError(fmt::format(
         "member {:x} belongs to cluster {:x} and member {:x} to cluster {:x}: the peer URLs of one of "
         "them lead to the wrong cluster, or its data directory is another cluster's",
@@ -57,7 +56,7 @@ absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMem
   }
   // Two processes of one member could vote twice, so the one that is connected stays. The owner ends the
   // stream of a process that has gone. A copy's lineage says nothing about the member.
-  if (known.connected && known.connected != hello.run && !Sabotaged("admit-a-copy")) {
+  if (known.connected && known.connected != hello.run) {
     return absl::FailedPreconditionError(
         fmt::format("member {:x} {}: either this one has a copy of its data directory, or it has just "
                     "restarted and the previous stream has yet to time out",
@@ -65,14 +64,13 @@ absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMem
   }
   // Comes first, because a removal in another history says nothing about the sender's data.
   if (self.lineage != nullptr) CAIRN_RETURN_IF_ERROR(self.lineage->Check(hello.member, hello.lineage));
-  if (!Sabotaged("transport-admits-removed-member") && known.removed) {
+  if (known.removed) {
     return absl::PermissionDeniedError(fmt::format(
         "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
         "an empty data directory",
         hello.member, self.cluster));
   }
-  if (!Sabotaged("transport-admits-member-without-its-data") && known.incarnation &&
-      *known.incarnation != hello.incarnation)
+  if (known.incarnation && *known.incarnation != hello.incarnation)
     return LostItsData(hello.member, hello.incarnation, self.self, *known.incarnation);
   if (self.lineage == nullptr) return absl::OkStatus();
   // The sender rejects this member in turn. After a restore, its incarnation and its commits must not stay.

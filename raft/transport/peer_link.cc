@@ -5,7 +5,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/transport/codec.h"
 
 namespace cairn::raft {
@@ -63,8 +62,7 @@ void PeerLink::Send(PeerMessage message) {
 void PeerLink::Drop(PeerMessage message, Lost& lost) {
   Add(messages_dropped_);
   if (IsAppend(message) && !std::exchange(unreachable_reported_, true)) lost.unreachable = true;
-  if (const auto* forwarded = std::get_if<ForwardedProposals>(&message);
-      forwarded != nullptr && !Sabotaged("transport-drops-forwards")) {
+  if (const auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     lost.rejections.emplace_back(RejectionOf(*forwarded));
   }
 }
@@ -160,7 +158,7 @@ bool PeerLink::Detach(const ByteStream& stream) {
     old = std::exchange(stream_, nullptr);
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     // Sent messages may be lost too, so the core must probe the peer's log.
-    lost.unreachable = !Sabotaged("transport-hides-a-break");
+    lost.unreachable = true;
     unreachable_reported_ = true;
     DropPacer(lost);
     for (PeerMessage& message : queue_.TakeAll()) Drop(std::move(message), lost);

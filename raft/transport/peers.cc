@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"
 
@@ -279,7 +278,7 @@ void Peers::ProbePeer(const std::shared_ptr<PeerLink>& link, std::chrono::millis
   auto targets_left = std::make_shared<std::size_t>(targets.size());
   const auto on_result = [this, link, retry_delay, targets_left](ReachabilityProbe::Result result) {
     if (closed_ || link->connected() || *targets_left == 0) return;
-    if (result == ReachabilityProbe::Result::kRefused || Sabotaged("transport-takes-slow-peer-for-dead")) {
+    if (result == ReachabilityProbe::Result::kRefused) {
       if (--*targets_left == 0) environment_.events->OnStreamBroken(link->id());
       return;
     }

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/transport/codec.h"
 
 namespace cairn::raft {
@@ -45,9 +44,7 @@ std::optional<SendQueue::Kind> SendQueue::KindOf(const PeerMessage& message) {
 
 bool SendQueue::Supersedes(Kind kind, const PeerMessage& newer, const PeerMessage& older) {
   // Within one term, a later round or a higher match index implies the earlier ones.
-  if (!Sabotaged("transport-drops-acknowledgement-of-another-term") &&
-      std::get<Message>(newer).term != std::get<Message>(older).term)
-    return false;
+  if (std::get<Message>(newer).term != std::get<Message>(older).term) return false;
   switch (kind) {
     case kHeartbeat:
       return BodyOf<HeartbeatRequest>(newer)->round >= BodyOf<HeartbeatRequest>(older)->round;
@@ -76,7 +73,7 @@ SendQueue::Pushed SendQueue::Push(PeerMessage& message) {
   const bool fits =
       this->bytes() + bytes <= bound || (&lane == &control_ && lane.bytes + bytes <= kReserveBytes);
   // An empty lane accepts a message of any size.
-  if (!Sabotaged("transport-queues-without-bound") && !fits && !lane.items.empty()) return Pushed::kFull;
+  if (!fits && !lane.items.empty()) return Pushed::kFull;
   if (kind) newest_[*kind] = control_.popped + control_.items.size();
   lane.items.emplace_back(std::move(message), bytes, pushed_++);
   lane.bytes += bytes;

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Switches on the bugs of BUGS.md one after the other and looks whether a check beside each notices.
+"""Switches on the bugs of bugs/*.toml one after the other and looks whether a check beside each notices.
 
 `./dev sabotage` builds what this needs and calls it. A check is a command in the build's bin/ that ends with 0; with a
 bug switched on it has to end otherwise. What the tables say is all there is: a bug without a row is not run, and
-tests/tidy compares the rows with the sources.
+tests/tidy compares the rows with the replacements.
 """
 
 import argparse
@@ -19,8 +19,10 @@ import subprocess
 import sys
 import time
 
+import replacements
+
 HERE = pathlib.Path(__file__).resolve().parent
-TABLES = [HERE / "BUGS.md", HERE.parent / "RECORD.md"]
+TABLES = [HERE.parent / "RECORD.md"]
 TABLE_OF_REAL_PROCESSES = HERE / "REAL_PROCESSES.md"
 
 
@@ -76,6 +78,11 @@ def read_bugs(tables):
                 for name in words_in_code(row["switch"]):
                     bugs.append(Bug(name=name, checks=words_in_code(row["noticed by"])))
     return bugs
+
+
+def all_bugs():
+    defined = replacements.read_definitions().items()
+    return [Bug(name, tuple(bug["noticed_by"])) for name, bug in defined if bug.get("noticed_by")] + read_bugs(TABLES)
 
 
 def command_of(check, bin_dir):
@@ -180,7 +187,7 @@ def main():
     parser.add_argument("--list", action="store_true", help="only print the bugs' names")
     arguments = parser.parse_args()
 
-    bugs = chosen(read_bugs([TABLE_OF_REAL_PROCESSES] if arguments.real else TABLES), arguments.names)
+    bugs = chosen(read_bugs([TABLE_OF_REAL_PROCESSES]) if arguments.real else all_bugs(), arguments.names)
     if arguments.by:
         bugs = [Bug(name, (arguments.by,)) for name in dict.fromkeys(bug.name for bug in bugs)]
     if arguments.programs and arguments.real:

@@ -4,17 +4,17 @@
 set -eu
 cd "$1"
 
-# Without line breaks: clang-format puts a long name on a line of its own.
-in_sources() { find raft kv cmd -name '*.h' -o -name '*.cc' | xargs cat | tr -d '\n' | grep -oE 'Sabotaged\( *"[^"]+' | cut -d'"' -f2 | sort -u; }
-in_tables() { /usr/bin/python3 tests/sabotage/run.py --list | sort -u; }
+/usr/bin/python3 -B tests/sabotage/replacements_test.py
+applied=$(/usr/bin/python3 tests/sabotage/replacements.py)
+in_sources() { sort -u <<<"$applied"; }
+in_tables() { /usr/bin/python3 -B tests/sabotage/run.py --list | sort -u; }
 
 if ! diff <(in_sources) <(in_tables); then
-  echo "< only in the sources, > only in the tables of tests/sabotage/BUGS.md and tests/RECORD.md"
+  echo "< has no check in tests/sabotage/bugs or tests/RECORD.md, > has no replacement"
   exit 1
 fi
-# A header's would be on in some sources and off in others (cmake/CairnUnity.cmake).
-if grep -rln --include='*.h' 'Sabotaged(' raft kv cmd | grep -v '^raft/base/sabotage.h$'; then
-  echo "switches belong into sources: the headers above have some"
+if grep -rnE --include='*.h' --include='*.cc' 'Sabotaged|CAIRN_SABOTAGE' raft kv cmd jepsen; then
+  echo "the switches above belong in tests/sabotage/bugs, as replacements"
   exit 1
 fi
 [ "$(in_sources | wc -l)" -gt 25 ]

@@ -4,7 +4,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/apply/sender.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -19,10 +18,9 @@ absl::Status CheckAgainstState(const auth::State& state, const Caller& caller, A
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
   if (level == AccessLevel::kUnlisted) return auth::PermissionDenied();
   if (level == AccessLevel::kUser || rights.unrestricted()) return absl::OkStatus();
-  if (level == AccessLevel::kRoot && Sabotaged("auth-every-user-is-root")) return absl::OkStatus();
   if (level == AccessLevel::kRoot || !requirement) return auth::PermissionDenied();
   CAIRN_ASSIGN_OR_RETURN(const bool allowed, requirement(rights));
-  return allowed || Sabotaged("auth-reads-are-not-checked") ? absl::OkStatus() : auth::PermissionDenied();
+  return allowed ? absl::OkStatus() : auth::PermissionDenied();
 }
 
 // etcd's Go client up to late 3.4 releases. Its balancer does not compile with grpc-go 1.46 or later.

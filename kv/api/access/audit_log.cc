@@ -12,7 +12,6 @@
 #include <system_error>
 
 #include "kv/model/text.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
@@ -79,8 +78,7 @@ std::string DescribeRequest(const MethodInfo& method, std::string_view bytes) {
   request->DiscardUnknownFields();
   for (const char* secret : {"password", "hashedPassword"}) {
     const protobuf::FieldDescriptor* const field = descriptor->input_type()->FindFieldByName(secret);
-    if (field != nullptr && !Sabotaged("audit-log-keeps-passwords"))
-      request->GetReflection()->ClearField(request.get(), field);
+    if (field != nullptr) request->GetReflection()->ClearField(request.get(), field);
   }
   if (request->ByteSizeLong() > kMaxDescriptionBytes)
     return fmt::format(R"({{"omitted_bytes":{}}})", request->ByteSizeLong());

@@ -2,7 +2,6 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/member.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::api {
 
@@ -50,7 +49,6 @@ absl::Status Backend::CheckServes(MethodIndex index) const {
   if (method.allowed_in_quarantine) return absl::OkStatus();
   if (deps.corruption_state == nullptr || !deps.corruption_state->is_corrupt())
     return deps.degradation->rejects_requests() ? errors::Stalled() : absl::OkStatus();
-  if (Sabotaged("unfit-member-answers")) return absl::OkStatus();
   const bool others_have_it = !deps.members()->IsOnlyVoter(raft::NodeId{deps.identity.member_id});
   if (others_have_it || deps.corruption_state->kind() != CorruptionKind::kDamage)
     return errors::Quarantined();

@@ -6,7 +6,6 @@
 #include "kv/api/services/results.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -45,8 +44,7 @@ auth::PasswordQueue::Job PasswordCheck(Backend& backend, const AuthenticateReque
       return auth::LoginFailed();
     }
     if (matched->Contains(digest)) return "";
-    if (!auth::PasswordMatches(password, hash) && !Sabotaged("auth-any-password-matches"))
-      return auth::LoginFailed();
+    if (!auth::PasswordMatches(password, hash)) return auth::LoginFailed();
     matched->Add(digest);
     return "";
   };

@@ -4,7 +4,6 @@
 
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -28,14 +27,12 @@ bool IsFenceUpTo(const pb::AlarmMember& alarm, const FollowState& state, std::ui
 absl::Status RaiseFence(Source& source, const FollowState& state) {
   CAIRN_ASSERT(state.phase == FollowPhase::kFencing || state.phase == FollowPhase::kFinishing,
                "nothing would remove a fence of phase {}", static_cast<int>(state.phase));
-  if (Sabotaged("cutover-without-fence")) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(
       SendAlarm(source, pb::AlarmRequest::ACTIVATE, state.fence_base + state.attempt).status());
   return CheckNoOtherAlarm(source, state);
 }
 
 absl::Status CheckFenced(Source& source, Revision final_revision) {
-  if (Sabotaged("cutover-without-fence")) return absl::OkStatus();
   // No lease has the ID 0.
   absl::Status write = source.Read(&pb::Lease::Stub::LeaseRevoke, pb::LeaseRevokeRequest()).status();
   if (IsError(write, errors::Corrupt())) {

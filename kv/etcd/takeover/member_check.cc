@@ -7,12 +7,10 @@
 
 #include "kv/etcd/compare/choice.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::etcd::takeover {
 
 absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::FunctionRef<absl::Status()> check) {
-  if (Sabotaged("takeover-trusts-one-member")) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(source.Header().status());  // So a majority runs.
   const Progress progress = [&](std::string_view, std::uint64_t, std::uint64_t) { return check(); };
   const compare::Access access{.urls = source.connection().settings().endpoints,

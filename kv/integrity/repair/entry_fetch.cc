@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/format.h"
 
@@ -32,11 +31,11 @@ absl::StatusOr<Call> EntryFetch::Step(std::span<const Response> responses) {
     call.request.set_entries_from(Next(own.index).value());
     return call;
   }
-  if (own != source_.fence && !Sabotaged("repair-keeps-a-diverged-store")) {
+  if (own != source_.fence) {
     return absl::DataLossError("the store differs from that of the majority");
   }
   reached_ = database_->state_machine().recovered().last;
-  if (!Sabotaged("repair-drops-the-log-before-the-flush")) CAIRN_RETURN_IF_ERROR(database_->Close());
+  CAIRN_RETURN_IF_ERROR(database_->Close());
   return Call();
 }
 

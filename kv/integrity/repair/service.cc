@@ -7,7 +7,6 @@
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
 #include "kv/store/schema/schema.h"
-#include "raft/base/sabotage.h"
 #include "raft/log/format.h"
 #include "raft/transport/wire_convert.h"
 
@@ -16,8 +15,7 @@ namespace cairn::kv::repair {
 void Service::Serve(const v1::RepairRequest& request, Done done) {
   if (request.cluster() != deps_.cluster.value())
     return done(absl::PermissionDeniedError("it belongs to another cluster"));
-  if (deps_.corruption_state.is_corrupt() && !Sabotaged("repair-from-a-quarantined-member"))
-    return done(absl::UnavailableError("it is quarantined"));
+  if (deps_.corruption_state.is_corrupt()) return done(absl::UnavailableError("it is quarantined"));
   // The caller may hold the only copy of another history.
   if (deps_.lineage != nullptr && request.has_lineage()) {
     absl::Status same =
@@ -55,9 +53,7 @@ absl::Status Service::CheckCaller(const v1::RepairRequest& request) const {
   if (caller != nullptr) {
     const auto known = caller->incarnation ? caller->incarnation : deps_.seen_incarnation(caller->id);
     // As for a Raft stream: a member that has never connected has no known incarnation.
-    if (!known || known == raft::Incarnation{request.incarnation()} ||
-        Sabotaged("repair-serves-any-incarnation"))
-      return absl::OkStatus();
+    if (!known || known == raft::Incarnation{request.incarnation()}) return absl::OkStatus();
   }
   return absl::PermissionDeniedError(
       fmt::format("it knows no member {:x} with this incarnation", request.member()));
@@ -80,7 +76,6 @@ v1::RepairResponse Service::DescribeState() const {
 
 // The entry also raises the member's CORRUPT alarm, which it clears when it runs again.
 void Service::Fence(std::uint64_t member, Done done) {
-  if (Sabotaged("repair-without-a-fence")) return done(DescribeState());
   v1::ReportFitness report;
   report.set_member_id(member);
   report.set_lost(true);

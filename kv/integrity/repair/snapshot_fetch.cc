@@ -4,7 +4,6 @@
 
 #include "kv/store/generation.h"
 #include "raft/base/checksum.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::repair {
@@ -58,12 +57,12 @@ absl::Status SnapshotFetch::Install() {
 absl::StatusOr<raft::EntryId> SnapshotFetch::Verify(OpenedStore store) const {
   // The digest does not cover damage on the source's disk that it has not found yet.
   for (const std::string& table : store.kv->Tables()) {
-    if (!Sabotaged("repair-copies-damaged-tables")) CAIRN_RETURN_IF_ERROR(store.kv->CheckTable(table));
+    CAIRN_RETURN_IF_ERROR(store.kv->CheckTable(table));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(store), options_, nullptr));
   const raft::EntryId applied = generation->state().applied;
   // A source that has restarted since the fence may not have replayed its log yet.
-  if (applied.index < source_.fence.index && !Sabotaged("repair-from-before-the-fence")) {
+  if (applied.index < source_.fence.index) {
     return absl::UnavailableError(
         fmt::format("it ends at entry {}, before {}", applied.index, source_.fence.index));
   }

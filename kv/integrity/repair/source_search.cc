@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "kv/store/schema/schema.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"
 
@@ -68,7 +67,7 @@ absl::StatusOr<Call> SourceSearch::OnDigests(std::span<const Response> responses
              response->digest() == source_.fence.value;
     });
   };
-  if (raft::QuorumAgrees(*config_, confirms) || Sabotaged("repair-from-an-unconfirmed-source")) return Call();
+  if (raft::QuorumAgrees(*config_, confirms)) return Call();
   return Reject(fmt::format("no majority confirms its digest after entry {}", source_.fence.index));
 }
 

@@ -40,7 +40,6 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 
@@ -60,7 +59,6 @@ std::string FormerFolderOf(const std::string& directory) {
 // Checks what a start opens besides the data directory and the ports. A member that would fail at its start
 // must not enroll, since each attempt costs the cluster a member ID.
 absl::Status CheckSettingsBeforeJoining(const Settings& settings) {
-  if (Sabotaged("enroll-before-checking-settings")) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(CheckNamedFiles(settings));
   if (settings.follow) CAIRN_RETURN_IF_ERROR(NodeTls().OpenEtcd(settings));
   // The caller has locked a directory that holds a log.

@@ -8,7 +8,6 @@
 #include "kv/recovery/archive/clock_periods.h"
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/store/stamps/stamp_clock.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
@@ -91,7 +90,6 @@ class TimeEvidence {
   }
 
   [[nodiscard]] absl::StatusOr<Revision> FindRevision() const {
-    if (Sabotaged("archive-time-by-leader")) return by_leader_.revisions.first;
     const RevisionCandidates stamped = stamps_.Candidates(newest_);
     RevisionCandidates found = confirmed_stamps_.Candidates(newest_);
     if (!found.is_unique() && !leader_went_back_) found = found.Within(by_leader_.revisions);

@@ -6,7 +6,6 @@
 #include "kv/recovery/archive/base_backup.h"
 #include "kv/recovery/archive/clock_periods.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
@@ -16,9 +15,7 @@ std::vector<const pb::Base*> PossibleFirstBases(const pb::Manifest& manifest, st
   std::vector<const pb::Base*> bases;
   for (const pb::Span& span : manifest.spans()) {
     for (const pb::Base& base : span.bases()) {
-      const std::int64_t age = Sabotaged("archive-expires-by-date")
-                                   ? EndOf(manifest).time() - base.listed().time()
-                                   : manifest.age() - base.age();
+      const std::int64_t age = manifest.age() - base.age();
       if (&base != &manifest.spans(0).bases(0) && base.age() != 0 && age > retention) bases.push_back(&base);
       retention = std::max(retention, base.retention());
     }
@@ -34,7 +31,6 @@ absl::StatusOr<std::optional<std::uint64_t>> FindNewFirstBase(ObjectStore& objec
                                                               Inventory& inventory) {
   const std::vector<const pb::Base*> bases = PossibleFirstBases(manifest, retention.count());
   for (const pb::Base* base : std::views::reverse(bases)) {
-    if (Sabotaged("archive-expires-before-lost-base")) return std::optional(base->id());
     if (!inventory.CheckBase(manifest, *base).ok()) continue;
     absl::Status intact = VerifyBase(objects, manifest.history(), *base, IgnoreProgress);
     if (intact.ok()) return std::optional(base->id());

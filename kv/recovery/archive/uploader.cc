@@ -8,7 +8,6 @@
 #include "kv/recovery/archive/retention.h"
 #include "kv/store/stamps/step_filter.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
@@ -271,8 +270,7 @@ absl::StatusOr<std::string> Uploader::NextFrame(Upload& upload) {
     Records& from = row ? upload.rows : upload.changes;
     CAIRN_ASSERT(!from.empty(), "no record at revision {} of {}", upload.next.main, through);
     bytes += from.front().ByteSizeLong();
-    if (row || from.front().revision() % 50 != 0 || !Sabotaged("archive-drops-change"))
-      *segment.add_records() = std::move(from.front());
+    *segment.add_records() = std::move(from.front());
     from.pop_front();
   }
   if (!upload.has_records()) {

@@ -12,7 +12,6 @@
 #include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -110,8 +109,7 @@ class Compactor::Steps {
       // The flush puts all dead records into tables, and makes the compact revision and the watermark
       // durable.
       // A further scan for the same revision needs none, and may be due because the disk is full.
-      if (std::exchange(flushed_bound_, bound) != progress_.target && !Sabotaged("purge-before-the-flush"))
-        CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
+      if (std::exchange(flushed_bound_, bound) != progress_.target) CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
       CAIRN_ASSIGN_OR_RETURN(tables, kv_.files().List(Family::kRevisions));
       CAIRN_ASSIGN_OR_RETURN(job_->index, Reclaimer::MeasureIndex(kv_));
     }

@@ -4,7 +4,6 @@
 
 #include "kv/store/background_write.h"
 #include "kv/store/schema/version_rows.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -70,8 +69,6 @@ absl::Status IndexScan::VisitKey() {
       CAIRN_ASSIGN_OR_RETURN(visible, FindInVersions());
     }
   }
-  if (visible && visible->version.deletion && Sabotaged("sweep-deletions-with-the-versions"))
-    CAIRN_RETURN_IF_ERROR(KeepOrRemove(*visible));
   CAIRN_RETURN_IF_ERROR(RemoveHiddenRows());
   if (!in_index || AtVersionOfKey()) return absl::OkStatus();
   found_.live_index_bytes += RowBytesAt(*index_);
@@ -124,8 +121,7 @@ absl::Status IndexScan::KeepOrRemove(Visible& visible) {
   if (visible.version.id.main == found_.compacted) return absl::OkStatus();
   if (!visible.version.deletion) {
     if (visible.version.size == 0 && sizing_work_ < kMaxSizingWork) CAIRN_RETURN_IF_ERROR(ReadSize(visible));
-    if (visible.family == Family::kIndex || !Sabotaged("remove-a-record-replaced-after-the-mark"))
-      found_.records.Add(visible.version);
+    found_.records.Add(visible.version);
     return absl::OkStatus();
   }
   if (visible.family == Family::kVersions)

@@ -7,7 +7,6 @@
 #include "kv/model/wire.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
@@ -92,7 +91,7 @@ TableFiles::Filter LiveRecords::FilterFor(std::string_view first_key, std::strin
                                           bool skips) const {
   const auto live = std::make_shared<std::vector<RevisionId>>();
   ForEach(first_key, last_key, [&live](RevisionId id, std::uint64_t /*row_bytes*/) { live->push_back(id); });
-  const RevisionId first = Sabotaged("range-delete-before-the-window") ? RevisionId{} : LowerId(first_key);
+  const RevisionId first = LowerId(first_key);
   const RevisionId end = std::min(IdAfter(UpperId(last_key, bound_)), bound_);
   live->push_back(end);  // Stops the last skip.
   std::ranges::sort(*live);

@@ -7,7 +7,6 @@
 
 #include "kv/store/schema/version_rows.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -70,9 +69,7 @@ Reclaimer::Reclaimer(OrderedKv& kv, const StoreOptions& options, Survivors survi
       index_(std::move(index)),
       by_tables_(by_tables) {}
 
-bool Reclaimer::IsPinned() const {
-  return files_.HasSnapshotUpTo(last_write_) && !Sabotaged("purge-under-a-snapshot");
-}
+bool Reclaimer::IsPinned() const { return files_.HasSnapshotUpTo(last_write_); }
 
 absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
   const bool pinned = IsPinned();
@@ -149,8 +146,7 @@ Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   if (is_new) counted->second = survivors_.records.In(table);
   const LiveRecords::Totals& live = counted->second;
   Weighed weighed{table};
-  weighed.all_dead =
-      live.records == 0 && (table.last_key < bound || Sabotaged("unlink-a-table-across-the-mark"));
+  weighed.all_dead = live.records == 0 && table.last_key < bound;
   if (live.records >= table.rows || rewritten_.contains(table.name)) return weighed;
   weighed.may_have_dead = true;
   const double below =

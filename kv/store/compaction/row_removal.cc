@@ -3,7 +3,6 @@
 #include "kv/model/key_value.h"
 #include "kv/store/background_write.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -21,8 +20,7 @@ absl::Status RemoveRowsOf(OrderedKv& kv, RevisionId id, std::string_view value, 
     batch.Delete(Family::kRevisions, schema::RevisionKey(dead));
   };
   if (change.previous && change.previous->main < target) remove(*change.previous);
-  if (!change.deletion || (id.main == target && !Sabotaged("compact-a-deletion-at-the-mark")))
-    return absl::OkStatus();
+  if (!change.deletion || id.main == target) return absl::OkStatus();
   remove(id);
   const std::string row = schema::LatestKey(record->key);
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, schema::LatestVersion(kv, nullptr, row));

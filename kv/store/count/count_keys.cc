@@ -11,7 +11,6 @@
 #include "kv/store/count/rank_cache.h"
 #include "kv/store/count/stored_ranks.h"
 #include "kv/store/range/range_iterator.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -33,8 +32,7 @@ class KeyCounter {
         log_(view.generation()->key_changes()),
         cache_(view.generation()->ranks()),
         span_keys_(view.generation()->options().count_span_keys) {
-    if (revision <= view.generation()->current() || Sabotaged("count-half-a-revision-as-all"))
-      id_.revision = revision;
+    if (revision <= view.generation()->current()) id_.revision = revision;
     id_.position = log_.PositionAfter(revision);
   }
 
@@ -44,7 +42,6 @@ class KeyCounter {
       const Boundaries inner = match->table->Within(range_);
       std::int64_t keys = KeysBetween(inner);
       const auto correct = [&](std::string_view key, int delta) {
-        if (delta < 0 && Sabotaged("count-deleted-keys")) return;
         if (!inner.front().IsAbove(key) && inner.back().IsAbove(key)) keys += delta;
       };
       if (log_.Replay(match->from, match->to, correct)) {

@@ -5,7 +5,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -74,7 +73,6 @@ void PrefixQuotaLedger::Charge(const KeyValueView& kv, bool deletion,
   sum.keys += charge.keys;
   sum.live_bytes += charge.live_bytes;
   sum.replaced = std::max(sum.replaced, charge.replaced);
-  if (Sabotaged("quota-counts-half-a-request")) EndEntry();
 }
 
 void PrefixQuotaLedger::EndEntry() {
@@ -113,7 +111,7 @@ void PrefixQuotaLedger::TrackLiveBytes() {
     hash_ -= HashOfQuota(*quota);
     quota->live = PrefixQuota::Live::kUncounted;
     hash_ += HashOfQuota(*quota);
-    if (!Sabotaged("quota-forgets-the-upgrade")) must_store_ = true;
+    must_store_ = true;
   }
 }
 
@@ -128,8 +126,7 @@ void PrefixQuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
 
 void PrefixQuotaLedger::Correct(const PrefixQuotaCorrection& correction, const schema::State& state) {
   PrefixQuota* const quota = table_->Find(correction.prefix);
-  if (quota == nullptr || (quota->version != correction.version && !Sabotaged("quota-corrected-twice")))
-    return;
+  if (quota == nullptr || quota->version != correction.version) return;
   hash_ -= HashOfQuota(*quota);
   quota->version = 0;  // Tells a concurrent reader that the figures are changing.
   quota->bytes += correction.bytes;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "cairn/quota_state.pb.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::schema {
@@ -93,7 +92,6 @@ absl::StatusOr<PrefixQuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* sna
     quota->live_bytes = usage.live_bytes();
     quota->live = static_cast<PrefixQuota::Live>(usage.live());
   }
-  if (Sabotaged("quota-forgets-recent-changes")) return table;
   CAIRN_RETURN_IF_ERROR(
       ChargeChanges(kv, snapshot, Revision{stored.revision()}, revision, table, [] { return false; }));
   return table;

@@ -16,7 +16,6 @@
 #include "kv/store/count/count_keys.h"
 #include "kv/store/range/range_iterator.h"
 #include "kv/store/range/range_response.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -316,7 +315,7 @@ class RangeQuery {
 absl::Status CheckReadable(Revision revision, Revision current, Revision compacted) {
   if (revision.value() == 0) return absl::OkStatus();
   if (revision > current) return errors::FutureRevision();
-  if (revision < compacted && !Sabotaged("read-what-is-compacted")) return errors::Compacted();
+  if (revision < compacted) return errors::Compacted();
   return absl::OkStatus();
 }
 

@@ -11,7 +11,6 @@
 #include "kv/store/ordered_kv.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/rocksdb/rocks_status.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -33,7 +32,6 @@ bool MarkInitialized(rocksdb::Env& env, const std::string& directory) {
 }
 
 absl::StatusOr<bool> IsInitialized(rocksdb::Env& env, const std::string& directory) {
-  if (Sabotaged("open-a-damaged-store-as-new")) return false;
   std::vector<std::string> names;
   const rocksdb::Status listed = env.GetChildren(directory, &names);
   if (listed.IsNotFound()) return false;
@@ -59,7 +57,7 @@ absl::Status CheckManifest(rocksdb::Env& env, const std::string& directory) {
   std::string manifest;
   CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::ReadFileToString(&env, path, &manifest), operation));
   const std::optional<std::size_t> hole = FindManifestHole(manifest);
-  if (!hole || Sabotaged("skip-zeroed-manifest-records")) return absl::OkStatus();
+  if (!hole) return absl::OkStatus();
   return absl::DataLossError(fmt::format("{} offset {}: records are overwritten with zeros", path, *hole));
 }
 

@@ -24,7 +24,6 @@
 #include "kv/store/rocksdb/rocks_status.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -98,7 +97,7 @@ rocksdb::ReadOptions RangeRead(const KvSnapshot* snapshot, const rocksdb::Slice*
   options.total_order_seek = true;
   // Before RocksDB 8.7, the code that merges range tombstones drops an error at the start of a file and skips
   // the rest of that level, even if there are no such tombstones.
-  options.ignore_range_deletions = !Sabotaged("cursor-merges-range-deletions");
+  options.ignore_range_deletions = true;
   options.iterate_lower_bound = lower;
   options.iterate_upper_bound = upper;
   options.fill_cache = cache == CacheUse::kFill;
@@ -254,8 +253,7 @@ class RocksKv final : public OrderedKv {
     if (status.IsNotFound()) return std::unique_ptr<PinnedValue>();
     CAIRN_RETURN_IF_ERROR(ReportIfDamaged(on_damage_, ToStatus(status, "reading a key")));
     // Before RocksDB 9.1, a cache-only read returns an empty value if the file is not open.
-    if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot) &&
-        !Sabotaged("trust-an-empty-value-from-memory")) {
+    if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot)) {
       return errors::WouldBlock();
     }
     return value;
@@ -341,9 +339,8 @@ class RocksKv final : public OrderedKv {
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
     // The checkpoint uses the flush above or a later one. Its own flush could tear a batch (see FlushGate).
     constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
-    const std::uint64_t flush_from = Sabotaged("checkpoint-flushes-by-itself") ? 0 : kNeverFlush;
     return ReportIfDamaged(
-        on_damage_, ToStatus(checkpoint->CreateCheckpoint(directory, flush_from), "making a checkpoint"));
+        on_damage_, ToStatus(checkpoint->CreateCheckpoint(directory, kNeverFlush), "making a checkpoint"));
   }
 
   absl::Status CompactAll(std::atomic<bool>& cancelled) override {
@@ -362,8 +359,7 @@ class RocksKv final : public OrderedKv {
       const auto compact = [&] {
         return db_->CompactRange(options, family, nullptr, last.empty() ? nullptr : &end);
       };
-      const rocksdb::Status status =
-          Sabotaged("defragment-without-the-flush-gate") ? compact() : hooks_.gate->Guard(fill, compact);
+      const rocksdb::Status status = hooks_.gate->Guard(fill, compact);
       if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.
       CAIRN_RETURN_IF_ERROR(ToStatus(status, "compacting everything"));
     }

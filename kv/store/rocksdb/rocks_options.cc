@@ -14,7 +14,6 @@
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_log.h"
 #include "kv/store/tiny_sizes.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
@@ -119,10 +118,8 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.create_missing_column_families = true;
   result.atomic_flush = true;
   result.listeners = {hooks.gate, hooks.backlog};
-  if (!Sabotaged("leave-background-errors-to-rocksdb")) {
-    result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
-    result.max_bgerror_resume_count = 0;
-  }
+  result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
+  result.max_bgerror_resume_count = 0;
   result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
   result.max_background_jobs = std::max(options.background_jobs, 1);
   // cairn never ingests behind. The option stops RocksDB 7 from rewriting each bottommost file to zero its

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "kv/store/rocksdb/rocks_status.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -98,7 +97,7 @@ class RocksTables final : public TableFiles {
     CAIRN_RETURN_IF_ERROR(ToStatus(db_.DisableFileDeletions(), "keeping tables"));
     std::vector<std::string> written;
     const rocksdb::Status status = db_.CompactFiles(options, Handle(family), names, level, -1, &written);
-    if (!status.ok() && !written.empty() && !Sabotaged("purge-removes-a-table-of-the-manifest"))
+    if (!status.ok() && !written.empty())
       return absl::InternalError(ToStatus(status, "recording a rewritten table").message());
     CAIRN_RETURN_IF_ERROR(ToStatus(UndoDisableFileDeletions(db_), "removing tables"));
     if (status.IsAborted() || status.IsInvalidArgument()) return absl::AbortedError(status.ToString());

@@ -6,7 +6,6 @@
 
 #include "kv/model/wire.h"
 #include "raft/base/assert.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::schema {
@@ -56,7 +55,7 @@ std::optional<VersionInfo> TakeVersion(std::string_view& value, RevisionId newer
 }  // namespace
 
 std::optional<VersionInfo> VersionRow::At(RevisionId at) const {
-  if (until && *until <= at && !Sabotaged("read-an-expired-row")) return std::nullopt;
+  if (until && *until <= at) return std::nullopt;
   for (const VersionInfo& version : versions) {
     if (version.id <= at) return version;
   }

@@ -8,7 +8,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 namespace {
@@ -202,9 +201,6 @@ void PendingProposals::Skipped(const EntryId& last) {
 }
 
 void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
-  for (std::uint64_t at = first_; Sabotaged("send-again-what-may-be-in-the-log") && Holds(at); ++at) {
-    if (At(at).forwarded_to == peer) Rejected({origin_, at}, At(at).term, RejectedFor::kNotLeading);
-  }
   std::optional<Term> term;
   for (const Slot& slot : slots_) {
     if (slot.forwarded_to == peer) term = std::max(term.value_or(slot.term), slot.term);
@@ -227,8 +223,7 @@ void PendingProposals::Expire(std::uint64_t tick, RaftError why_queued) {
     const auto concerned = [&](std::uint64_t sequence, const Slot& slot) {
       return sequence < lost.before && slot.forwarded_to == lost.peer && slot.term <= lost.term;
     };
-    FailSentIf(concerned, Sabotaged("deny-a-write-that-may-come") ? RaftError::kLost : RaftError::kUnknown,
-               "the connection to the leader was lost");
+    FailSentIf(concerned, RaftError::kUnknown, "the connection to the leader was lost");
   }
   std::erase_if(lost_connections_, [&](const LostConnection& lost) { return lost.deadline <= tick; });
 

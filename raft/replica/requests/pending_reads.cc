@@ -6,7 +6,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 
 namespace cairn::raft {
 
@@ -37,7 +36,7 @@ void PendingReads::Ready(const ReadReady& ready, Index applied) {
   rounds_.erase(found);
   if (!ready.confirmed) {
     std::move(round.reads.begin(), round.reads.end(), std::back_inserter(unconfirmed_));
-  } else if (ready.index <= applied || Sabotaged("read-before-it-is-applied")) {
+  } else if (ready.index <= applied) {
     Complete(round.reads, absl::OkStatus());
   } else {
     confirmed_.emplace(ready.index, std::move(round));

@@ -4,7 +4,6 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/snapshot/idle_timer.h"
 
@@ -127,7 +126,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     // The sink may already have skipped an empty file.
     const bool passed_empty_file = chunk.bytes.empty() && chunk.at != sink_->next();
     if (!passed_empty_file) {
-      if (!Sabotaged("snapshot-takes-chunk-out-of-place") && chunk.at != sink_->next()) {
+      if (chunk.at != sink_->next()) {
         return absl::AbortedError(fmt::format("bytes of file {} at {} where file {} at {} goes on",
                                               chunk.at.file, chunk.at.offset, sink_->next().file,
                                               sink_->next().offset));

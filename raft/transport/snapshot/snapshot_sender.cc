@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "raft/base/probe.h"
-#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/channel.h"
 #include "raft/transport/send_window.h"
@@ -101,7 +100,6 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     absl::StatusOr<SnapshotPart> part = DecodeSnapshotPart(message);
     if (part.ok() && std::holds_alternative<SnapshotResume>(*part) && stage_ == Stage::kAwaitingResume) {
       at_ = std::get<SnapshotResume>(*part).from;
-      if (Sabotaged("snapshot-begins-anew-after-break")) at_ = {};
       if (IsInside(at_)) {
         // Only the receiver's position counts as progress: it may fail on the same sent chunk every time.
         if (IsFurther(at_, furthest_)) {
