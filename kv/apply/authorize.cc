@@ -36,6 +36,11 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
   }
 }
 
+// Checks a command against the permissions at its place in the log, so that a write which is ordered after
+// the loss of a permission fails on every member. A transaction needs the rights for both branches. As in
+// etcd, revoking a lease or attaching a key to it needs write access to all of the lease's keys; otherwise a
+// user could delete another's keys through their lease. A denial is a Rejection, and an error means that the
+// store has failed.
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
   if (RulesOf(command.kind).sender == CommandRules::Sender::kMember) return Rejection{};
   Writer& writer = context.writer;

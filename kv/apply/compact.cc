@@ -7,6 +7,10 @@
 
 namespace cairn::kv {
 
+// Raises the compact revision, below which reads and watches fail from this entry on. That revision never
+// falls, because the history below it may be gone already, and never passes the current revision, whose keys
+// must stay readable. Transactions are rejected by it, so it has to change at the same log index on every
+// member, however far each has come with removing the history.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyCompact(ApplyContext& context, std::string_view body) {
   etcdserverpb::CompactionRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {

@@ -5,6 +5,7 @@
 #include "kv/apply/validate.h"
 #include "kv/model/range.h"
 #include "kv/store/range/range_iterator.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -16,6 +17,8 @@ constexpr std::uint32_t kPrevKvs = 3;
 
 absl::Status DeleteKey(ApplyContext& context, std::string_view key, const VersionInfo& live, bool prev_kv,
                        MessageWriter& out) {
+  CAIRN_ASSERT(!live.deletion, "entry {} deletes a key that revision {} has deleted", context.index,
+               live.id.main);
   if (prev_kv) CAIRN_RETURN_IF_ERROR(AppendRecord(context, kPrevKvs, live, out));
   CAIRN_RETURN_IF_ERROR(context.writer.Delete(key, live));
   return context.writer.SplitIfLarge();
@@ -23,6 +26,10 @@ absl::Status DeleteKey(ApplyContext& context, std::string_view key, const Versio
 
 }  // namespace
 
+// Deletes every key in the range that is live at this point of the request, all at the request's revision. A
+// range without live keys creates no revision, as in etcd. No budget limits the scan, and a response that
+// grows too large does not stop it: the entry is committed, and every member must delete the same keys. A
+// large deletion spans several batches, which readers see only after the last.
 absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std::string_view range_end,
                                 bool prev_kv, MessageWriter& out) {
   Writer& writer = context.writer;

@@ -4,6 +4,7 @@
 
 #include "kv/apply/command_table.h"
 #include "kv/model/errors.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -34,7 +35,15 @@ Stamp StampOfCommand(const ApplyContext& context, const Command& command) {
 
 }  // namespace
 
+// Decides whether a committed command takes effect, and runs its handler if so. The cluster version, the
+// follow phase, permissions and alarms may all have changed since the command was proposed, so they are
+// checked here, against replicated state alone. The command inside an envelope passes through again.
+//
+// The order of the checks selects the error, which a session caches as replicated state. Reordering them
+// would make members of different releases diverge.
 absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command) {
+  CAIRN_ASSERT(context.index == Next(context.writer.state().applied.index), "entry {} after {}",
+               context.index, context.writer.state().applied.index);
   const CommandRules& rules = RulesOf(command.kind);
   if (rules.apply == nullptr || command.version != kCommandVersion) {
     // Skipping the entry would make this member diverge from members that know the command.

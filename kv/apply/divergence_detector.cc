@@ -27,6 +27,11 @@ std::optional<std::uint64_t> DivergenceDetector::Round::MajorityDigest(
   return std::nullopt;
 }
 
+// Decides whether this member's state has diverged, which leads to its quarantine. Two digests that differ do
+// not show which one is wrong, and the leader's is no more reliable than another. So a member counts as
+// diverged only if a quorum reports the same other digest for the same index. Otherwise one damaged member
+// could take the healthy ones out of service. A member that no longer has its own digest for that index draws
+// no conclusion about itself.
 void DivergenceDetector::OnReport(const DigestReport& report, std::optional<std::uint64_t> own,
                                   const raft::MemberConfig& config) {
   absl::MutexLock lock(&mu_);

@@ -16,6 +16,7 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/wire.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 // Handlers that grant, renew, revoke and expire leases. They use the entry's cluster time, never a local
@@ -64,6 +65,7 @@ absl::Status ExpireWithinBudget(ApplyContext& context, std::span<const LeaseId> 
   ids = ids.subspan(1);
   CAIRN_ASSIGN_OR_RETURN(const auto keys,
                          ListAttached(writer, ids, kExpiredLeaseBytes - std::min(kExpiredLeaseBytes, bytes)));
+  CAIRN_ASSERT(keys.size() <= ids.size(), "listed={} due={}", keys.size(), ids.size());
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (i % kPrefetchLeases == 0) PrefetchAttached(writer, std::span(keys).subspan(i));
     for (const std::string& key : keys[i]) CAIRN_RETURN_IF_ERROR(DeleteAttachedKey(context, ids[i], key));
@@ -89,6 +91,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context,
   return FinishResult(context, std::move(out));
 }
 
+// Deletes a lease and all its keys at one revision, so no reader sees only some of them. The keys are found
+// by a cursor, which does not see the open batch; without committing that first, a key that was just attached
+// would outlive its lease. The lease goes last, in the entry's final batch. If it went earlier, a crash could
+// restore the keys without it, and the replayed entry would leave them for ever.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<etcdserverpb::LeaseRevokeRequest>(body);
   if (!request) return UndecodableLeaseRequest(context);
@@ -121,6 +127,12 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context,
   return FinishResult(context, std::move(out));
 }
 
+// Ends those of the named leases and sessions that are due at the entry's cluster time. The leader's list is
+// only a proposal: a renewal may precede this entry in the log, and its client has been promised a full TTL.
+// Trusting the list would take a lock from a holder that has renewed in time.
+//
+// Each lease's keys are deleted at a revision of their own, as in etcd. Ending a lease late is safe, so
+// whatever exceeds the entry's budget stays until the leader names it again.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::ExpireLeases>(body);
   if (!request) return UndecodableLeaseRequest(context);

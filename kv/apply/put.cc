@@ -6,6 +6,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
 #include "kv/model/wire.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -96,6 +97,10 @@ absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWrit
   return writer.Put(put.key, put.value, lease, previous);
 }
 
+// Writes one new version at the next revision, even if the value is unchanged, or rejects the put and changes
+// nothing. The writer cannot undo a change, so every check precedes ExecutePut(). The lease is checked at
+// this point in the log because it may have ended since the put was proposed, and a key that is attached to a
+// missing lease would never expire.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::string_view body) {
   const std::optional<PutFields> put = DecodePut(body);
   if (!put)
@@ -114,6 +119,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecutePut(context, *put, out));
+  CAIRN_ASSERT(context.writer.visible_revision() == Next(context.writer.revision()),
+               "the put of entry {} has no revision", context.index);
   return FinishResult(context, std::move(out));
 }
 

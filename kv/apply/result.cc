@@ -3,11 +3,13 @@
 #include <utility>
 
 #include "kv/apply/request.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
 
 std::unique_ptr<KvResult> RejectedResult(const ApplyContext& context, absl::Status status) {
+  CAIRN_ASSERT(!status.ok(), "entry {} is rejected, but its client would see a success", context.index);
   auto result = std::make_unique<KvResult>();
   result->status = std::move(status);
   result->revision = context.writer.revision();

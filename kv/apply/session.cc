@@ -12,6 +12,7 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/session_command.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 // Session handlers (Raft thesis §6.3): a retried command gets the cached response and is not applied again.
@@ -129,6 +130,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ReplayCachedResponse(std::string_view 
 // member's free space or on whether a client is waiting here.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndCache(ApplyContext& context, const SessionCommand& envelope,
                                                         std::uint64_t acknowledged) {
+  CAIRN_ASSERT(envelope.position.sequence > acknowledged, "applying sequence {} again: acknowledged={}",
+               envelope.position.sequence, acknowledged);
   context.session_limit =
       ReplicatedSort{.bytes = std::min(context.max_session_response_bytes, context.max_response_bytes)};
   if (!std::exchange(context.wants_response, true)) {
@@ -145,6 +148,12 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndCache(ApplyContext& context, c
 
 }  // namespace
 
+// Applies a command at most once, however often its client retries it and the log contains it. Every sequence
+// number that was applied is either cached or acknowledged, so only a number that is neither is new. For that
+// reason a full cache rejects the command instead of evicting a response, and an unknown session rejects it
+// because it may have been applied before the session ended.
+//
+// The rejections of this function are not cached, so they do not use up the sequence number.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, std::string_view body) {
   const std::optional<SessionCommand> envelope = DecodeInSession(body);
   if (!envelope) return UndecodableSessionRequest(context);

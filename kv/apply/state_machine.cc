@@ -47,6 +47,12 @@ raft::SnapshotMeta KvStateMachine::recovered() const {
   return SnapshotMetaOf(writer_->state(), writer_->members());
 }
 
+// Applies committed entries in log order, without a gap. The resulting state depends only on the previous
+// state and the entries. It must not depend on where batches end or on whether a client waits here, because
+// both differ between members, and between a first run and the replay after a crash.
+//
+// A rejected request is a result, and its entry counts as applied. An error means that this member cannot
+// apply the entry. No later entry is applied then, because skipping one would make the member diverge.
 absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
   CAIRN_RETURN_IF_ERROR(store_.background_status());
   for (std::size_t i = 0; i < items.size(); ++i) {
@@ -135,7 +141,13 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raf
   return result;
 }
 
+// Makes the applied entries visible: first to readers, then to watchers, and last to the clients that
+// proposed them. In any other order a client could learn of a revision, from a response or an event, and then
+// fail to read it on the same member. Nothing is synced here. The entries are durable in a quorum's logs, and
+// a crash returns the store to a flushed state from which they are applied again.
 absl::Status KvStateMachine::Commit() {
+  CAIRN_ASSERT(writer_->between_entries(), "the entry after {} is partly applied",
+               writer_->state().applied.index);
   CAIRN_RETURN_IF_ERROR(writer_->Commit());
   const Writer::Visible visible = writer_->TakeVisible();
   if (follow_phase_ != writer_->follow().phase) {

@@ -9,6 +9,7 @@
 #include "kv/model/errors.h"
 #include "kv/store/compare.h"
 #include "kv/store/range/range_query.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 // A transaction is applied in three passes: choose the branches, check their operations, execute them. The
@@ -146,11 +147,19 @@ absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const 
     CAIRN_RETURN_IF_ERROR(ExecuteOp(context, op, nested, out));
     CAIRN_RETURN_IF_ERROR(context.writer.SplitIfLarge());
   }
+  CAIRN_ASSERT(nested == path.nested.end(), "entry {} has skipped a nested transaction", context.index);
   return absl::OkStatus();
 }
 
 }  // namespace
 
+// Applies all operations of the chosen branches at one revision, or none of them. The writer cannot undo a
+// change, so every reason for a rejection must be found before ExecuteTxn(); one found later would leave half
+// a transaction in the store. From then on only a failure of the store stops the transaction. If its response
+// is too large, it still takes effect and the client is told so.
+//
+// As in etcd, nested comparisons see the state before the transaction, while an operation sees the changes of
+// those before it.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::string_view body) {
   TxnRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
@@ -174,8 +183,11 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
   if (!rejection.status.ok()) {
     return RejectedResult(context, std::move(rejection.status));
   }
+  const Revision before = context.writer.revision();
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, request, path, out));
+  CAIRN_ASSERT(context.writer.revision() == before, "the transaction of entry {} spans revisions {} to {}",
+               context.index, Next(before), context.writer.visible_revision());
   return FinishResult(context, std::move(out));
 }
 

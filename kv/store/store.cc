@@ -151,6 +151,10 @@ void Store::DiscardIncoming(raft::Index applied) {
   discarding_ = false;
 }
 
+// Advances the flushed index, up to which the replica may delete the log. The index is read before the flush
+// and reported after it, because the applier continues meanwhile and its later entries may be in memory only.
+// Reporting one of those would lose it in a crash. The flush of a generation that a snapshot has replaced
+// says nothing about the present one.
 absl::Status Store::Flush(Generation& generation) {
   const raft::EntryId applied = generation.state().applied;  // Published, so the flush covers it.
   CAIRN_RETURN_IF_ERROR(generation.kv().FlushAll());

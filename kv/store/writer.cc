@@ -401,6 +401,11 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
   unsplittable_ = false;
 }
 
+// Writes the changes in one atomic batch with the state row, which names the last completely applied entry.
+// After a crash the log is replayed from that entry on. If the row could become durable before the changes,
+// the replay would skip entries; if after them, it would apply entries twice. Cached responses are in the
+// batch for the same reason. Only the first changes of a split request precede their row, and
+// Generation::RollBackPartialRequest() removes those.
 absl::Status Writer::WriteBatchOut() {
   generation_->responses().PutInto(*batch_);
   generation_->quotas().MaybeStore(state_.revision, *batch_);

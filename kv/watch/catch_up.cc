@@ -19,8 +19,12 @@ bool Matches(const Watcher& watcher, const Event& event) {
   return (event.deletion ? watcher.deletions : watcher.puts) && watcher.group->range.Contains(event.key);
 }
 
-// Reads the parts from the store. Events outside `range` count towards the limits too; otherwise a scan for a
-// rare key would be unbounded.
+// Reads a lagging watcher's next events from the store. The result has every event of `range` from
+// `scan.from` up to its `end`, where the watcher continues: an `end` that is too high would lose events, and
+// one that is too low would repeat them. If a compaction has passed `scan.from`, the error cancels the watch.
+// Continuing at the compact revision instead would hide the gap from the client.
+//
+// Events outside `range` count towards the limits too; otherwise a scan for a rare key would be unbounded.
 absl::StatusOr<WatchScan> FromHistory(const WatchScan& scan, const KeyRange& range, Reader& reader,
                                       const WatchScanLimits& limits) {
   WatchScan read{.from = scan.from};

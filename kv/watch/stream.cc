@@ -474,6 +474,11 @@ void Stream::Detach(Watcher& watcher) {
   if (--group.watcher_count == 0) hub_.index.Erase(group);
 }
 
+// Chooses the revision of a progress response, which promises that every watch of the stream has received all
+// its events up to that revision. Clients resume from there, and Kubernetes serves reads from its cache on
+// that promise, so a response that overtook an event would lose it. Each watcher that may still have such an
+// event blocks the response until it has passed the target.
+//
 // As in etcd, the request is dropped if a watch is catching up. A watcher that merely has events ready only
 // delays the response.
 void Stream::StartProgress(Revision readable) {

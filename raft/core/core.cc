@@ -100,10 +100,17 @@ void TakeWrites(CoreState& state, Output& output) {
   output.write = state.writes.Begin(state.log.last().index);
 }
 
+// Hands the next committed entries to the state machine, in log order and each once. Applying cannot be
+// undone, so the page never passes the commit index, above which a later leader may replace entries. The page
+// may pass what this member has synced, because a quorum has those entries; Reconcile() handles a state that
+// is ahead of the log after a crash.
 void TakeCommitted(CoreState& state, Output& output) {
   if (!HasEntriesToApply(state)) return;
   const std::size_t count = state.log.commit().value() - state.applying.value();
   const auto page = state.log.From(Next(state.applying), count, state.options.max_committed_bytes);
+  CAIRN_ASSERT(!page.empty(), "applying={} commit={}", state.applying, state.log.commit());
+  CAIRN_ASSERT(page.front().id.index == Next(state.applying), "first={} applying={}", page.front().id.index,
+               state.applying);
   output.committed.assign(page.begin(), page.end());
   state.applying = page.back().id.index;
 }

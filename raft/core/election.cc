@@ -152,6 +152,12 @@ void Campaign(CoreState& state, CampaignReason reason) {
   TallyPreVotes(state);  // A sole voter has already won.
 }
 
+// Decides whether `from` gets this member's vote. Any two quorums share a voter, and both guarantees of an
+// election rest on that voter. Because it votes once per term, also across a crash, a term has at most one
+// leader. Because it rejects a log that is behind its own, the winner has every committed entry and cannot
+// overwrite one.
+//
+// A pre-vote promises nothing. It changes neither term nor vote, so its reply need not wait for the disk.
 void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteRequest& request) {
   // The sender's term is stale (a pre-vote carries that term plus one). The rejection updates it.
   if (term < state.term || (request.pre_vote && term == state.term)) {
@@ -175,6 +181,7 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
     if (ShouldYieldTo(state, from, request.last_log)) BecomeFollower(state, state.term, std::nullopt);
     return state.outbox.SendNow(from, term, granted);
   }
+  CAIRN_ASSERT(term == state.term, "voting in term {} for a candidate of term {}", state.term, term);
   state.vote = from;
   state.timer.Restart();
   // The reply waits until the vote, and the entries compared above, are durable.

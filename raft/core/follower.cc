@@ -87,7 +87,15 @@ void ForgetLeader(CoreState& state) {
   BecomeFollower(state, state.term, std::nullopt);
 }
 
+// Makes this log equal to the leader's up to the request's last entry, or leaves it unchanged. Entries are
+// accepted only after a matching predecessor, so two logs that share an entry share all earlier ones (Log
+// Matching). Requests may be lost, repeated or reordered, and none removes a committed entry.
+//
+// The leader counts the acknowledgement towards a quorum. So the acknowledgement waits for the sync, and
+// covers only what this request has verified or what is committed: the rest of the log may come from a
+// deposed leader.
 void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
+  CAIRN_ASSERT(state.known_leader() == from, "append from {}, which does not lead term {}", from, state.term);
   // While a snapshot is being installed the log is about to be replaced; the leader probes again later.
   if (state.installing) return;
   if (!HasPrevious(state.log, request.previous)) return Reject(state, from, request.previous);
@@ -97,6 +105,8 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   }
   const Index last_verified = Advance(request.previous.index, request.entries.size());
   AppendMissingEntries(state, request.entries);
+  CAIRN_ASSERT(last_verified <= state.log.last().index, "verified={} last={}", last_verified,
+               state.log.last().index);
   // Entries beyond this request are unverified and may be stale, so they must not be committed.
   const Index commit = std::min(request.commit, last_verified);
   if (commit > state.log.commit()) state.log.Commit(commit);

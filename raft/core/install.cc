@@ -18,7 +18,15 @@ bool WouldRemoveSelf(const CoreState& state, const SnapshotMeta& meta) {
 
 }  // namespace
 
+// Decides whether a snapshot replaces this member's state and its whole log. That is safe only if the log
+// lacks the snapshot's last entry. Otherwise a delayed snapshot would discard later entries, which this
+// member may have acknowledged and the leader counted towards a commit.
+//
+// An accepted snapshot is acknowledged by FinishInstall(), once a crash can no longer undo it. Until then the
+// member appends nothing, applies nothing and does not campaign.
 void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot& request) {
+  CAIRN_ASSERT(state.known_leader() == from, "snapshot from {}, which does not lead term {}", from,
+               state.term);
   if (state.installing) return;
   const SnapshotMeta& meta = request.meta;
   if (meta.last.index <= state.log.commit() || WouldRemoveSelf(state, meta)) {

@@ -51,6 +51,13 @@ void CheckQuorum(CoreState& state) {
 
 }  // namespace
 
+// The commit rule. The commit index moves to the highest entry of the current term that is durable on a
+// quorum. Every later leader needs a vote from that quorum, so it has the entry and all before it. Counting a
+// copy that is not yet synced, or a learner's, would let a power loss or an election take back a write that a
+// client saw succeed.
+//
+// This is a loop because committing a joint configuration appends the final one, whose quorum may already
+// have further entries. Committing its own removal makes the leader step down, which ends the loop.
 void AdvanceCommit(CoreState& state) {
   while (Leader* leader = state.as_leader()) {
     const Index quorum_match = QuorumMatch(state);

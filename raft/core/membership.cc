@@ -11,6 +11,10 @@
 namespace cairn::raft {
 namespace {
 
+// Decides whether the leader may append a membership change. A configuration takes effect when it is
+// appended, so members use different ones for a while. That is safe between consecutive configurations, whose
+// quorums overlap. Those of configurations two changes apart need not, and each could elect a leader. So the
+// previous change must be committed, and its joint phase over, before the next begins.
 absl::Status MayChange(const CoreState& state) {
   if (state.as_leader() == nullptr) return absl::FailedPreconditionError("this member does not lead");
   // Without this, leaders of two terms could each append a change to the same old configuration and count

@@ -79,12 +79,19 @@ void StartReadRound(CoreState& state) {
   }
 }
 
+// Gives the reads of a round their read index, which is the commit index at the round's start. A leader that
+// is cut off does not know that it has a successor, and its commit index may lack acknowledged writes. So a
+// quorum must respond, in this term, to a heartbeat that was sent after the reads arrived: then no later
+// leader had been elected when they arrived. A response to an earlier round does not prove that. No clock is
+// involved, so a paused process cannot serve a stale read.
 void ConfirmReads(CoreState& state) {
+  CAIRN_ASSERT(state.as_leader() != nullptr, "confirming reads without leading term {}", state.term);
   Leader& leader = *state.as_leader();
   if (!leader.reads.round_in_flight()) return;
   const std::uint64_t round = QuorumReached(state.config(), [&](NodeId id) {
     return (id == state.self() ? leader.reads.round() : leader.peers.at(id).confirmed_round).value();
   });
+  CAIRN_ASSERT(ReadRound{round} <= leader.reads.round(), "confirmed={} sent={}", round, leader.reads.round());
   const ReadQueue::Confirmed confirmed = leader.reads.Confirm(ReadRound{round});
   for (const PendingRead& read : confirmed.reads) Respond(state, read, confirmed.index);
   if (leader.reads.waiting()) leader.flush_due = true;

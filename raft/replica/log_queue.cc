@@ -37,6 +37,10 @@ void LogQueue::Reset(SnapshotMeta installed, std::uint64_t tick) {
   port_.Reset(base, last_task_);
 }
 
+// Votes and acknowledgements state what is on this member's disk, so they may leave only once `core_write` is
+// durable: at once as the result, or later from Persisted(). If one left earlier and the power failed, the
+// member could vote twice in a term, or lack an entry that the leader has committed by counting it. Writes
+// complete in order, so waiting for one covers all before it.
 std::vector<Envelope> LogQueue::HoldUntil(WriteNumber core_write, std::vector<Envelope> envelopes) {
   if (core_write <= persisted_) return envelopes;
   held_.push_back({.until = core_write, .envelopes = std::move(envelopes)});

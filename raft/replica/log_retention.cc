@@ -87,6 +87,12 @@ bool LogRetention::UpdateFollowerLag(const std::vector<PeerStatus>& peers) {
   return far_behind;
 }
 
+// Decides up to which index the log is deleted. The store has no write-ahead log of its own, so the entries
+// above the flushed index are this member's only durable copy of their changes. Releasing one would leave a
+// gap between state and log after a crash, which Reconcile() reports as data loss.
+//
+// The other limits serve progress. The margin and `lagging_at_` spare a slow follower a snapshot. A pin keeps
+// the entries after a snapshot in flight, or its receiver would need the next snapshot at once.
 std::optional<Index> LogRetention::Release() {
   const Index safe = std::min(flushed_, applied_);
   Index to = std::min(MarginBelow(safe), applied_);
@@ -96,6 +102,7 @@ std::optional<Index> LogRetention::Release() {
   }
   if (lagging_at_) to = std::min(to, *lagging_at_);
   if (to <= first_kept_) return std::nullopt;
+  CAIRN_ASSERT(to <= safe, "releasing up to {}: flushed={} applied={}", to, flushed_, applied_);
   const auto count = static_cast<std::ptrdiff_t>(to.value() - first_kept_.value());
   total_before_ = TotalThrough(to);
   total_through_.erase(total_through_.begin(), total_through_.begin() + count);

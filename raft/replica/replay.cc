@@ -41,6 +41,11 @@ bool CommitsAlone(NodeId self, const LogContents& contents, const StateMachine& 
 
 }  // namespace
 
+// An entry in the log is not necessarily committed: a later leader may replace the tail, and a member that
+// had applied it would diverge for good. So the replay stops at the commit index that the log has recorded.
+// That index may lag, which only leaves some entries until a leader reports them as committed. A sole voter
+// needs no such report for what it has synced in its own term, and replays everything unless the membership
+// changes in between.
 absl::Status ReplayCommitted(NodeId self, const LogContents& contents, StateMachine& machine,
                              SegmentedLog& log) {
   if (!contents.Contains(machine.recovered().last)) return absl::OkStatus();

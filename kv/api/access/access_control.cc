@@ -11,6 +11,11 @@ namespace {
 
 bool IsLeaseRenewal(const AccessRule& rule) { return rule.path == "/etcdserverpb.Lease/LeaseKeepAlive"; }
 
+// Decides whether the caller may use a method under the given auth state. Access is denied by default: a
+// method that is missing from the access table is denied even to root, and one that depends on keys but has
+// no requirement is denied to all others, so that an omission cannot expose data. A read bypasses the log and
+// depends on this check alone. A write is checked again when it is applied, because permissions may change
+// before then.
 absl::Status CheckAgainstState(const auth::State& state, const Caller& caller, AccessLevel level,
                                const Requirement& requirement) {
   if (!state.enabled || level == AccessLevel::kNothing || caller.exempt) return absl::OkStatus();

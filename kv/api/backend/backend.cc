@@ -43,6 +43,12 @@ bool Backend::IsUninitialized() const {
   return latest && latest->index == raft::Index{0};
 }
 
+// Decides whether this member serves a method now. A member whose data is corrupt could respond with success
+// and wrong data, so it rejects the request and the client moves to another member. Methods that are allowed
+// in quarantine stay available, for diagnosis and repair.
+//
+// A sole voter has no other member to send clients to. If its files are damaged it still serves reads, which
+// fail by a checksum where they meet the damage, so that the rest of the data can be saved.
 absl::Status Backend::CheckServes(MethodIndex index) const {
   if (const MemberPhase now = phase(); HandlingOf(index, now) == Handling::kReject) return RejectionIn(now);
   const MethodInfo& method = Methods()[index];

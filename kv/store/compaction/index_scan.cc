@@ -116,6 +116,11 @@ absl::Status IndexScan::RemoveHiddenRows() {
   return StatusOf(*versions_);
 }
 
+// Decides about the version that a key had at the compact revision. A value stays however old it is, and even
+// if it has been replaced since, because a read at the compact revision returns it. A record that is not
+// listed as live here is deleted with the dead ones. A deletion may go, but only after the older rows that it
+// hides, or the key would reappear.
+//
 // A watcher at the compact revision must see each of its changes, so those stay until the next compaction.
 absl::Status IndexScan::KeepOrRemove(Visible& visible) {
   if (visible.version.id.main == found_.compacted) return absl::OkStatus();

@@ -312,6 +312,9 @@ class RangeQuery {
 
 }  // namespace
 
+// Decides whether a read at `revision` is served; 0 asks for the current one. The compact revision decides,
+// even if the older records are still on disk. Each member removes them at its own pace, so a read below it
+// would succeed with some of its keys missing, and differently on each member.
 absl::Status CheckReadable(Revision revision, Revision current, Revision compacted) {
   if (revision.value() == 0) return absl::OkStatus();
   if (revision > current) return errors::FutureRevision();

@@ -29,6 +29,10 @@ std::optional<ReadToken> PendingReads::StartRound(std::uint64_t tick) {
   return last_token_;
 }
 
+// Decides when a linearizable read may be served. The read index covers every write that completed before the
+// read began, but this member may not have applied those writes yet. Serving the read before `applied`
+// reaches the index could hide a write that another member has acknowledged. An unconfirmed round has no
+// index, so its reads wait for Retry(). A round whose reads have all ended is no longer listed.
 void PendingReads::Ready(const ReadReady& ready, Index applied) {
   const auto found = rounds_.find(ready.token);
   if (found == rounds_.end()) return;
