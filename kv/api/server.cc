@@ -70,7 +70,7 @@ class OnePortServer final : public ApiServer {
           });
         });
     routes_.SetPost(http_->poster());
-    backend_.limits.Tick(steady_clock::now(), 0);  // So that the first scrape has all series.
+    backend_.limits.Tick(steady_clock::now(), 0);  // The first scrape must have all series.
     StartPollers();
     acceptor_->Start(std::bind_front(&OnePortServer::AddHttp2, this),
                      std::bind_front(&OnePortServer::AddHttp1, this));

@@ -36,7 +36,7 @@ constexpr CommandRules RowOf(CommandKind kind) {
     case kLeaseRevoke:           return {ApplyLeaseRevoke,           kOrdinary, kPermitted, 1, kNeedsIntact, kToEtcd};
     // Renewals are batched across users, so the API authorises them.
     case kLeaseRenew:            return {ApplyLeaseRenew,            kUrgent,   kMember,    1, kIgnored,     kToBoth};
-    // It also advances the cluster time, so its handler checks the alarm.
+    // An expiry also advances the cluster time, so its handler checks the alarm.
     case kLeaseExpire:           return {ApplyLeaseExpire,           kUrgent,   kMember,    1, kIgnored,     kApplied};
     // The command in an envelope is checked by its own row.
     case kAsUser:                return {ApplyAsUser,                kOrdinary, kMember,    2, kIgnored,     kApplied};

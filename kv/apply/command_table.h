@@ -13,7 +13,7 @@ namespace cairn::kv {
 // A row of the table of command kinds. Members of different releases must apply an entry alike, so a released
 // kind may change only its priority.
 struct CommandRules {
-  // Who may send it while auth is enabled.
+  // Who may send the command while auth is enabled.
   enum class Sender : std::uint8_t {
     kMember,  // Needs no user.
     kAnyUser,
@@ -25,7 +25,7 @@ struct CommandRules {
     kNeedsIntact,  // Rejected under CORRUPT.
     kNeedsSpace,   // Also under NOSPACE, and while most voters' disks are low.
   };
-  // Its handling while a followed etcd is the authority.
+  // The command's handling while a followed etcd is the authority.
   enum class Following : std::uint8_t {
     kApplied,
     kRejected,

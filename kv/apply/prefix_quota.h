@@ -15,7 +15,7 @@ class PrefixQuotaCheck {
  public:
   explicit PrefixQuotaCheck(const Writer& writer) : writer_(writer) {}
 
-  void Add(const PutFields& put);          // Its key and value must outlive this object.
+  void Add(const PutFields& put);          // The put's key and value must outlive this object.
   void AddDeletion(std::string_view key);  // The key must outlive this object.
   [[nodiscard]] bool empty() const { return groups_.empty(); }
   // Rejects the request if a quota does not admit it, and counts that for the quota.

@@ -28,7 +28,7 @@ absl::Status CheckTxn(const etcdserverpb::TxnRequest& request, std::int64_t max_
 
 // Whether all operations of both branches are ranges, so that the transaction need not be proposed.
 bool IsReadOnly(const etcdserverpb::TxnRequest& request);
-// Whether it has only serializable ranges, and at least one.
+// Whether the transaction has only serializable ranges, and at least one.
 bool IsSerializable(const etcdserverpb::TxnRequest& request);
 
 }  // namespace cairn::kv

@@ -34,7 +34,7 @@ absl::StatusOr<std::string> ReadRootPassword(const std::string& path) {
   const auto reject = [&](std::string_view why) {
     return absl::FailedPreconditionError(fmt::format("--root-password-file {}: {}", path, why));
   };
-  // It is read more than once.
+  // The file is read more than once.
   if (std::error_code error; std::filesystem::is_other(path, error))
     return reject("it is not a regular file");
   const files::FileHead file = files::ReadHead(path, kPasswordFileBytes);

@@ -21,7 +21,7 @@ inline constexpr std::string_view kLockedPassword = "!";
 
 enum class Access : std::uint8_t { kRead = 0, kWrite = 1, kReadWrite = 2 };  // As authpb.Permission.Type.
 
-// Its keys are shared with the intervals, the merged roles and later versions of the role.
+// A permission's keys are shared with the intervals, the merged roles and later versions of the role.
 struct Permission {
   Access access = Access::kRead;
   SharedKey key;

@@ -43,7 +43,7 @@ class Tokens {
   void AddLogin(std::uint64_t index, std::string secret_digest, Principal principal, Time now);
 
   std::optional<Principal> Find(std::string_view token, Time now);
-  // Whether it is a simple token whose login this member may still have to apply.
+  // Whether `token` is a simple token whose login this member may still have to apply.
   [[nodiscard]] bool MayBePending(std::string_view token) const;
 
  private:

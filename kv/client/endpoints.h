@@ -42,7 +42,7 @@ class Endpoints {
   std::vector<std::size_t> Order() const ABSL_LOCKS_EXCLUDED(mu_);
   void Succeeded(std::size_t endpoint) ABSL_LOCKS_EXCLUDED(mu_);
   void Failed(std::size_t endpoint) ABSL_LOCKS_EXCLUDED(mu_);
-  // Whether it succeeded within the last second, and has not failed since.
+  // Whether the endpoint succeeded within the last second, and has not failed since.
   bool RespondedRecently(std::size_t endpoint) const ABSL_LOCKS_EXCLUDED(mu_);
 
   // "a, b, c", for messages.

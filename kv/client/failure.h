@@ -11,7 +11,7 @@ namespace cairn::kv::client {
 // Whether a failed write may have been applied.
 enum class Outcome {
   kNotApplied,  // Rejected or never sent; it will never be applied.
-  kUnknown,     // It may have happened, or may still happen.
+  kUnknown,     // The write may have happened, or may still happen.
 };
 
 // The details of a failed call. The message is the server's or the connection's error. ToStatus() stores the
@@ -27,7 +27,7 @@ struct Failure {
 absl::Status ToStatus(const Failure& failure);
 absl::Status ToStatus(const grpc::Status& status, const std::string& endpoint);
 
-// These read a status made by ToStatus(). For any other they return "" or kNotApplied.
+// These functions read a status made by ToStatus(). For any other they return "" or kNotApplied.
 std::string EndpointOf(const absl::Status& status);
 std::string AdviceOf(const absl::Status& status);
 Outcome OutcomeOf(const absl::Status& status);

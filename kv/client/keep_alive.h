@@ -30,8 +30,8 @@ struct KeepAliveOptions {
   std::chrono::milliseconds answer_timeout{3000};
 };
 
-// These run one at a time on the KeepAlive's thread, with no lock held, and block renewals meanwhile. Either
-// may be empty. Neither may call Stop() or destroy the KeepAlive.
+// The callbacks run one at a time on the KeepAlive's thread, with no lock held, and block renewals meanwhile.
+// Either may be empty. Neither may call Stop() or destroy the KeepAlive.
 struct KeepAliveCallbacks {
   // The lease was renewed.
   std::function<void(const pb::LeaseKeepAliveResponse& response)> answered;
@@ -47,8 +47,8 @@ struct KeepAliveCallbacks {
 // Renews a lease every third of its TTL, with failover, until it is stopped, the lease is gone, or the TTL
 // passes without a response.
 //
-// Its thread runs from construction until `ended` returns; Stop() and the destructor join it. The endpoints
-// must outlive it. Thread-safe.
+// A KeepAlive's thread runs from construction until `ended` returns; Stop() and the destructor join it. The
+// endpoints must outlive it. Thread-safe.
 class KeepAlive {
  public:
   KeepAlive(Endpoints& endpoints, KeepAliveOptions options, KeepAliveCallbacks callbacks);

@@ -34,8 +34,8 @@ struct PipelineOptions {
 // Pipelined puts, deletes and transactions. Commands are applied exactly once and in Send() order, even
 // across failovers, and responses arrive in that order.
 //
-// It has no thread: Send() and Flush() do the I/O and call `on_answer`. Not thread-safe. The client must
-// outlive it. On etcd, Open() returns Unimplemented.
+// A pipeline has no thread: Send() and Flush() do the I/O and call `on_answer`. Not thread-safe. The client
+// must outlive it. On etcd, Open() returns Unimplemented.
 class Pipeline {
  public:
   // `number` counts commands from 1. A non-zero code means that the command was rejected without effect;

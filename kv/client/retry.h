@@ -28,7 +28,7 @@ struct Attempt {
 };
 
 enum class Verdict {
-  kDone,          // It succeeded.
+  kDone,          // The attempt succeeded.
   kTryElsewhere,  // Safe to retry, on another endpoint or later on this one.
   kTryOthers,     // Safe to retry, but this endpoint will keep rejecting it.
   kGiveUp,        // The error is final, or a retry could apply the request twice.

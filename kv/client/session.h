@@ -22,8 +22,8 @@ struct SessionOptions {
 // A lease that is renewed while this object lives, so its keys show that the process is alive. Locks and
 // elections are built on such keys.
 //
-// Its KeepAlive thread runs from Open() until Close() or the destructor joins it. The client must outlive it,
-// and it must outlive its locks and elections. Thread-safe.
+// A session's KeepAlive thread runs from Open() until Close() or the destructor joins it. The client must
+// outlive it, and it must outlive its locks and elections. Thread-safe.
 class Session {
  public:
   static absl::StatusOr<std::unique_ptr<Session>> Open(Client& client, const SessionOptions& options = {});

@@ -17,7 +17,7 @@ namespace cairn::kv::client {
 struct TlsOptions {
   std::string ca_file = {};    // The CAs that sign server certificates; empty: those of the system.
   std::string cert_file = {};  // The client certificate, then its intermediates; empty: none is presented.
-  std::string key_file = {};   // Its unencrypted private key.
+  std::string key_file = {};   // The certificate's unencrypted private key.
   bool insecure_skip_verify = false;  // Accept any server certificate.
   std::string server_name = {};  // Server certificates must be valid for it; empty: for the endpoint's host.
 

@@ -39,8 +39,8 @@ struct WatchOptions {
 // repeated, and revisions are delivered whole. It ends if the server rejects the watch (compacted history, an
 // empty range, no permission).
 //
-// It has no thread: all I/O, including reconnection, happens in Next(). Only Stop() and RequestProgress() are
-// thread-safe. The endpoints must outlive it.
+// A watcher has no thread: all I/O, including reconnection, happens in Next(). Only Stop() and
+// RequestProgress() are thread-safe. The endpoints must outlive it.
 class Watcher {
  public:
   Watcher(Endpoints& endpoints, WatchOptions options);

@@ -33,7 +33,7 @@ class FlagValues {
   // The getters return `fallback` for an unset flag.
   [[nodiscard]] std::string Text(std::string_view flag, std::string_view fallback) const;
   [[nodiscard]] bool Switch(std::string_view flag, bool fallback = false) const;
-  // These cannot fail, because ParseFlags() has validated the values.
+  // These getters cannot fail, because ParseFlags() has validated the values.
   [[nodiscard]] std::int64_t Number(std::string_view flag, std::int64_t fallback) const;
   [[nodiscard]] std::int64_t Milliseconds(std::string_view flag, std::int64_t fallback) const;
 

@@ -108,7 +108,7 @@ struct Settings {
   std::uint64_t token_checksum = 0;
   bool joins = false;  // --initial-cluster-state existing: this member was added to a running cluster.
   bool has_force_flag = false;     // --force-new-cluster is given, whether or not it has an effect.
-  bool force_new_cluster = false;  // It is yet to act.
+  bool force_new_cluster = false;  // The flag has yet to take effect.
   std::int64_t force_revision_bump = 0;
   bool strict_reconfig_check = true;
   bool self_repair = true;

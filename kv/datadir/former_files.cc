@@ -97,7 +97,7 @@ void DeleteMemberFiles(const std::string& folder) {
 }
 
 absl::Status KeepOtherFiles(const std::string& folder, const std::string& target) {
-  // These move as they are, or each join would nest them deeper.
+  // Folders that were kept earlier move as they are, or each join would nest them deeper.
   for (const std::string& name : NamesIn(folder)) {
     if (name.starts_with(kKeptPrefix))
       CAIRN_RETURN_IF_ERROR(MoveToNewKept(fmt::format("{}/{}", folder, name), target));

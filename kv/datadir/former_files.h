@@ -8,7 +8,7 @@
 // The contents of a folder in which a member has set its files aside (former_member.h).
 namespace cairn::kv {
 
-// Whether it has an identity, or a file of a store or a log.
+// Whether the folder has an identity, or a file of a store or a log.
 [[nodiscard]] bool HoldsMemberFiles(const std::string& folder);
 
 // Deletes what cairn wrote, and the folders that this leaves empty, `folder` included. Follows no link.

@@ -24,7 +24,7 @@ class FormerMember {
   [[nodiscard]] bool can_start() const { return can_start_; }
   // Whether a member has ever run on either directory.
   [[nodiscard]] bool has_past() const { return has_past_; }
-  [[nodiscard]] const std::vector<Identity>& owners() const { return owners_; }  // Those that are readable.
+  [[nodiscard]] const std::vector<Identity>& owners() const { return owners_; }  // Only readable identities.
 
   // Fails with IsStorageReplaced() if a volume was mounted, or a member's files came or went, since Open().
   [[nodiscard]] absl::Status CheckUnchanged() const;

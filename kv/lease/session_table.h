@@ -28,7 +28,7 @@ struct SessionState {
   absl::btree_map<std::uint64_t, std::string> responses = {};
   std::size_t bytes = 0;  // Invariant: the sum of CachedResponseBytes() over `responses`.
   struct Row {
-    std::uint64_t last = 0;  // Its highest sequence number. Once acknowledged, the row is reusable.
+    std::uint64_t last = 0;  // The row's highest sequence number. Once acknowledged, the row is reusable.
     std::size_t bytes = 0;
   };
   std::vector<Row> rows = {};  // The store rows that hold the responses.

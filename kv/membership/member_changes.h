@@ -37,7 +37,7 @@ class MemberChanges {
     raft::TlsCredentialsFor tls_credentials = nullptr;
     // Called on the leader, after a read barrier.
     std::function<absl::Status(const Principal&)> authorize = nullptr;
-    // Who should lead after this member. Without one, the follower with the longest log does.
+    // Chooses the next leader. Without a choice, the follower with the longest log leads.
     std::function<std::optional<raft::NodeId>()> choose_successor = [] { return std::nullopt; };
   };
   // `group` and the captures of `members` must outlive this object, which must outlive its pending calls to

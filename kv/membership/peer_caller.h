@@ -44,7 +44,7 @@ class PeerCaller {
   explicit PeerCaller(raft::TlsCredentialsFor tls, std::stop_token stop = {});
   ~PeerCaller();  // Cancels the calls in flight, and drops their callbacks.
 
-  // These two block until every call has ended.
+  // These two methods block until every call has ended.
   template <class Response>
   std::map<std::string, absl::StatusOr<Response>> CallAll(const std::set<std::string>& urls,
                                                           const Request& request) {

@@ -287,7 +287,7 @@ void Member::MakeTransport() {
   hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
   hooks.notice = [this](raft::TransportHooks::Severity severity, std::string_view message) {
     etcd_log_lines_.OnNotice(storage_.identity().member, message);
-    // Until it takes its place, a successor listens at its predecessor's URL.
+    // A successor listens at its predecessor's URL before it has replaced that member.
     if (settings_.self_managed && message.find(" looks for member ") != std::string_view::npos)
       return LogDebug(message);
     severity == raft::TransportHooks::Severity::kWarning ? LogWarning(message) : LogInfo(message);
@@ -403,7 +403,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
     jobs_.Enter("a periodic job");
     absl::Status status = part->Step(tick);
     if (status.ok()) continue;
-    CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());  // That may be the cause.
+    CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());  // A removal may be the cause.
     return status;
   }
   jobs_.Enter("the main loop");

@@ -102,7 +102,7 @@ void NodeAuth::RevokeEmptyKeyPermissions(const KvDatabase& database, raft::Group
   const std::shared_ptr<const auth::State> state = database.auth();
   for (const auto& role : state->roles.all()) {
     for (const auth::Permission& permission : role->permissions) {
-      if (!permission.key.empty()) break;  // They are sorted by key.
+      if (!permission.key.empty()) break;  // Permissions are sorted by key.
       LogWarning("revoking an imported permission with an empty key, which allowed nothing in etcd",
                  {{"role", role->name}});
       v1::AuthChange change;

@@ -12,7 +12,8 @@ namespace cairn::kv::node {
 
 api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls) {
   api::Acceptor::Options options;
-  options.max_half_open = 64;  // These use descriptors that are set aside for the log and the store.
+  // Half-open connections use descriptors that are set aside for the log and the store.
+  options.max_half_open = 64;
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
     // Peers get a higher limit than clients, but the last descriptors stay free for files.
     const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));

@@ -56,7 +56,7 @@ class Generation {
   RankCache& ranks() { return *ranks_; }
   // Digests of published states. The writer appends.
   DigestRing& digests() { return digests_; }
-  // These reflect applied entries and may be ahead of the published state.
+  // These tables reflect applied entries and may be ahead of the published state.
   LeaseTable& leases() { return leases_; }
   PrefixQuotaLedger& quotas() { return quotas_; }
   SessionTable& sessions() { return sessions_; }

@@ -64,7 +64,7 @@ class RecordArena {
     used_ = 0;
   }
 
-  static constexpr std::size_t kBlockBytes = (16 << 10) - 64;  // With its reference count, one size class.
+  static constexpr std::size_t kBlockBytes = (16 << 10) - 64;  // One size class with the reference count.
 
   std::shared_ptr<char[]> block_;
   std::size_t used_ = kBlockBytes;

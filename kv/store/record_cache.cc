@@ -98,7 +98,7 @@ std::shared_ptr<const RecordCache::Contents> RecordCache::Pin() const {
 }
 
 void RecordCache::BeginBlock() {
-  const std::shared_ptr<const Contents> before = newest_;  // Its oldest block is freed outside `mu_`.
+  const std::shared_ptr<const Contents> before = newest_;  // The oldest block is freed outside `mu_`.
   auto contents = std::make_shared<Contents>(*before);
   if (contents->slots_ == nullptr) {
     contents->slots_ = std::make_shared<std::vector<std::atomic<std::uint64_t>>>(max_slots_);

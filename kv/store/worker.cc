@@ -79,7 +79,7 @@ class ThreadWorker final : public Worker {
   const std::chrono::milliseconds pause_;
   absl::Mutex mu_;
   Queues queues_ ABSL_GUARDED_BY(mu_);
-  int later_pauses_ ABSL_GUARDED_BY(mu_) = 0;  // That the first task of the last queue has waited.
+  int later_pauses_ ABSL_GUARDED_BY(mu_) = 0;  // How long the last queue's first task has waited.
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;  // Last: it uses the other fields.
 };

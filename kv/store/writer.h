@@ -97,7 +97,7 @@ class Writer {
   [[nodiscard]] const SessionTable& sessions() const { return generation_->sessions(); }
   // REQUIRES: there is no session `id`.
   void OpenSession(SessionId id, const SessionState& session);
-  // These three require that session `id` exists.
+  // These three methods require that session `id` exists.
   void SetSessionDeadline(SessionId id, ClusterTime deadline);
   void RemoveSession(SessionId id);
   // Caches the response to `sequence` and evicts those up to response.acknowledged. REQUIRES: that number

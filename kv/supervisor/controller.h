@@ -18,7 +18,7 @@ namespace cairn::kv::supervisor {
 struct Applicant {
   MemberInfo member;  // With an unused ID, its name, its URLs and its incarnation.
   std::vector<raft::NodeId> former_members = {};  // The owners of the files that it will set aside.
-  raft::NodeId removed_member = {};               // Their owner, if it knows that that voter was removed.
+  raft::NodeId removed_member = {};               // The files' owner, if known to be a removed voter.
   std::uint32_t grow_to = 0;                      // The size to declare if there is no place for it.
 };
 
@@ -83,7 +83,7 @@ class MembershipController {
   std::uint32_t asked_size_ = 0;
   Time may_grow_at_;
   std::map<raft::NodeId, Time> heard_;   // Or when this leader first listed the member.
-  std::set<raft::NodeId> responded_;     // Those that were heard in this term.
+  std::set<raft::NodeId> responded_;     // The members that were heard in this term.
   std::map<std::string, Time> waiting_;  // When each newcomer last asked, by name.
 };
 

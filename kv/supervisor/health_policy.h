@@ -38,8 +38,8 @@ class HealthPolicy {
   // As of the end of the last round.
   struct Lag {
     raft::Index applied = {};
-    bool lags = false;      // Its peers had committed more.
-    bool is_stuck = false;  // So they had a round earlier, and it has applied nothing since.
+    bool lags = false;      // This member's peers had committed more.
+    bool is_stuck = false;  // The member also lagged a round earlier, and has applied nothing since.
   };
 
   void AddSample(Sample sample, const Facts& facts);

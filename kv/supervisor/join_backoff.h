@@ -23,7 +23,7 @@ class JoinBackoff {
 
   // Counts an attempt, once for each incarnation, or says how long the host must wait.
   absl::Status Admit(const MemberInfo& applicant, Time now);
-  void OnJoined(const MemberInfo& member);  // It has become what it applied for.
+  void OnJoined(const MemberInfo& member);  // The host has become what it applied for.
 
   // The names of the hosts that have recently had to wait.
   [[nodiscard]] std::vector<std::string> Delayed(Time now) const;

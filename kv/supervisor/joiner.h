@@ -33,7 +33,7 @@ class Joiner {
     std::set<std::string> contacts = {};  // As an earlier process recorded them.
     // The cluster IDs that its flags derive and that its files name.
     std::set<raft::ClusterId> own_clusters = {};
-    raft::Lineage former_lineage = {};  // Of its files; empty if unknown.
+    raft::Lineage former_lineage = {};  // The lineage of the former member's files; empty if unknown.
     std::vector<Directory> directories = {};
     std::string restorer = {};  // Another founder that restores the cluster, so that this one only joins.
     std::string missed_deadline = {};  // --found-before, if that is why it may not found.
@@ -42,7 +42,7 @@ class Joiner {
 
   struct Space {
     std::uint64_t free = UINT64_MAX / 2;  // Once the files that were set aside earlier are deleted.
-    std::uint64_t former = 0;             // What its present files take.
+    std::uint64_t former = 0;             // What the host's present files take.
   };
 
   // Without leaders: found a cluster.
@@ -50,7 +50,8 @@ class Joiner {
     std::vector<std::string> leader_urls = {};
     raft::ClusterId cluster = {};
     std::string evidence = {};
-    bool deletes_former_data = false;  // It lacks the space, and the cluster has all that its files have.
+    // The host lacks the space, and the cluster has all that its files have.
+    bool deletes_former_data = false;
   };
 
   explicit Joiner(Options options);

@@ -20,7 +20,7 @@ class LeaderDuties {
   // Returns the members to which a surplus leader may transfer now.
   std::vector<raft::NodeId> Run(const Step& step);
 
-  // These two REQUIRE facts from after a read barrier, with no other change in flight.
+  // These two methods REQUIRE facts from after a read barrier, with no other change in flight.
   MembershipController::Action PlanChange(const Situation& situation);
   absl::StatusOr<MembershipController::Enrollment> PlanEnrollment(const Situation& situation,
                                                                   const Applicant& applicant);

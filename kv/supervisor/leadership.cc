@@ -19,7 +19,7 @@ std::ptrdiff_t CountCutOff(const Situation& situation, raft::NodeId candidate) {
   });
 }
 
-// It would hand the leadership on at once.
+// Whether the member would hand the leadership on at once.
 bool MustNotLead(const Situation& situation, raft::NodeId id) {
   const v1::PeerReport* const report = situation.view.ConnectedReport(id);
   return std::ranges::count(situation.facts.alarms->quarantined, id) > 0 ||
@@ -49,7 +49,7 @@ bool Applies(LeaveReason reason, const Step& step, const HealthPolicy& health, b
     case LeaveReason::kLacksFollowFlag:
       return step.facts.lacks_follow_flag;
     case LeaveReason::kSurplus:
-      return true;  // Otherwise it has no candidates.
+      return true;  // A leader that is not surplus has no candidates for this reason.
     case LeaveReason::kStarved:
       return has_reports && is_degraded && health.is_starved();
     case LeaveReason::kPriority:
@@ -72,7 +72,7 @@ Timing::Duration PauseBefore(LeaveReason reason, const Timing& timing) {
 
 // A follower's fitness to lead. An earlier field outweighs all later ones.
 struct SuccessorRank {
-  bool is_ready;         // It is connected, and not degraded.
+  bool is_ready;         // The follower is connected, and not degraded.
   std::ptrdiff_t reach;  // If so: minus the number of this leader's followers that it has no stream with.
   bool is_connected;     // A follower that has just died still counts as active, and its stream ends first.
   bool is_in_sync;

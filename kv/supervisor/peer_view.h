@@ -14,7 +14,7 @@
 
 namespace cairn::kv::supervisor {
 
-// Who sent a report, from whichever part it has. 0: a process without a member, or an earlier release.
+// The sender of a report, from whichever part it has. 0: a process without a member, or an earlier release.
 [[nodiscard]] raft::NodeId SenderOf(const v1::PeerReport& report);
 [[nodiscard]] raft::ClusterId ClusterOf(const v1::PeerReport& report);
 

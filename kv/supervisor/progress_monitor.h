@@ -43,7 +43,7 @@ class ProgressMonitor {
   void Add(Sample sample);  // About every Timing::kTick.
 
   [[nodiscard]] std::optional<Symptom> symptom() const;
-  // These two are what other members compare their symptoms with.
+  // These two values are what other members compare their symptoms with.
   [[nodiscard]] std::chrono::milliseconds longest_recent_stall() const;
   [[nodiscard]] std::chrono::microseconds cpu_delay() const;
 

@@ -22,7 +22,7 @@ class RunCheck {
     raft::NodeId member;
     raft::Incarnation incarnation;
     raft::RunId run;                   // 0: a release before 0.5.0.
-    raft::Index last;                  // Of its log. 0: unknown, or of another history.
+    raft::Index last;                  // The end of the process's log. 0: unknown, or of another history.
     std::uint64_t token_checksum = 0;  // 0 if it advertises the recorded URL.
     bool was_dialled = false;          // This member has just reached it at the recorded URL.
   };
@@ -54,10 +54,10 @@ class RunCheck {
     Time first;
     Time last;
     Time next_entry = {};
-    bool has_met_rival = false;  // It was at the recorded URL, while a complete log ran elsewhere.
+    bool has_met_rival = false;  // The process was at the recorded URL, while a complete log ran elsewhere.
   };
   struct Ping {
-    PeerView::Stream stream;  // As it was then.
+    PeerView::Stream stream;  // The stream's state when the ping was sent.
     Time sent;
   };
   struct Peer {

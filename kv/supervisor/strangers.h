@@ -14,7 +14,7 @@ class Strangers {
   using Stranger = cairn::v1::MemberDetails::Stranger;
   struct Sighting {
     Stranger::Kind kind;
-    raft::NodeId member = {};  // That it resembles.
+    raft::NodeId member = {};  // The member that the stranger resembles.
     raft::RunId run = {};
     std::string name;
     std::string url;

@@ -186,7 +186,7 @@ void Supervisor::RespondToPeer(const Situation& situation, const v1::PeerReport&
   if (!options_.self_managed || caller.probe().state() != v1::MemberProbe::RUNNING) return;
   if (caller.probe().probe_leader()) {
     losses_.announced = facts.now;
-    // It cannot ask a leader that joined after its disk was copied.
+    // This member cannot ask a leader that joined after its disk was copied.
     if (facts.raft.leader == id && facts.members->Find(id) == nullptr) OnLossReported(facts.now);
   }
   response.mutable_probe()->set_caller_removed(response.caller_removed());

@@ -19,7 +19,7 @@
 
 namespace cairn::kv::supervisor {
 
-// It dials and follows a leader, but votes only once it has asked its peers what is committed.
+// A starting member dials and follows a leader, but votes only once it has asked its peers what is committed.
 struct Starting {};
 struct Serving {};
 // A peer has evidence that this process is not its member. It has no streams and no vote, and asks again.
@@ -65,9 +65,9 @@ class Supervisor {
   // How far the sender of a report is believed.
   struct Sender {
     enum class Kind : std::uint8_t {
-      kUnadmitted,  // It may not speak for the member that it names. Nothing is taken from it.
-      kUnrelated,   // It is not known to share this member's history, so its removals and indexes mean
-                    // nothing.
+      kUnadmitted,  // The sender may not speak for the member that it names. Nothing is taken from it.
+      // The sender is not known to share this member's history, so its removals and indexes mean nothing.
+      kUnrelated,
       kPeer,
     };
     Kind kind;

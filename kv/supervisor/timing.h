@@ -47,7 +47,7 @@ struct Timing {
   static constexpr Duration kStarvedDelay{5};     // By which a starved member's threads run late.
   static constexpr Duration kRecovery{5000};      // Without a symptom, until a member is no longer degraded.
   static constexpr Duration kStable{
-      10'000};  // Until it may lead by its priority, and its stalls are forgotten.
+      10'000};  // Until a member may lead by its priority, and its stalls are forgotten.
   // Starvation that follows another leader's within the first time has moved with the leadership. It then
   // counts as any leader's load until it has been absent for the second.
   static constexpr Duration kStarvationMoves{7000};

@@ -18,7 +18,7 @@ namespace {
 using Use = CertificateRequest::Use;
 
 constexpr long kClockSkewSeconds = 3600;
-constexpr std::size_t kMaxHostBytes = 240;  // It becomes a file name.
+constexpr std::size_t kMaxHostBytes = 240;  // A host becomes a file name.
 
 // The check keeps a host from being read as OpenSSL's extension syntax, or as a path.
 absl::StatusOr<std::string> AlternativeNamesText(const std::vector<std::string>& hosts) {

@@ -33,7 +33,7 @@ std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, VerifyM
 
 // Rejects a certificate that is expired or not yet valid, naming the date.
 std::optional<Rejection> CheckDates(const X509& certificate);
-// Whether its extended key usage, if it has one, allows the purpose.
+// Whether the certificate's extended key usage, if it has one, allows the purpose.
 bool AllowsPurpose(const X509& certificate, Purpose purpose);
 
 }  // namespace cairn::kv::tls

@@ -14,7 +14,7 @@ struct Policy {
   std::string key_file;
   std::string outbound_certificate_file;  // Presented when dialling, instead of the pair above.
   std::string outbound_key_file;
-  std::string ca_file;            // Without it, the system's CAs are trusted.
+  std::string ca_file;            // Without a CA file, the system's CAs are trusted.
   bool client_cert_auth = false;  // Clients must present a certificate. A CA file implies it.
   std::string crl_file;
   std::vector<std::string> allowed_common_names;

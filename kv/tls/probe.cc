@@ -70,7 +70,7 @@ bool AdvanceProbe(SSL* session, ProbeResult& result) {
     if (!result.handshake_completed)
       SSL_write(session, kHttp2Preface.data(), static_cast<int>(kHttp2Preface.size()));
     result.handshake_completed = true;
-    std::array<char, 4> frame{};  // Its length and type.
+    std::array<char, 4> frame{};  // The first frame's length and type.
     status = SSL_read(session, frame.data(), static_cast<int>(frame.size()));
     result.responded = status > 0;
     result.going_away = StartsWithGoaway({frame.data(), frame.size()});

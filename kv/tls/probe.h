@@ -15,7 +15,7 @@ struct ProbeResult {
   bool requested_certificate = false;
   bool handshake_completed = false;  // In TLS 1.3 the server verifies the client certificate after this.
   bool responded = false;            // The server responded to the preface.
-  bool going_away = false;           // Its response was a GOAWAY frame.
+  bool going_away = false;           // The server's response was a GOAWAY frame.
   bool closed = false;               // The server closed the connection before the deadline.
   std::optional<int> alert;          // The SSL_AD_ code of a received alert.
 };

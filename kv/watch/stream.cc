@@ -202,7 +202,7 @@ void Stream::QueueResumePoints() {
   absl::MutexLock lock(&hub_.mu);
   for (const auto& [id, watcher] : watchers_.all()) {
     if (watcher->group == nullptr || watcher->resumes_from >= compacted) continue;
-    if (builder_ && &builder_->watcher() == watcher.get()) continue;  // Its fragments may come first.
+    if (builder_ && &builder_->watcher() == watcher.get()) continue;  // Pending fragments may come first.
     const Revision complete = watcher->waiting_hook.is_linked() ? hub_.ring.last() : Previous(watcher->next);
     if (complete <= watcher->resumes_from || Next(complete) < compacted) continue;
     watcher->resumes_from = complete;
@@ -460,7 +460,7 @@ void Stream::Enqueue(Watcher& watcher, Revision next) {
   if (watcher.next != next) watcher.next_sub = 0;
   watcher.next = next;
   if (!watcher.ready_hook.is_linked())
-    ready_.push_back(watcher);  // It may already be queued for a progress notification.
+    ready_.push_back(watcher);  // The watcher may already be queued for a progress notification.
   progress_.AddBlocker(next);
 }
 
@@ -556,7 +556,7 @@ void Stream::Tick(std::chrono::steady_clock::time_point now) {
   for (const auto& [id, watcher] : watchers_.all()) {
     const bool sent = std::exchange(watcher->sent_since_tick, false);
     if (!watcher->progress_notify || sent || !watcher->waiting_hook.is_linked()) continue;
-    if (watcher->next > Next(hub_.ring.last())) continue;  // It starts in the future.
+    if (watcher->next > Next(hub_.ring.last())) continue;  // The watch starts in the future.
     watcher->notify = true;
     if (!watcher->ready_hook.is_linked()) ready_.push_back(*watcher);
   }

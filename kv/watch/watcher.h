@@ -31,7 +31,7 @@ struct Watcher {
 
   Stream& stream;
   const std::int64_t id;
-  const SharedLimit::Share charge;  // For its keys and itself.
+  const SharedLimit::Share charge;  // Accounts for the watcher and its keys.
   bool puts = true;                 // Kinds of changes that its filters let through.
   bool deletions = true;
   bool previous_records = false;
@@ -40,10 +40,10 @@ struct Watcher {
   std::optional<Revision> future_start;  // Asked to start at a revision that did not exist yet.
 
   RangeGroup* group = nullptr;
-  Revision next;              // The cursor: no earlier revision remains to be sent. Never decreases.
-  std::int64_t next_sub = 0;  // Sub revisions of `next` below this one do not match.
-  Revision resumes_from;      // Where its client would start again, judging by its creation and its events.
-  bool notify = false;        // A progress notification is due.
+  Revision next;                 // The cursor: no earlier revision remains to be sent. Never decreases.
+  std::int64_t next_sub = 0;     // Sub revisions of `next` below this one do not match.
+  Revision resumes_from;         // Where the client would resume, judging by the watch's creation and events.
+  bool notify = false;           // A progress notification is due.
   bool sent_since_tick = false;  // Suppresses the next progress notification.
   boost::intrusive::list_member_hook<> waiting_hook;
   boost::intrusive::list_member_hook<> ready_hook;

@@ -99,7 +99,7 @@ void Apply(const MembershipStep& step, bool joint, MemberConfig& config) {
       Insert(config.voters, step.id);
       break;
     case MembershipStep::Kind::kAddLearner:
-      // While it still votes in the outgoing half it cannot be a learner as well.
+      // While a member still votes in the outgoing half it cannot be a learner as well.
       Insert(joint && was_voter ? config.learners_next : config.learners, step.id);
       break;
     case MembershipStep::Kind::kRemove:

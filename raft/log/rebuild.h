@@ -9,7 +9,7 @@ namespace cairn::raft {
 
 // The segment in which RebuildLog() last found damage, kept for diagnosis.
 inline constexpr char kDamagedSegmentFile[] = "damaged-segment";
-inline constexpr char kRebuiltSegmentFile[] = "rebuilt-segment";  // Until it is complete.
+inline constexpr char kRebuiltSegmentFile[] = "rebuilt-segment";  // The new segment until it is complete.
 
 // DataLoss if neither the segments nor the metadata file say what this member voted for.
 // Also syncs the metadata file: a power loss must not remove the evidence of a lost tail.

@@ -39,7 +39,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
   CAIRN_RETURN_IF_ERROR(disk.Rename(spare, name));
   // The name must be durable before a batch in this file is acknowledged.
   CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Its errors carry the new name.
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Errors then carry the new name.
   return std::unique_ptr<Segment>(
       new Segment(std::move(file), header.generation, header.salt, kSegmentHeaderBytes, header.bytes));
 }

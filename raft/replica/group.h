@@ -63,7 +63,7 @@ struct Requests {
 // The leader's view of another member.
 struct FollowerStatus {
   NodeId id;
-  Index match;          // Its log agrees with the leader's up to here.
+  Index match;          // The follower's log agrees with the leader's up to here.
   bool active = false;  // Responded within the last one or two election timeouts.
 };
 

@@ -35,7 +35,7 @@ struct ReplicaOptions {
 
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.
-  std::size_t max_pending_bytes = 64 << 20;   // Their payload bytes.
+  std::size_t max_pending_bytes = 64 << 20;   // The payload bytes of local proposals.
   std::size_t max_pending_reads = 65536;      // Local reads; more fail with kOverloaded.
   // Limits local proposals sent to the leader (possibly this member) and not yet committed. The rest stay
   // queued, where urgent proposals and quiet flows can overtake them.

@@ -175,7 +175,7 @@ class Replica final : public ReplicaEvents {
 
   std::pair<NodeId, Term> foreign_leader_;  // The last one whose log contradicted this member's.
 
-  std::vector<Envelope> released_;  // Their writes are durable; sent by the next turn.
+  std::vector<Envelope> released_;  // Messages whose writes are durable; sent by the next turn.
 
   bool sent_ = false;     // This turn must end with PeerPort::Flush().
   EntryId acknowledged_;  // Term and match index of the last acknowledgement sent.

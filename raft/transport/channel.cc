@@ -40,7 +40,7 @@ void SetHttp2Arguments(const TransportOptions& options, grpc::ChannelArguments& 
   // Members never compress. gRPC checks the size limit before decompression, so a small message could expand
   // to any size.
   arguments.SetInt(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
-  // Without it the connection's window stays at 64 KiB, whatever the stream's is.
+  // Without BDP probing the connection's window stays at 64 KiB, whatever the stream's is.
   arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 1);
 }
 

@@ -23,7 +23,7 @@ struct Hello {
   Lineage lineage = {};  // Empty from earlier releases.
   RunId run = {};        // Likewise 0.
   bool paces = false;    // A stream is paced if both hellos say so.
-  // These two are for TransportHooks::admits_run, and 0 from earlier releases.
+  // These two fields are for TransportHooks::admits_run, and 0 from earlier releases.
   Index last = {};  // Of the sender's log.
   std::uint64_t token_checksum = 0;
 

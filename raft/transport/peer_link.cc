@@ -102,7 +102,7 @@ bool PeerLink::WriteFrame() {
     wrote_ = !std::exchange(owes_keepalive_, false);
     const std::size_t queued = queue_.size();
     if (owes_ping_ || owes_pong_) {
-      // These travel alone, so that they are not taken for those of the RoundTripMeter.
+      // This ping and pong travel alone, so that they are not taken for those of the RoundTripMeter.
       if (std::exchange(owes_ping_, false)) frame.ping = 1;
       if (std::exchange(owes_pong_, false)) frame.pong = Frame::Pong{.ping = 1};
     } else if (pacer_) {

@@ -299,7 +299,7 @@ void Peers::ProbePeer(const std::shared_ptr<PeerLink>& link, std::chrono::millis
 
 bool Peers::IsStillAdmitted(const Exchange& exchange) const {
   const NodeId id = exchange.link()->id();
-  if (WasRemoved(id)) return false;  // Its next handshake reports the removal.
+  if (WasRemoved(id)) return false;  // The peer's next handshake reports the removal.
   absl::MutexLock lock(&mu_);
   const Member* const member = Known(id);
   if (member == nullptr || member->link != exchange.link()) return false;

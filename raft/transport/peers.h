@@ -24,8 +24,8 @@ namespace cairn::raft {
 // Owns the links, dialers and streams to the other members. Admits incoming streams and handles broken ones.
 // The ExchangeHost methods run in a loop turn.
 //
-// It also admits guests: members of the same cluster that SetPeers() does not list. A lagging member may be
-// able to learn of a membership change only from them.
+// This class also admits guests: members of the same cluster that SetPeers() does not list. A lagging member
+// may be able to learn of a membership change only from them.
 class Peers final : public ExchangeHost {
  public:
   Peers(const Environment& environment, CompletionLoop& loop) : environment_(environment), loop_(loop) {}

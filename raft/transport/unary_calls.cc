@@ -29,7 +29,7 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
   }
 
   void OnRead(const grpc::ByteBuffer& message) override {
-    if (!timer_) return;  // It has timed out, and is about to end.
+    if (!timer_) return;  // The call has timed out, and is about to end.
     CancelTimer();
     calls_.handle_({.method = stream_->call().method(),
                     .message = message,

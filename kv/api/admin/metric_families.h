@@ -19,7 +19,7 @@ class MetricFamilies {
  public:
   explicit MetricFamilies(HttpPort port = HttpPort::kClient) : port_(port) {}
 
-  [[nodiscard]] HttpPort port() const { return port_; }  // Where they were requested.
+  [[nodiscard]] HttpPort port() const { return port_; }  // Where the metrics were requested.
 
   void Gauge(const std::string& name, const std::string& help, double value, const Labels& labels = {}) {
     Begin(name, help, prometheus::MetricType::Gauge);

@@ -20,7 +20,7 @@ class GatewayCall final : private CallStream {
     CallContext context;
     HttpBody body;
     bool websocket;
-    bool open_body;  // Until its last piece has arrived.
+    bool open_body;  // Until the body's last piece has arrived.
     HttpExchange exchange;
     SharedLimit::Share share;
   };

@@ -36,7 +36,7 @@ struct ClientMetadata {
   std::optional<std::string> snapshot_format;
   SessionMetadata session;
   bool has_leader_field = false;
-  bool has_token_field = false;  // It takes precedence over `authorization`.
+  bool has_token_field = false;  // The token field takes precedence over `authorization`.
 };
 
 std::string_view WithoutBearer(std::string_view token);

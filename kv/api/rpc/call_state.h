@@ -23,7 +23,7 @@ struct CallState {
 
   Backend& backend;
   const CallContext& context;
-  Bytes request;  // Until it is freed.
+  Bytes request;  // The encoded request, until it is freed.
   const std::size_t request_size = request.view.size();
   const MethodIndex method = context.method;
   const ClientMetadata& metadata = context.metadata;

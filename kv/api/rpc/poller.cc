@@ -67,7 +67,7 @@ void Poller::CancelStalledResponses(std::chrono::steady_clock::time_point now) {
   std::erase_if(large_responses_, [&](const auto& entry) {
     const auto& [call, response] = entry;
     if (now - response.began < backend_.options.large_response_deadline) return false;
-    // Its records may keep a replaced store on disk, which no shortage shows.
+    // The response's records may keep a replaced store on disk, which no shortage shows.
     const bool abandoned =
         now - response.began >= kDeadlinesUntilAbandoned * backend_.options.large_response_deadline;
     if (!response.is_chunk && !space_is_needed && !abandoned) return false;

@@ -28,7 +28,7 @@ class StreamObserver {
   virtual void OnServerStopping() = 0;
   virtual void OnStreamsReclaimed() = 0;
   virtual void OnLoadDue() = 0;                       // Every second.
-  [[nodiscard]] virtual bool is_working() const = 0;  // It waits for this member, not for its client.
+  [[nodiscard]] virtual bool is_working() const = 0;  // The call waits for this member, not for its client.
 
  protected:
   ~StreamObserver() = default;

@@ -15,7 +15,7 @@ namespace cairn::kv::api {
 ServerCall::ServerCall(Poller& poller, CallStream& stream, CallContext&& context, MakeDriver make_driver)
     : poller_(poller), stream_(stream), context_(std::move(context)), make_driver_(make_driver) {}
 
-ServerCall::~ServerCall() { driver_.reset(); }  // It may use the other fields.
+ServerCall::~ServerCall() { driver_.reset(); }  // The driver may use the other fields.
 
 CallStream::Handler& ServerCall::Begin(Poller& poller, CallStream& stream, CallContext&& context,
                                        MakeDriver make_driver) {

@@ -18,7 +18,7 @@ Task ServeMemberReplace(UnaryCall& call);
 Task ServeResize(UnaryCall& call);
 Task ServeRaiseVersion(UnaryCall& call);
 
-// These read local state.
+// These functions read local state.
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend);
 
 cairn::v1::VersionResponse DescribeVersion(const Backend& backend);

@@ -233,7 +233,7 @@ absl::StatusOr<pb::TxnResponse> JobQueue::Complete(const Job& job, const pb::Txn
     response = TryWrite(client_, write, options_.call, txn);
     if (!absl::IsNotFound(response.status()) || IsSessionLost(response.status())) break;
     const absl::MutexLock lock(&mu_);
-    record_lease_ = {};  // It may have been revoked.
+    record_lease_ = {};  // The lease may have been revoked.
   }
   CAIRN_RETURN_IF_ERROR(response.status());
   if (response->has_value()) return **std::move(response);

@@ -83,7 +83,7 @@ absl::StatusOr<std::vector<Message>> Topic::ReadRetained(int partition, std::int
                            ReadSet::Read(*client_, {GetOp(EndKey(partition))}, options_.call));
     CAIRN_ASSIGN_OR_RETURN(const std::int64_t end, found.Number(EndKey(partition)));
     messages = ReadAt(partition, FirstRetained(end), limit, found.revision());
-    return !absl::IsOutOfRange(messages.status());  // Else that revision has just been compacted.
+    return !absl::IsOutOfRange(messages.status());  // OutOfRange: the revision was just compacted.
   };
   CAIRN_RETURN_IF_ERROR(RetryConflicts(options_.call, read_oldest));
   return messages;

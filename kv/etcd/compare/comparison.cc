@@ -24,9 +24,9 @@ constexpr int kMaxCompactionsPerPage = 100;
 // A member while it is being compared.
 struct Participant {
   Member* member;
-  std::int64_t latest = 0;    // Its revision at the last read.
-  std::int64_t revision = 0;  // Its keys are read at this one; 0 until that is chosen.
-  KeyPage page = {};          // What it returned last.
+  std::int64_t latest = 0;    // The member's revision at the last read.
+  std::int64_t revision = 0;  // The revision at which keys are read; 0 until it is chosen.
+  KeyPage page = {};          // What the member returned last.
   bool compacted = false;
   Rows first_reading = {};
   std::uint64_t fingerprint = 0;  // A sum over its rows that differ among the members.

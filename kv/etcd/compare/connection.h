@@ -37,7 +37,7 @@ struct Connection {
 
   std::shared_ptr<client::Client> etcd = nullptr;  // Shared by the members behind a proxy.
   client::CallOptions call = {};
-  std::optional<std::uint64_t> member = {};  // Only its responses count.
+  std::optional<std::uint64_t> member = {};  // Only this member's responses count.
   bool balanced = false;                     // The URL leads to several members.
 };
 

@@ -35,13 +35,13 @@ struct Member {
   std::vector<std::string> peer_urls = {};
   Connection connection = {};  // This and the next are set if found().
   pb::StatusResponse status = {};
-  absl::Status failure = {};  // Why it was not found, or could not be read.
+  absl::Status failure = {};  // Why the member was not found, or could not be read.
 };
 
 // One of Access::urls.
 struct GivenEndpoint {
   std::string url;
-  std::set<std::uint64_t> members = {};  // Those that responded there.
+  std::set<std::uint64_t> members = {};  // The members that responded there.
   bool proxy = false;                    // A TCP proxy cannot be told from a member.
   absl::Status failure = {};
 };

@@ -37,7 +37,7 @@ absl::Status AddRoles(const Connection& member, const std::stop_token& stop, Row
     auto role = member.Read(&pb::Auth::Stub::RoleGet, request, stop);
     if (MessageOf(role.status()) == MessageOf(auth::RoleNotFound())) continue;
     CAIRN_RETURN_IF_ERROR(role.status());
-    if (name == "root") role->clear_perm();  // It has full access, which versions report differently.
+    if (name == "root") role->clear_perm();  // Root has full access, which versions report differently.
     std::uint64_t sum = 0;
     for (const authpb::Permission& permission : role->perm()) sum += Checksum(permission.SerializeAsString());
     rows["role " + QuotedName(name)] += Checksum(name, sum);

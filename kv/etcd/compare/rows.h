@@ -22,7 +22,7 @@ absl::StatusOr<bool> ReadAuthEnabled(const Connection& member, const std::stop_t
 // Only the IDs: a member asks its leader for a TTL.
 absl::StatusOr<Rows> ReadLeases(const Connection& member, const std::stop_token& stop);
 absl::StatusOr<Rows> ReadUsersAndRoles(const Connection& member, const std::stop_token& stop);
-// It reveals a lost change of a password. REQUIRES: Membership::AllKnowAuthStatus().
+// The auth revision reveals a lost change of a password. REQUIRES: Membership::AllKnowAuthStatus().
 absl::StatusOr<Rows> ReadAuthRevision(const Connection& member, const std::stop_token& stop);
 
 }  // namespace cairn::kv::etcd::compare

@@ -128,7 +128,7 @@ absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std
   return LockedInput::Open(path);
 }
 
-// They are named SEQUENCE-FIRSTINDEX.wal, with 16 hexadecimal digits each.
+// WAL segments are named SEQUENCE-FIRSTINDEX.wal, with 16 hexadecimal digits each.
 std::set<std::string> ListWalSegments(const std::string& directory) {
   std::set<std::string> names;
   std::error_code error;

@@ -65,7 +65,7 @@ class ExportStream final : public BackupStream {
   StoreExport store_;
   std::optional<bolt::Writer> writer_;
   std::string head_;            // The leading pages of this pass.
-  std::string announced_head_;  // Those of the first pass.
+  std::string announced_head_;  // The leading pages of the first pass.
   std::string piece_;
   std::uint64_t bytes_ = 0;
   bool finished_ = false;  // The second pass.

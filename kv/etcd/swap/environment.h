@@ -17,7 +17,7 @@ namespace cairn::kv::etcd::swap {
 
 // The parts of a member's configuration that a conversion uses.
 struct Environment {
-  ApiOptions api;  // For its listen addresses.
+  ApiOptions api;  // Only the listen addresses are used.
   DatabaseOptions database;
   std::shared_ptr<tls::Source> peer_tls;  // May be null.
   raft::TlsCredentialsFor peer_credentials;

@@ -122,7 +122,7 @@ absl::Status Layout::CheckNoRemains() const {
                                    : !HasChosenStore() && !LockedDirectory::HasContent(log_) &&
                                          !LockedDirectory::HasContent(work());
   if (clean) return IsTakenOver() ? absl::OkStatus() : CheckEtcdFilesCurrent();
-  // They may be the operator's own, such as etcd's --log-outputs, so do not advise deleting them.
+  // The files may be the operator's own, such as etcd's --log-outputs, so do not advise deleting them.
   if (!IsTakenOver() && !PathExists(log_ + "/identity") && !PathExists(work())) {
     return absl::FailedPreconditionError(
         fmt::format("cairnd needs the directory {}, which is not empty; move its files elsewhere",

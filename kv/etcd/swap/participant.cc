@@ -41,7 +41,7 @@ absl::StatusOr<std::string> Participant::Run() {
   while (!chosen_) {
     if (absl::Status status = Step(); !status.ok()) {
       WithdrawCandidate();
-      files::RemoveTree(deps_.layout.new_store());  // It may have filled the disk.
+      files::RemoveTree(deps_.layout.new_store());  // The new store may have filled the disk.
       return status;
     }
   }

@@ -46,7 +46,7 @@ absl::Status ChangeFeed::Run() {
 }
 
 absl::Status ChangeFeed::Begin() {
-  CAIRN_RETURN_IF_ERROR(local_.CheckNoOwnData());  // Its other members may not know the command.
+  CAIRN_RETURN_IF_ERROR(local_.CheckNoOwnData());  // This cluster's other members may not know the command.
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t cluster_id, source_.CheckEndpoints());
   return local_.Enter(FollowPhase::kLoading,
                       {.source_cluster_id = cluster_id, .fence_base = RandomNonZero()});

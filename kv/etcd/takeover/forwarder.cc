@@ -54,7 +54,7 @@ void Forwarder::EndThreads() {
 void Forwarder::Stop() {
   std::vector<std::unique_ptr<api::Worker>> pools;
   const absl::MutexLock lock(&mu_);
-  pools.swap(pools_);  // They are joined after the lock is released.
+  pools.swap(pools_);  // The workers are joined after the lock is released.
 }
 
 Forwarded Forwarder::Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forwarded()> send) {

@@ -34,7 +34,7 @@ Forwarded SendCommand(Source& source, const Command& command) {
       return WriteEncoded(source, &pb::KV::Stub::Txn, command.body);
     case CommandKind::kCompact: {
       CAIRN_ASSIGN_OR_RETURN(auto request, ParseRequest<pb::CompactionRequest>(command.body));
-      request.set_physical(false);  // That waits for the member which the client has asked.
+      request.set_physical(false);  // A physical compaction waits for the member that the client has asked.
       return ResultFrom(source.Write(&pb::KV::Stub::Compact, request));
     }
     case CommandKind::kLeaseGrant:

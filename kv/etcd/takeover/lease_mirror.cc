@@ -55,7 +55,7 @@ absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t ver
     if (gone.erase(id) == 0 || table->Find(id).value_or(Lease()).ttl_seconds == kProvisionalLeaseSeconds)
       changed.push_back(id);
   }
-  if (!gone.empty() && local.phase() != FollowPhase::kLoading) {  // Their keys are deleted first.
+  if (!gone.empty() && local.phase() != FollowPhase::kLoading) {  // The leases' keys are deleted first.
     CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
     CAIRN_RETURN_IF_ERROR(local.AwaitRevision(current, MonotonicNow() + absl::Seconds(5)));
   }

@@ -11,7 +11,7 @@
 namespace cairn::kv::etcd::takeover {
 
 absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::FunctionRef<absl::Status()> check) {
-  CAIRN_RETURN_IF_ERROR(source.Header().status());  // So a majority runs.
+  CAIRN_RETURN_IF_ERROR(source.Header().status());  // Succeeds only if a majority of etcd runs.
   const Progress progress = [&](std::string_view, std::uint64_t, std::uint64_t) { return check(); };
   const compare::Access access{.urls = source.connection().settings().endpoints,
                                .tls = source.connection().tls(),

@@ -13,7 +13,7 @@ namespace cairn::kv::etcd::takeover {
 namespace {
 
 constexpr std::size_t kConcurrentCalls = 16;
-constexpr std::size_t kRenewalsInFlight = 256;  // Their responses fit HTTP/2's smallest window.
+constexpr std::size_t kRenewalsInFlight = 256;  // The responses to these fit HTTP/2's smallest window.
 
 pb::RangeRequest CountOfOneKey() {
   pb::RangeRequest request;
@@ -56,7 +56,7 @@ grpc::Status RenewOnStream(pb::Lease::Stub& stub, grpc::ClientContext& context,
 
 std::unique_ptr<client::Client> Source::NewClient(std::size_t first) const {
   std::unique_ptr<client::Client> made = connection_.NewClient(first);
-  made->endpoints().login().Get(first, kLoginTimeout);  // Its first call reports a failure.
+  made->endpoints().login().Get(first, kLoginTimeout);  // The client's first call reports a failure.
   return made;
 }
 

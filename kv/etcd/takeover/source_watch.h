@@ -51,7 +51,7 @@ class SourceWatch {
   grpc::CompletionQueue queue_;
   client::BidiStream<pb::WatchRequest, pb::WatchResponse> stream_;
   bool response_due_ = true;  // The confirmation, or a further fragment.
-  int empty_polls_ = 0;       // While it is due.
+  int empty_polls_ = 0;       // While a response is due.
   absl::Status spool_status_;
 
   mutable absl::Mutex mu_;

@@ -66,7 +66,7 @@ class EtcdTakeover final : public Takeover {
            OnLeader([this](State state) { return MirrorPasswords(state); }));
     Repeat("cairn-mirror", kCopyLeases, kPolling,
            OnLeader([this](State state) { return MirrorLeasesAndCompaction(state); }));
-    // These run on every member, since the leader may be the one that cannot reach etcd.
+    // These jobs run on every member, since the leader may be the one that cannot reach etcd.
     Repeat("cairn-probe", kProbeEtcd, kEverySecond, [this](State) { return Probe(); });
     Repeat("cairn-fence", kFenceTimeout, kEverySecond,
            [this](State state) { return fence_timeout_.Step(state, Notes().trouble); });

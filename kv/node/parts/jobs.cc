@@ -88,7 +88,7 @@ class Jobs final : public Part {
     return publisher_.done() || storage_.corruption_state().is_corrupt();
   }
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kReplicaStopped) quarantine_.PersistFinding();  // It may have caused the shutdown.
+    if (stage == Stage::kReplicaStopped) quarantine_.PersistFinding();  // Damage may have caused the stop.
   }
 
  private:

@@ -37,7 +37,7 @@ struct PartContext {
   // Whether this member is one of a cluster's first members, none of which has published itself yet. That
   // also holds after a restore and after a conversion from etcd. Ask before the replica starts.
   [[nodiscard]] bool FoundsCluster() const;
-  // These three block until the outcome is known, or `stop` is requested.
+  // These three methods block until the outcome is known, or `stop` is requested.
   absl::Status ProposeAndWait(Payload command, const std::stop_token& stop) const;
   absl::Status AwaitReadBarrier(const std::stop_token& stop) const;
   // Fails unless all members confirm that they support the version.

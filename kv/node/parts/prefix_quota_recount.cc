@@ -85,7 +85,7 @@ class PrefixQuotaRecount final : public Part {
 
   const PartContext& member_;
   LimitedWarning failed_{"cannot recount the quotas"};
-  std::atomic<bool> running_ = false;  // While it is set, the two times belong to `thread_`.
+  std::atomic<bool> running_ = false;  // While this flag is set, the two times belong to `thread_`.
   Clock::time_point next_urgent_;
   Clock::time_point next_of_all_;
   std::jthread thread_;

@@ -31,7 +31,7 @@ class RootPassword final : public Part {
  public:
   struct Options {
     std::string password;
-    std::string_view setting;        // Where it comes from, for messages.
+    std::string_view setting;        // Where the password comes from, for messages.
     bool serves_if_blocked = false;  // While authentication cannot be enabled, as with a member down.
   };
 

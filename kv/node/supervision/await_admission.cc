@@ -119,7 +119,7 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 
 // How a wait has ended.
 struct Outcome {
-  std::optional<Admission> admission = {};  // Otherwise it starts without one.
+  std::optional<Admission> admission = {};  // If empty, the member starts without an admission.
   Joiner::Plan plan = {};
   bool founds = false;
 };
@@ -142,7 +142,7 @@ class WaitingMember {
 
   const Settings& settings_;
   const FormerMember& former_;
-  const bool may_retry_;  // Its files may still be usable.
+  const bool may_retry_;  // The former member's files may still be usable.
   const JoinCredentials credentials_{settings_};
   NodeTls tls_;
   v1::EnrollRequest request_;  // Constant while the ports are open.

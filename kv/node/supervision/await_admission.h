@@ -19,7 +19,7 @@ inline constexpr char kWaitingMetricHelp[] =
 // Why a member's files cannot be used; OK if that is not known.
 struct RejoinCause {
   absl::Status status = {};
-  bool was_running = false;  // So the cause may be a peer's report.
+  bool was_running = false;  // If the member ran, the cause may be a peer's report.
 };
 
 // Call before each start of a self-managed member. Returns nullopt once it may start on its own files, or as

@@ -19,7 +19,7 @@ namespace cairn::kv::recovery::archive {
 class Archiver {
  public:
   struct Options {
-    BackupSchedule::Options backups;  // Its interval is the one between bases.
+    BackupSchedule::Options backups;  // The schedule of the bases.
     std::chrono::milliseconds retention{};
     absl::Duration upload_interval = absl::Seconds(1);
     Pace pace;
@@ -43,7 +43,7 @@ class Archiver {
 
   // What a member finds at the destination. Members that share it find the leader's history.
   struct View {
-    std::vector<std::uint64_t> histories = {};  // Those that are written in the present term.
+    std::vector<std::uint64_t> histories = {};  // The histories that are written in the present term.
     std::uint64_t term = 0;
     std::int64_t since_ms =
         0;  // Monotonic: when a follower looked, or since when the leader's uploads succeed.
@@ -51,7 +51,7 @@ class Archiver {
   };
 
   struct Stats {
-    // These describe the present term, and are empty unless this member leads.
+    // These fields describe the present term, and are empty unless this member leads.
     bool writing = false;
     absl::Duration lag;
     std::shared_ptr<const pb::Manifest> manifest;  // May be null.
@@ -88,7 +88,7 @@ class Archiver {
     absl::Status error = absl::OkStatus();
     absl::Status base_error = absl::OkStatus();
     absl::Status cleanup_error = absl::OkStatus();
-    std::optional<pb::Base> new_base = {};  // Until it is listed.
+    std::optional<pb::Base> new_base = {};  // Until the base is listed.
     bool distrusted = false;                // The newest base and the changes after it may not restore.
     std::optional<std::uint64_t> first_base = {};  // Until the uploader has it.
     Coverage coverage = {};

@@ -72,7 +72,7 @@ class CatalogReader {
     for (const std::string& folder : folders) {
       const std::optional<std::uint64_t> history = ParseHistoryId(folder);
       const absl::Status listed = history ? ListCopiesOf(*history) : absl::OkStatus();
-      if (!absl::IsPermissionDenied(listed)) CAIRN_RETURN_IF_ERROR(listed);  // It may be another user's.
+      if (!absl::IsPermissionDenied(listed)) CAIRN_RETURN_IF_ERROR(listed);  // Perhaps another user's folder.
     }
     return absl::OkStatus();
   }

@@ -87,7 +87,7 @@ class ChangeSource final : public StoreObserver {
   std::deque<std::shared_ptr<const Snapshot>> snapshots_ ABSL_GUARDED_BY(mu_);  // Oldest first.
   Records journal_ ABSL_GUARDED_BY(mu_);
   std::size_t journal_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-  std::uint64_t journal_after_ ABSL_GUARDED_BY(mu_) = 0;  // It covers all entries above this index.
+  std::uint64_t journal_after_ ABSL_GUARDED_BY(mu_) = 0;  // The journal covers all entries above this index.
 };
 
 }  // namespace cairn::kv::recovery::archive

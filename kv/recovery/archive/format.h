@@ -26,7 +26,7 @@ std::string EncodeFrame(const google::protobuf::MessageLite& message);
 absl::StatusOr<pb::Manifest> DecodeManifest(std::string_view bytes);
 absl::StatusOr<std::vector<pb::Segment>> DecodeSegments(std::string_view bytes);
 
-// These require a manifest with a run and a span, as every decoded one is.
+// These functions require a manifest with a run and a span, as every decoded one is.
 inline const pb::Run& LastRun(const pb::Manifest& manifest) { return *manifest.runs().rbegin(); }
 inline const pb::Span& LastSpan(const pb::Manifest& manifest) { return *manifest.spans().rbegin(); }
 inline const pb::Position& EndOf(const pb::Manifest& manifest) { return LastSpan(manifest).end(); }

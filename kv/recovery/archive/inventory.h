@@ -11,7 +11,7 @@ namespace cairn::kv::recovery::archive {
 
 // The bases and changes of a history that the destination lists. Take it after reading the manifest.
 struct Inventory {
-  std::map<std::string, std::uint64_t> bases;  // Their stored sizes, by name.
+  std::map<std::string, std::uint64_t> bases;  // The bases' stored sizes, by name.
   ChangesListing changes;
   std::map<std::uint64_t, absl::Status> damaged_bases;  // By ID, as far as someone has read them.
 

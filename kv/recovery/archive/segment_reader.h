@@ -52,7 +52,7 @@ class SegmentReader {
   ReadAhead ahead_{objects_, kMaxObjectBytes};
   ChangesListing listing_;
   SegmentRange range_;
-  std::vector<pb::Segment> segments_;  // Those of `range_`, or none.
+  std::vector<pb::Segment> segments_;  // The segments of `range_`, or none.
 };
 
 }  // namespace cairn::kv::recovery::archive

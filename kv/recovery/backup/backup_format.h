@@ -24,7 +24,7 @@ struct BackupInfo {
   Revision compacted = kNeverCompacted;
   std::int64_t keys = 0;     // Live keys at `revision`.
   ImageManifest image;       // The files that follow.
-  std::string warning = {};  // What it may lack, if no quorum confirmed the member's state.
+  std::string warning = {};  // What the backup may lack, if no quorum confirmed the member's state.
 };
 
 inline constexpr std::size_t kBackupPreludeBytes = 16;

@@ -103,7 +103,7 @@ struct ObjectStoreOptions {
   std::string key_file = {};                   // Empty: objects are not encrypted.
   absl::Duration timeout = absl::Seconds(30);  // The longest time without progress.
   std::uint64_t keep_free_bytes = 0;           // Raised to 512 MiB, or to half of a file system below 1 GiB.
-  std::string essential_folder = {};           // Its objects may use that space.
+  std::string essential_folder = {};           // This folder's objects may use that space.
 };
 
 }  // namespace cairn::kv::recovery

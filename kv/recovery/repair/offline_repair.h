@@ -13,12 +13,12 @@ namespace cairn::kv::recovery {
 
 enum class IfRepairFails : std::uint8_t {
   kRetry,       // The member cannot run.
-  kQuarantine,  // It can run in quarantine, where it votes.
+  kQuarantine,  // The member can run in quarantine, where it votes.
 };
 
 // The parts of a member's configuration that an offline repair uses.
 struct RepairEnvironment {
-  ApiOptions api;  // For its listen addresses.
+  ApiOptions api;  // Only the listen addresses are used.
   DatabaseOptions database;
   raft::TlsCredentialsFor peer_credentials;
   std::function<void()> reload_tls;

@@ -51,7 +51,7 @@ class Compactor::Steps {
 
   // The work from a compaction to the end of its scan.
   struct Job {
-    std::uint64_t requests = 0;  // Those of RequestAll() that it serves.
+    std::uint64_t requests = 0;  // The calls of RequestAll() that this job serves.
     bool index_is_written = false;
     bool by_tables = false;
     bool reclaims = false;
@@ -199,7 +199,7 @@ class Compactor::Steps {
   std::optional<Job> job_;
   std::list<Reclaimer> reclaimers_;  // Oldest first.
   std::uint64_t scanned_requests_ = 0;
-  std::size_t thorough_ = 0;                   // So many of the first reclaimers serve RequestAll().
+  std::size_t thorough_ = 0;                   // How many of the first reclaimers serve RequestAll().
   bool scans_ = options_.background_jobs > 0;  // A store that is known to be damaged has none.
   int pauses_ = 0;
   std::optional<Revision> flushed_bound_;

@@ -25,11 +25,11 @@ struct Survivors {
 // Every other record below that revision is dead. The scan keeps nothing on disk, so it also finds what a
 // crash or an earlier release has left behind.
 //
-// It deletes the dead rows that do not expire by themselves: plain rows of `versions`, and deletions in
+// The scan deletes the dead rows that do not expire by themselves: plain rows of `versions`, and deletions in
 // `index`. The deletion that hides a key goes after the key's older rows, or the key would reappear.
 //
-// It needs no snapshot. The write-behind runs only between steps, and cannot change which version a key had
-// at the compact revision. REQUIRES: that revision is published, and the index is written up to it.
+// The scan needs no snapshot. The write-behind runs only between steps, and cannot change which version a key
+// had at the compact revision. REQUIRES: that revision is published, and the index is written up to it.
 class IndexScan {
  public:
   // Fills `found`. All arguments must outlive the scan.
@@ -44,7 +44,7 @@ class IndexScan {
   struct Visible {
     VersionInfo version;
     Family family;
-    std::string plain_row = {};  // Its key in `versions`, unless that row is packed.
+    std::string plain_row = {};  // The version's key in `versions`, unless that row is packed.
   };
 
   absl::Status VisitKey();

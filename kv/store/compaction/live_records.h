@@ -14,8 +14,9 @@ namespace cairn::kv {
 
 // The records below a bound that a read can still reach, with their sizes, in about five bytes each.
 //
-// They are grouped in spans that begin where a table began when the count started, so that a question about a
-// table reads few others. The answer is also exact for a table that the engine has cut differently since.
+// The records are grouped in spans that begin where a table began when the count started, so that a question
+// about a table reads few others. The answer is also exact for a table that the engine has cut differently
+// since.
 class LiveRecords {
  public:
   struct Totals {

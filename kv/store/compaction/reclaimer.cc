@@ -125,7 +125,7 @@ void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) con
   std::uint64_t uncertain = 0;
   for (Weighed& table : group) {
     table.overlaps = true;
-    // Its part below the bound cannot be measured apart from the other tables.
+    // This table's part below the bound cannot be measured apart from the other tables.
     if (table.last_key >= survivors_.records.bound_key()) table.dead_bytes = 0;
     dead_bytes -= std::min(dead_bytes, table.dead_bytes);
     if (!rewritten_.contains(table.name)) uncertain += table.bytes - table.dead_bytes;

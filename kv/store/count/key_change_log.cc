@@ -16,7 +16,7 @@ struct KeyChangeLog::Block {
     int delta = 0;
   };
 
-  std::int64_t position = 0;  // Before its first change.
+  std::int64_t position = 0;  // Before the block's first change.
   Revision first_revision;
   std::vector<Change> changes;
   std::vector<char> keys;

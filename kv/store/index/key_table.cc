@@ -89,7 +89,7 @@ struct KeyTable::Entry {
   std::uint32_t tag;           // High hash bits; avoids most key comparisons.
   std::uint32_t key_size;
   std::uint32_t height;
-  bool existed;  // Before its oldest version.
+  bool existed;  // Whether the key existed before its oldest version here.
 
   using Link = std::atomic<Entry*>;
 

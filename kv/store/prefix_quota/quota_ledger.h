@@ -15,7 +15,7 @@ namespace cairn::kv {
 // The result of a recount, as a difference, so that it also holds after further writes.
 struct PrefixQuotaCorrection {
   std::string prefix;
-  std::uint64_t version = 0;  // It applies only to this PrefixQuota::version.
+  std::uint64_t version = 0;  // The correction applies only to this PrefixQuota::version.
   std::int64_t bytes = 0;
   std::int64_t keys = 0;
   Revision counted_at;
@@ -37,7 +37,7 @@ class PrefixQuotaLedger {
   void Charge(const KeyValueView& kv, bool deletion, std::optional<std::int64_t> replaced_bytes);
   void EndEntry();
 
-  // These four REQUIRE an entry that changes no key. `state` is the one before it.
+  // These four methods REQUIRE an entry that changes no key. `state` is the one before it.
   const PrefixQuota& Set(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys,
                          const schema::State& state, WriteBatch& batch);
   void TrackLiveBytes();  // Of the quotas that do not yet. They then need a count.

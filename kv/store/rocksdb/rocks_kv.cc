@@ -216,7 +216,7 @@ class RocksKv final : public OrderedKv {
   ~RocksKv() override {
     hooks_.backlog->Watch({});
     for (rocksdb::ColumnFamilyHandle* family : families_) {
-      if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
+      if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // Only a null handle fails.
     }
     // Durability depends only on the flushes, so a close error is ignored.
     const rocksdb::Status closed = db_->Close();
@@ -348,7 +348,7 @@ class RocksKv final : public OrderedKv {
     options.exclusive_manual_compaction = false;  // Flushes and automatic compactions continue.
     options.canceled = &cancelled;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
-    options.allow_write_stall = true;  // Else it may wait for other compactions while the gate is closed.
+    options.allow_write_stall = true;  // Or RocksDB may wait for other compactions while the gate is closed.
     const auto fill = [this] { return db_->Delete(WithoutWal(), Handle(Family::kMeta), "no such row"); };
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (cancelled.load()) return absl::OkStatus();

@@ -23,7 +23,7 @@ std::string EncodeSession(const SessionState& session);
 
 struct DecodedSession {
   SessionId id;
-  SessionState session;  // Without its responses.
+  SessionState session;  // The responses are not filled in.
 };
 absl::StatusOr<DecodedSession> DecodeSession(std::string_view row, std::string_view value);
 // The bounds of all session rows.

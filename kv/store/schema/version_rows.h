@@ -32,7 +32,7 @@ std::string EncodeVersionRow(const VersionRow& row);
 absl::StatusOr<VersionRow> DecodeVersionRow(std::string_view value);
 
 [[nodiscard]] bool IsPackedRow(std::string_view value);
-// Whether it is a packed row that no read needs after a compaction at `compacted`.
+// Whether `value` is a packed row that no read needs after a compaction at `compacted`.
 [[nodiscard]] bool IsExpiredRow(std::string_view value, Revision compacted);
 
 // Whether the store has format 6, which allows packed rows, and dead records without tombstones.

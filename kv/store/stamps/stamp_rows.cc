@@ -160,7 +160,7 @@ absl::StatusOr<StampRow> ReadOpenStampRow(OrderedKv& kv, const KvSnapshot* snaps
 }
 
 void AppendStamp(StampRow& open, Revision revision, const Stamp& stamp, WriteBatch& batch) {
-  if (!open.runs.empty() && revision <= open.runs.back().last) return;  // It could not be encoded.
+  if (!open.runs.empty() && revision <= open.runs.back().last) return;  // A row cannot encode this order.
   if (!open.runs.empty() && Next(open.runs.back().last) == revision && open.runs.back().stamp == stamp) {
     open.runs.back().last = revision;
     return;

@@ -37,7 +37,7 @@ class TimeSearch {
     }
   }
 
-  // They start at 0 if no stamp is early enough.
+  // The candidates start at 0 if no stamp is early enough.
   [[nodiscard]] RevisionCandidates Candidates(Revision newest) const {
     return {.first = before_, .last = after_ != kNone ? Previous(after_.second) : newest};
   }

@@ -48,7 +48,7 @@ void CheckPrefixQuotaSetup(const Reports& all, const PrefixQuotas& quotas, const
 // Returns a finding for the alarm `type`, with its members and evidence filled in.
 Finding RaisedAlarm(const Reports& all, const std::string& type);
 
-// These two also serve a client that has no reports.
+// These two functions also serve a client that has no reports.
 Finding NoQuorum(const std::string& evidence);
 Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDetails::Certificate& certificate,
                           const Commands& commands);

@@ -12,7 +12,7 @@ namespace cairn::kv::diagnosis {
 
 void CheckPlacement(const Reports& all, const Commands& commands, Findings& out) {
   const auto voters = std::ranges::count_if(all, &MemberReport::voter);
-  if (voters < 3) return;  // They survive no failure, wherever they run.
+  if (voters < 3) return;  // Fewer voters survive no failure, wherever they run.
   for (const std::string_view kind : {"node", "zone"}) {
     std::map<std::string, std::vector<std::string>> places;
     for (const MemberReport& member : all) {
@@ -29,7 +29,7 @@ void CheckPlacement(const Reports& all, const Commands& commands, Findings& out)
                                    fmt::join(names, ", ")),
            .advice = fmt::format("Move one member at a time to a {} of its own.", kind),
            .command = commands.in_kubernetes() ? commands.ListProcesses() : commands.EndpointStatus()});
-      return;  // Those that share a node also share its zone.
+      return;  // Members that share a node also share its zone.
     }
   }
 }

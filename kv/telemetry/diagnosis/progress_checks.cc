@@ -7,7 +7,7 @@
 namespace cairn::kv::diagnosis {
 
 void CheckProgress(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
-  if (member.details().disk_stalled()) return;  // That has its own finding.
+  if (member.details().disk_stalled()) return;  // A stalled disk has its own finding.
   std::string symptom = member.details().symptom();
   bool degraded = member.details().degraded();
   for (const MemberReport& other : all) {

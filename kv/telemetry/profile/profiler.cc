@@ -19,7 +19,7 @@
 extern std::int64_t tcmalloc_sample_parameter __asm__(
     "_ZN61FLAG__namespace_do_not_use_directly_use_DECLARE_int64_instead31FLAGS_tcmalloc_sample_parameterE")
     __attribute__((weak));
-// Its name in 2.16.
+// The variable's name in gperftools 2.16.
 extern std::int64_t tcmalloc_sample_parameter_renamed __asm__(
     "_ZN63FLAG__namespace_do_not_use_directly_use_DECLARE_int64_t_instead31FLAGS_tcmalloc_sample_parameterE")
     __attribute__((weak));

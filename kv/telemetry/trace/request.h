@@ -17,10 +17,10 @@ using Time = Clock::time_point;
 // The milestones that a call records while it is in flight.
 struct Progress {
   bool proposed = false;
-  std::optional<raft::Index> index = {};  // Its log index, once applied.
-  std::optional<Time> confirmed = {};     // Its read barrier ended.
-  std::optional<Time> resumed = {};       // It resumed after the barrier or a worker's queue.
-  std::optional<Time> submitted = {};     // It was proposed. Recorded only after `resumed`.
+  std::optional<raft::Index> index = {};  // The call's log index, once applied.
+  std::optional<Time> confirmed = {};     // When the read barrier ended.
+  std::optional<Time> resumed = {};       // When the call resumed after the barrier or a worker's queue.
+  std::optional<Time> submitted = {};     // When the call was proposed. Recorded only after `resumed`.
 };
 
 // A finished request.

@@ -23,7 +23,7 @@ class FairQueue {
   }
   void Charge(Flow flow, std::uint64_t cost) { scheduler_.Charge(flow, cost); }
 
-  // These five require !empty(). Only Pop() counts against a flow's share.
+  // These five methods require !empty(). Only Pop() counts against a flow's share.
   [[nodiscard]] const Item& front() const { return items_[scheduler_.Next()]; }
   Item Pop() { return std::exchange(items_[scheduler_.Serve()], {}); }
   [[nodiscard]] const Item& oldest() const { return items_[scheduler_.arrivals().front()]; }

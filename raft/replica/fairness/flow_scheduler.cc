@@ -121,7 +121,7 @@ struct FlowScheduler::State {
   std::vector<Ticket> free_tickets;
   std::uint64_t served = 0;  // Total cost of the served items.
   std::size_t flows = 0;
-  std::size_t busy_flows = 0;  // Those that have items.
+  std::size_t busy_flows = 0;  // The flows that have items.
 };
 
 FlowScheduler::FlowScheduler(std::uint64_t quantum) : state_(std::make_unique<State>()) {

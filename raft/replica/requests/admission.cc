@@ -45,7 +45,8 @@ void Admission::Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t t
   for (std::size_t i = 0; i < batch.proposals.size(); ++i) {
     auto& [id, payload] = batch.proposals[i];
     const std::size_t cost = Arrived(priority, batch.flows[i], payload);
-    // It may arrive with a third of its timeout left (Replica::Tick()), and needs part of that to commit.
+    // A proposal may arrive with a third of its timeout left (Replica::Tick()), and needs part of that to
+    // commit.
     leader_queue_.Add(priority, {.id = id,
                                  .payload = std::move(payload),
                                  .flow = batch.flows[i],

@@ -23,7 +23,7 @@ LeaderQueue::LeaderQueue(const ReplicaOptions& options, Core& core, const QuietF
     : options_(options), core_(core), quiet_(quiet), window_(kMinLogWindow) {}
 
 void LeaderQueue::Add(Priority priority, RoutedProposal proposal) {
-  // It may be appended only in the term that it names: its member infers the outcome from that term.
+  // A proposal may be appended only in the term that it names: its member infers the outcome from that term.
   if (!LeadsIn(proposal.term)) return Reject(proposal, ProposeRejection::kNotLeader);
   Lane& lane = priority == Priority::kUrgent ? urgent_ : ordinary_;
   lane.forwarded_bytes += ForwardedBytesOf(proposal);
@@ -123,7 +123,7 @@ std::size_t LeaderQueue::Append(std::vector<RoutedProposal>& selected, const Tur
   if (sample.cost > 0)
     unapplied_.push_back({.last = Index{turn.log_end.value() + result.accepted}, .sample = sample});
   for (std::size_t i = result.accepted; i < selected.size(); ++i) Reject(selected[i], result.rejection);
-  // Those behind a rejected proposal must not overtake it.
+  // Proposals behind a rejected proposal must not overtake it.
   while (result.accepted < selected.size() && !ordinary_.waiting.empty())
     RejectRemoved(ordinary_, ordinary_.waiting.RemoveOldest(), result.rejection);
   return result.accepted;

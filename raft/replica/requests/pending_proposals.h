@@ -176,7 +176,7 @@ class PendingProposals {
   std::uint64_t allowed_delay_ms_ = 0;  // For window_.
 
   std::size_t count_ = 0;  // Slots that are not free.
-  std::size_t bytes_ = 0;  // Their payload bytes.
+  std::size_t bytes_ = 0;  // The payload bytes of those slots.
   std::size_t sent_bytes_ = 0;
   std::size_t sent_cost_ = 0;
   std::uint64_t contradictions_ = 0;

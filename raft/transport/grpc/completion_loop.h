@@ -42,7 +42,7 @@ class CompletionLoop {
   CompletionLoop& operator=(const CompletionLoop&) = delete;
 
   enum class Kind : bool {
-    kBackground,   // Its turns may block, so the completions of accepted streams are posted to it.
+    kBackground,   // The loop's turns may block, so the completions of accepted streams are posted to it.
     kPeerStreams,  // Always polls, and runs the replica's turns for what it receives.
   };
   // `after_poll`, if set, runs on the thread outside any turn.
@@ -74,7 +74,7 @@ class CompletionLoop {
   // Any thread.
   void Hold();
   void Release();
-  // These bracket I/O for which the thread must poll the queue. Any thread.
+  // These calls bracket I/O for which the thread must poll the queue. Any thread.
   void BeginIo();
   void EndIo();
 

@@ -325,7 +325,7 @@ void HttpConnection::OnFlushed() {
     if (on_written_) std::exchange(on_written_, nullptr)();
     return;
   }
-  if (state_ != State::kFinishing) return;  // It was "100 Continue".
+  if (state_ != State::kFinishing) return;  // The flushed response was "100 Continue".
   last_response_ = EventLoop::Clock::now();
   if (response_.keep_alive) {
     state_ = State::kIdle;

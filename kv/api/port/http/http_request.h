@@ -22,7 +22,7 @@ struct HttpRequest {
   bool expects_continue = false;  // Expect: 100-continue.
   bool chunked = false;           // Transfer-Encoding: chunked.
   std::size_t body_bytes = 0;     // Content-Length, unless chunked.
-  std::string client = {};        // Its address.
+  std::string client = {};        // The client's address.
   bool websocket = false;         // The body arrives through HttpExchange::Read().
   bool open_body = false;         // The rest of the body does.
 

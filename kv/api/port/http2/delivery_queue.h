@@ -34,7 +34,7 @@ class DeliveryQueue {
     absl::AnyInvocable<void()> on_admitted_;
     State state_ = State::kIdle;
     std::size_t bytes_ = 0;
-    std::list<Entry*>::iterator position_;  // While it waits.
+    std::list<Entry*>::iterator position_;  // While the entry waits.
   };
 
   explicit DeliveryQueue(std::size_t limit) : limit_(limit) {}  // One request may exceed it.

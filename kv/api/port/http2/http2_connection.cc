@@ -363,7 +363,7 @@ void Http2Connection::AwaitSocket() {
 void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
-  session_.PublishMemory();  // Its buffers may have moved to files.
+  session_.PublishMemory();  // The session's buffers may have moved to files.
   // gRPC pings a server from which it reads nothing for 2 s. Behind a snapshot of release 0.5.0 that ping
   // would time out on a thin link, so a slow upload gets its window back early.
   if (loop_.port.is_for_peers() && UnreturnedBytes() >= kSlowUploadBytes) {

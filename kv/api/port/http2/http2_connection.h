@@ -39,7 +39,7 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   // REQUIRES: the socket is attached.
   Http2Connection(Http2Loop& loop, AcceptedConnection accepted);
 
-  void Wake();  // Queues it for a turn.
+  void Wake();  // Queues the connection for a turn.
   void TakeTurn();
   void Tick(Clock::time_point now);
   // Serves the requests that the client sent before it read the GOAWAY, then closes.
@@ -50,7 +50,7 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   void Linger(Clock::duration timeout);
   void Close();
   [[nodiscard]] bool closed() const { return state_ == State::kClosed; }
-  // Whether it has no stream, and has carried only requests other than gRPC.
+  // Whether the connection has no stream, and has carried only requests other than gRPC.
   [[nodiscard]] bool is_idle_http() const {
     return state_ == State::kOpen && streams_.empty() && had_http_ && !had_grpc_;
   }

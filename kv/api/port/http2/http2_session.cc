@@ -25,11 +25,12 @@ const nghttp2_option* SessionOptions() {
     // path. RequestHead checks requests instead.
     nghttp2_option_set_no_http_messaging(made, 1);
 #ifdef CAIRN_NGHTTP2_LIMITS_RESETS
-    // Its default disconnects a client that cancels 1,000 watches. FrameLimits applies ours.
+    // nghttp2's default disconnects a client that cancels 1,000 watches. FrameLimits applies ours.
     nghttp2_option_set_stream_reset_rate_limit(made, 1 << 30, 1 << 30);
 #endif
 #ifdef CAIRN_NGHTTP2_LIMITS_GLITCHES
-    // Its default of 1,000 is below our limits, and also counts frames for streams that we have rejected.
+    // nghttp2's default of 1,000 is below our limits, and also counts frames for streams that we have
+    // rejected.
     nghttp2_option_set_glitch_rate_limit(made, 1'000'000, 100'000);
 #endif
     return made;

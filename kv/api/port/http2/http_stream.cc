@@ -220,7 +220,7 @@ class HttpStream final : public Http2Stream {
 
   const HttpServerOptions& options_;
   const std::shared_ptr<Sink> sink_;
-  HttpRequest request_;  // Until it is served.
+  HttpRequest request_;  // Until the request is served.
   std::string allowed_origin_;
   std::size_t received_bytes_ = 0;
   int rejection_ = 0;

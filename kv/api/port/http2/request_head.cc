@@ -36,7 +36,7 @@ void RequestHead::Add(std::string_view name, std::string_view value) {
   constexpr std::size_t kFieldOverhead = 32;  // RFC 9113 §6.5.2.
   bytes_ += name.size() + value.size() + kFieldOverhead;
   if (too_large() && (name != "content-type" || text_.size() > kMaxBytes))
-    return;  // It selects the error's form.
+    return;  // The content type selects the error's form.
   text_.append(name).append(value);
   sizes_.emplace_back(name.size(), value.size());
 }

@@ -80,7 +80,7 @@ class Socket {
 struct AcceptedConnection {
   std::unique_ptr<Socket> socket;
   std::string first_bytes = {};  // Read already.
-  bool serves_http = true;       // As its listener.
+  bool serves_http = true;       // Copied from the listener.
 };
 
 }  // namespace cairn::kv::api

@@ -61,7 +61,7 @@ class TlsHandshake {
   const ListenAddress& listener_;
   UniqueFd client_;
   std::string address_;  // The client's IP address.
-  std::string peer_;     // With its port.
+  std::string peer_;     // The client's address and port.
   const std::shared_ptr<const tls::Credentials> credentials_;
   tls::HandshakeState handshake_{.serves_http = listener_.serves_http,
                                  .prefers_http2 = listener_.prefers_http2};

@@ -19,7 +19,7 @@ class TlsStream {
                                          std::shared_ptr<tls::Source> source,
                                          std::shared_ptr<const tls::Credentials> credentials);
 
-  // These append the records to send to `output`, so that many take one system call.
+  // These methods append the records to send to `output`, so that many take one system call.
   ReadResult Read(std::span<char> buffer, std::string& output);
   [[nodiscard]] bool Encrypt(std::string_view bytes, std::string& output);
   void AppendCloseNotify(std::string& output);

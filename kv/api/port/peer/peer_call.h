@@ -30,7 +30,7 @@ class PeerCall final : public raft::IncomingCall,
   PeerCall(PeerLoop& loop, CallStream& stream, CallContext context)
       : loop_(loop), method_(std::move(context.path)), deadline_(context.deadline), stream_(&stream) {}
 
-  // These and the mutable fields are used under the loop's mutex.
+  // These methods and the mutable fields are used under the loop's mutex.
   void OnMessage(const Bytes& message) override;
   void OnHalfClosed() override { Complete(read_, false); }
   void OnBadMessage(const absl::Status& reason) override;

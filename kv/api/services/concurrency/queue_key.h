@@ -44,7 +44,7 @@ struct Joined {
 };
 absl::StatusOr<Joined> ReadJoined(const etcdserverpb::TxnResponse& response, Revision revision);
 
-// These take effect only if the key has that create revision.
+// These transactions take effect only if the key has that create revision.
 etcdserverpb::TxnRequest PutIfCreatedAt(const std::string& key, Revision created, const std::string& value,
                                         LeaseId lease);
 etcdserverpb::TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created);

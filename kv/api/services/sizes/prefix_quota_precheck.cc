@@ -132,7 +132,7 @@ bool RejectsBranch(const PrefixUsage& usage, std::string_view prefix, const TxnB
     if (key.empty()) continue;
     const auto& found = versions.responses(next++).response_range().kvs();
     const PutRequest& put = op.request_put();
-    if (put.ignore_lease() && found.empty()) return false;  // That is another error.
+    if (put.ignore_lease() && found.empty()) return false;  // A missing key has its own error.
     if (!key.starts_with(prefix)) continue;
     const std::int64_t replaced = found.empty() ? 0 : VersionBytes(key, found[0].value());
     if (op.has_request_put()) {

@@ -171,7 +171,7 @@ class RangeStream final : public StreamDriver, private Completion {
 
   void Abandon() {
     abandoned_ = true;
-    if (!waiting_) cursor_.reset();  // Else the worker may be using it.
+    if (!waiting_) cursor_.reset();  // While the stream waits, the worker may be using the cursor.
   }
 
   ServerCall& call_;

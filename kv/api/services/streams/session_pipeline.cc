@@ -306,7 +306,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   ServerCall& call_;
   SessionId session_;
   std::uint64_t next_ = 0;       // The expected sequence number, while commands are pending.
-  std::uint64_t oldest_ = 0;     // That of the oldest pending command.
+  std::uint64_t oldest_ = 0;     // The sequence number of the oldest pending command.
   std::size_t bytes_ = 0;        // Size of pending commands; in request_bytes_in_flight.
   ResponseReservation results_;  // Accounts for results not yet written.
   bool writing_ = false;

@@ -79,7 +79,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   void Start() override { call_.Read(); }
 
-  void OnRead(const Bytes& /*message*/) override {  // It has no fields.
+  void OnRead(const Bytes& /*message*/) override {  // The request has no fields.
     if (!call_.backend().deps.maintenance.open_snapshot) {
       return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
     }

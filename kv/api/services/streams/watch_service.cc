@@ -205,10 +205,12 @@ class WatchDriver final : public StreamDriver, private Completion {
   bool awaits_turn_ = false;
   bool has_turn_ = false;
   bool writing_ = false;
-  bool had_user_ = false;           // Its credentials were accepted at some time, or none were needed.
-  bool reconnecting_ = false;       // It ends once nothing is ready to send.
-  bool discard_responses_ = false;  // They may include a cancellation that the client must not see.
-  bool stopping_ = false;           // It ends after the queued responses.
+  // The stream's credentials were accepted at some time, or none were needed.
+  bool had_user_ = false;
+  bool reconnecting_ = false;  // The stream ends once nothing is ready to send.
+  // Queued responses may include a cancellation that the client must not see.
+  bool discard_responses_ = false;
+  bool stopping_ = false;  // The stream ends after the queued responses.
 };
 
 }  // namespace

@@ -30,7 +30,7 @@ struct HttpRequest {
   std::string ca_file = {};
   std::string cert_file = {};  // A client certificate, and its key.
   std::string key_file = {};
-  bool use_proxy = true;       // That of https_proxy and the like.
+  bool use_proxy = true;       // Whether https_proxy and the like apply.
   bool short_timeout = false;  // A sixth of the usual one.
   std::optional<HttpProbe> probe = std::nullopt;
 };

@@ -14,7 +14,7 @@ struct Request {
   Strings headers = {};
   std::string_view body = {};
   std::string_view root = {};   // Of the XML response, if there is one.
-  bool creates_object = false;  // It takes the headers for server-side encryption.
+  bool creates_object = false;  // Such a request takes the headers for server-side encryption.
 };
 
 // Sends signed requests to one bucket, and retries them with exponential backoff. Each attempt rereads AWS's
