@@ -29,22 +29,22 @@ int Fail(std::string_view message, std::string_view advice) {
   return kError;
 }
 
-int Print(std::string_view text) { return CommandContext(GlobalOptions()).Out(text); }
+int Print(std::string_view text) { return ExitCodeOf(CommandContext(GlobalOptions()).Out(text)); }
 
-int Help(const std::string& name, const Commands& commands, const Invocation& invocation) {
+int Help(const std::string& name, CliCommands commands, const Invocation& invocation) {
   std::string text = ProgramHelp(commands);
   if (!invocation.path.empty()) text = GroupHelp(invocation.path, commands);
-  if (Command* const command = FindCommand(commands, invocation.path)) text = CommandHelp(*command);
+  if (const CliCommand* const command = FindCommand(commands, invocation.path)) text = CommandHelp(*command);
   return Print(absl::StrReplaceAll(text, {{"\tcairnctl ", "\t" + name + " "}}));
 }
 
-int RunCommand(Command& command, const std::vector<std::string>& arguments, GlobalOptions& options,
+int RunCommand(const CliCommand& command, const std::vector<std::string>& arguments, GlobalOptions& options,
                FlagSet& flags) {
-  const std::string_view path = command.usage().path;
+  const std::string_view path = command.usage.path;
   const absl::Status environment = SetFromEnvironment(
       flags, options.has_etcd_name() ? EtcdEnvironment(options.program, path, kv::Getenv) : kv::Getenv);
   if (!environment.ok()) return Fail(MessageOf(environment), "It comes from an environment variable.");
-  command.AddFlags(flags);
+  const BoundCommand run = command.bind(flags);
   const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(arguments);
   if (!parsed.ok()) {
     return Fail(MessageOf(parsed.status()),
@@ -52,20 +52,21 @@ int RunCommand(Command& command, const std::vector<std::string>& arguments, Glob
                     fmt::format("Run '{} {} --help' for usage.", kv::ClientName(options.program), path));
   }
   if (options.has_etcd_name()) flags.JoinRepeated("endpoints");
-  CommandContext context(options, [&](CommandContext& caller) -> absl::StatusOr<GlobalOptions> {
+  CommandContext context(options, flags, [&](CommandContext& caller) -> absl::StatusOr<GlobalOptions> {
     CAIRN_RETURN_IF_ERROR(SelectCluster(caller, path, options, flags));
     return options;
   });
-  if (const absl::Status status = CheckTlsPaths(flags); !status.ok()) return context.Fail(status);
+  if (const absl::Status status = CheckTlsPaths(flags); !status.ok())
+    return ExitCodeOf(context.Report(status));
   DeduplicateGrpcLog();
-  return command.Run(context, *parsed);
+  return ExitCodeOf(context.Report(run(context, parsed->arguments)));
 }
 
 int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
   if (program == kv::ProgramName::kEtcdctl && kv::Getenv("ETCDCTL_API") == "2")
     return Fail("cairn does not support etcd's v2 API", "Unset ETCDCTL_API, or set it to 3.");
   const std::string name(kv::ClientName(program));
-  const Commands commands = AllCommands(program);
+  const CliCommands commands = AllCommands(program);
   GlobalOptions options;
   options.program = program;
   BoltFlags bolt;
@@ -78,7 +79,7 @@ int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
   const std::string asked = invocation.PathWith(invocation.unknown.value_or(""));
   if (options.has_etcd_name() && !WhyUnsupported(asked).empty())
     return Fail(fmt::format("cairn does not support '{} {}'", name, asked), WhyUnsupported(asked));
-  if (Command* const command = FindCommand(commands, invocation.path))
+  if (const CliCommand* const command = FindCommand(commands, invocation.path))
     return RunCommand(*command, invocation.rest, options, flags);
   if (!invocation.unknown.has_value()) return Help(name, commands, invocation);
   return Fail(fmt::format("unknown command \"{}\" for \"{}{}{}\"", *invocation.unknown, name,

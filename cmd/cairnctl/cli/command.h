@@ -1,6 +1,7 @@
 #pragma once
 
-#include <memory>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,118 +20,62 @@ struct Usage {
   std::string_view examples;   // Lines a reader can paste.
 };
 
-// A cairnctl subcommand. An instance runs once, and its flags are bound to its fields.
-class Command {
- public:
-  virtual ~Command() = default;
-  virtual const Usage& usage() const = 0;
-  virtual void AddFlags(FlagSet& /*flags*/) {}
-  // Returns the exit code. Reports errors through CommandContext::Fail().
-  virtual int Run(CommandContext& context, const FlagSet::Parsed& parsed) = 0;
-};
+// A command's positional arguments.
+using Arguments = std::vector<std::string>;
 
-// A command whose exit code follows from a status.
-class StatusCommand : public Command {
- public:
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
-    const absl::Status status = Execute(context, parsed.arguments);
-    return status.ok() ? kSuccess : context.Fail(status);
-  }
+// A command's function with its flags bound. main() prints a failure and takes the exit code from it.
+using BoundCommand = std::function<absl::Status(CommandContext&, const Arguments&)>;
 
- private:
-  virtual absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) = 0;
+// A row of the table of commands.
+struct CliCommand {
+  Usage usage;
+  // Adds the command's own flags to the set. The result is called after parsing, while the set exists.
+  BoundCommand (*bind)(FlagSet&);
 };
+using CliCommands = std::span<const CliCommand* const>;
+
+// CliCommand::bind for a function `absl::Status (CommandContext&, const Arguments&)`.
+template <auto kRun>
+BoundCommand WithoutFlags(FlagSet& /*set*/) {
+  return kRun;
+}
+
+// CliCommand::bind for a function that takes `Flags` as its third parameter: a struct whose fields hold the
+// defaults, and whose AddTo() declares them.
+template <typename Flags, auto kRun>
+BoundCommand WithFlags(FlagSet& set) {
+  return [&flags = set.AddOwned<Flags>()](CommandContext& context, const Arguments& arguments) {
+    return kRun(context, arguments, flags);
+  };
+}
 
 // Defined in commands/.
-std::unique_ptr<Command> NewLsCommand();
-std::unique_ptr<Command> NewEditCommand();
-std::unique_ptr<Command> NewExportCommand();
-std::unique_ptr<Command> NewImportCommand();
-std::unique_ptr<Command> NewContextAddCommand();
-std::unique_ptr<Command> NewContextUseCommand();
-std::unique_ptr<Command> NewContextListCommand();
-std::unique_ptr<Command> NewContextRemoveCommand();
-std::unique_ptr<Command> NewGetCommand();
-std::unique_ptr<Command> NewPutCommand();
-std::unique_ptr<Command> NewDelCommand();
-std::unique_ptr<Command> NewTxnCommand();
-std::unique_ptr<Command> NewWatchCommand();
-std::unique_ptr<Command> NewHistoryCommand();
-std::unique_ptr<Command> NewDiffCommand();
-std::unique_ptr<Command> NewUndoCommand();
-std::unique_ptr<Command> NewCompactionCommand();
-std::unique_ptr<Command> NewLeaseGrantCommand();
-std::unique_ptr<Command> NewLeaseRevokeCommand();
-std::unique_ptr<Command> NewLeaseTimeToLiveCommand();
-std::unique_ptr<Command> NewLeaseListCommand();
-std::unique_ptr<Command> NewLeaseKeepAliveCommand();
-std::unique_ptr<Command> NewLockCommand();
-std::unique_ptr<Command> NewElectCommand();
-std::unique_ptr<Command> NewMemberListCommand();
-std::unique_ptr<Command> NewMemberAddCommand();
-std::unique_ptr<Command> NewMemberRemoveCommand();
-std::unique_ptr<Command> NewMemberUpdateCommand();
-std::unique_ptr<Command> NewMemberPromoteCommand();
-std::unique_ptr<Command> NewMemberReplaceCommand();
-std::unique_ptr<Command> NewEndpointStatusCommand();
-std::unique_ptr<Command> NewEndpointHealthCommand();
-std::unique_ptr<Command> NewEndpointHashKvCommand();
-std::unique_ptr<Command> NewAlarmListCommand();
-std::unique_ptr<Command> NewAlarmDisarmCommand();
-std::unique_ptr<Command> NewDefragCommand();
-std::unique_ptr<Command> NewDoctorCommand();
-std::unique_ptr<Command> NewSlowRequestsCommand();
-std::unique_ptr<Command> NewTopCommand();
-std::unique_ptr<Command> NewDuCommand();
-std::unique_ptr<Command> NewQuotaSetCommand();
-std::unique_ptr<Command> NewQuotaListCommand();
-std::unique_ptr<Command> NewQuotaRemoveCommand();
-std::unique_ptr<Command> NewCheckCommand();
-std::unique_ptr<Command> NewCheckPerfCommand();
-std::unique_ptr<Command> NewMakeMirrorCommand();
-std::unique_ptr<Command> NewMoveLeaderCommand();
-std::unique_ptr<Command> NewSnapshotSaveCommand();
-std::unique_ptr<Command> NewSnapshotStatusCommand();
-std::unique_ptr<Command> NewSnapshotRestoreCommand();
-std::unique_ptr<Command> NewSnapshotExportCommand();
-std::unique_ptr<Command> NewArchiveStatusCommand();
-std::unique_ptr<Command> NewArchiveVerifyCommand();
-std::unique_ptr<Command> NewFileHashCommand();
-std::unique_ptr<Command> NewMigrateCheckCommand();
-std::unique_ptr<Command> NewMigrateStatusCommand();
-std::unique_ptr<Command> NewMigrateCutoverCommand();
-std::unique_ptr<Command> NewMigrateAbortCommand();
-std::unique_ptr<Command> NewMigrateVerifyCommand();
-std::unique_ptr<Command> NewAuthEnableCommand();
-std::unique_ptr<Command> NewAuthDisableCommand();
-std::unique_ptr<Command> NewAuthStatusCommand();
-std::unique_ptr<Command> NewUserAddCommand();
-std::unique_ptr<Command> NewUserDeleteCommand();
-std::unique_ptr<Command> NewUserGetCommand();
-std::unique_ptr<Command> NewUserListCommand();
-std::unique_ptr<Command> NewUserPasswdCommand();
-std::unique_ptr<Command> NewUserGrantRoleCommand();
-std::unique_ptr<Command> NewUserRevokeRoleCommand();
-std::unique_ptr<Command> NewRoleAddCommand();
-std::unique_ptr<Command> NewRoleDeleteCommand();
-std::unique_ptr<Command> NewRoleGetCommand();
-std::unique_ptr<Command> NewRoleListCommand();
-std::unique_ptr<Command> NewRoleGrantPermissionCommand();
-std::unique_ptr<Command> NewRoleRevokePermissionCommand();
-std::unique_ptr<Command> NewCertInitCommand();
-std::unique_ptr<Command> NewCertIssueCommand();
-std::unique_ptr<Command> NewCertRenewCommand();
-std::unique_ptr<Command> NewClusterUpCommand();
-std::unique_ptr<Command> NewClusterStatusCommand();
-std::unique_ptr<Command> NewClusterDownCommand();
-std::unique_ptr<Command> NewClusterEnvCommand();
-std::unique_ptr<Command> NewClusterKillCommand();
-std::unique_ptr<Command> NewClusterRestartCommand();
-std::unique_ptr<Command> NewClusterLogsCommand();
-std::unique_ptr<Command> NewClusterResizeCommand();
-std::unique_ptr<Command> NewClusterFinishUpgradeCommand();
-std::unique_ptr<Command> NewVersionCommand();
-std::unique_ptr<Command> NewCompletionCommand();
+extern const CliCommand kLsCommand, kEditCommand, kExportCommand, kImportCommand;
+extern const CliCommand kContextAddCommand, kContextUseCommand, kContextListCommand, kContextRemoveCommand;
+extern const CliCommand kGetCommand, kPutCommand, kDelCommand, kTxnCommand, kWatchCommand;
+extern const CliCommand kHistoryCommand, kDiffCommand, kUndoCommand, kCompactionCommand;
+extern const CliCommand kLeaseGrantCommand, kLeaseRevokeCommand, kLeaseTimeToLiveCommand, kLeaseListCommand,
+    kLeaseKeepAliveCommand, kLockCommand, kElectCommand;
+extern const CliCommand kMemberListCommand, kMemberAddCommand, kMemberRemoveCommand, kMemberUpdateCommand,
+    kMemberPromoteCommand, kMemberReplaceCommand;
+extern const CliCommand kEndpointStatusCommand, kEndpointHealthCommand, kEndpointHashKvCommand,
+    kAlarmListCommand, kAlarmDisarmCommand, kDefragCommand, kDoctorCommand, kSlowRequestsCommand;
+extern const CliCommand kTopCommand, kDuCommand, kQuotaSetCommand, kQuotaListCommand, kQuotaRemoveCommand,
+    kCheckCommand, kCheckPerfCommand, kMakeMirrorCommand, kMoveLeaderCommand;
+extern const CliCommand kSnapshotSaveCommand, kSnapshotStatusCommand, kSnapshotRestoreCommand,
+    kSnapshotExportCommand, kArchiveStatusCommand, kArchiveVerifyCommand;
+extern const CliCommand kMigrateCheckCommand, kMigrateStatusCommand, kMigrateCutoverCommand,
+    kMigrateAbortCommand, kMigrateVerifyCommand;
+extern const CliCommand kAuthEnableCommand, kAuthDisableCommand, kAuthStatusCommand;
+extern const CliCommand kUserAddCommand, kUserDeleteCommand, kUserGetCommand, kUserListCommand,
+    kUserPasswdCommand, kUserGrantRoleCommand, kUserRevokeRoleCommand;
+extern const CliCommand kRoleAddCommand, kRoleDeleteCommand, kRoleGetCommand, kRoleListCommand,
+    kRoleGrantPermissionCommand, kRoleRevokePermissionCommand;
+extern const CliCommand kCertInitCommand, kCertIssueCommand, kCertRenewCommand;
+extern const CliCommand kClusterUpCommand, kClusterStatusCommand, kClusterDownCommand, kClusterEnvCommand,
+    kClusterKillCommand, kClusterRestartCommand, kClusterLogsCommand, kClusterResizeCommand,
+    kClusterFinishUpgradeCommand;
+extern const CliCommand kFileHashCommand, kVersionCommand, kCompletionCommand;
 
 // The output of `cairnctl version` and `cairnctl --version`.
 std::string VersionText();
@@ -143,6 +88,6 @@ struct HelpSection {
 std::vector<HelpSection> HelpSections();
 
 // Returns all commands. Those with the same first word are in the order of the help page.
-std::vector<std::unique_ptr<Command>> AllCommands(kv::ProgramName program = kv::ProgramName::kCairn);
+CliCommands AllCommands(kv::ProgramName program = kv::ProgramName::kCairn);
 
 }  // namespace cairn::ctl

@@ -104,11 +104,6 @@ absl::Status CommandContext::Write(std::string_view text) {
   return absl::UnavailableError(fmt::format("cannot write to standard output: {}", ErrnoText(errno)));
 }
 
-ExitCode CommandContext::Out(std::string_view text) {
-  const absl::Status status = Write(text);
-  return status.ok() ? kSuccess : Fail(status);
-}
-
 bool CommandContext::OnTerminal() { return isatty(STDOUT_FILENO) != 0 && isatty(STDERR_FILENO) != 0; }
 
 void CommandContext::Err(std::string_view text) {
@@ -117,7 +112,8 @@ void CommandContext::Err(std::string_view text) {
   std::fwrite(printable.data(), 1, printable.size(), stderr);
 }
 
-ExitCode CommandContext::Fail(const absl::Status& failure) {
+absl::Status CommandContext::Report(const absl::Status& failure) {
+  if (failure.ok() || IsReported(failure)) return failure;
   const absl::Status status =
       client_ != nullptr ? kv::client::WithTlsCause(client_->endpoints(), failure) : failure;
   // Continuation lines are indented, so that a line break in a name cannot fake another message.
@@ -143,7 +139,7 @@ ExitCode CommandContext::Fail(const absl::Status& failure) {
   }
   if (!advice.empty()) text += fmt::format("  try: {}\n", advice);
   Err(text);
-  return ExitCodeOf(status);
+  return ExitWith(ExitCodeOf(status));
 }
 
 absl::Status CheckPrettyAllowed(const GlobalOptions& options) {

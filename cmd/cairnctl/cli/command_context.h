@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/flags.h"
 #include "cmd/cairnctl/cli/global_options.h"
 #include "cmd/cairnctl/cli/password.h"
 #include "cmd/cairnctl/output/printer.h"
@@ -32,10 +33,13 @@ class CommandContext {
   // broken context file does not affect commands without a cluster.
   using CompleteOptions = std::function<absl::StatusOr<GlobalOptions>(CommandContext&)>;
 
-  explicit CommandContext(GlobalOptions options, CompleteOptions complete = nullptr)
-      : options_(std::move(options)), complete_(std::move(complete)) {}
+  explicit CommandContext(GlobalOptions options) : options_(std::move(options)) {}
+  CommandContext(GlobalOptions options, FlagSet& flags, CompleteOptions complete)
+      : options_(std::move(options)), flags_(&flags), complete_(std::move(complete)) {}
 
   const GlobalOptions& options() const { return options_; }
+  // The global flags and the command's own. REQUIRES: the constructor got them.
+  FlagSet& flags() const { return *flags_; }
 
   // Prevents reading a password from standard input, which carries data. Call it before Prepare().
   void ReserveStdin() { password_source_ = PasswordSource::kTerminal; }
@@ -53,13 +57,13 @@ class CommandContext {
   kv::client::ChannelOptions channel_options() const;  // Includes the login; use only for this cluster.
   // The options for a command's second cluster, with the login from its --dest-* flags.
   absl::StatusOr<kv::client::ChannelOptions> DestinationOptions(const Credentials& flags) const;
-  // Appended to that cluster's endpoint names, so that Fail() suggests the --dest-* flags.
+  // Appended to that cluster's endpoint names, so that Report() suggests the --dest-* flags.
   static constexpr std::string_view kDestinationSuffix = " (the destination)";
 
   // Writes to standard output and flushes.
   absl::Status Write(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
-  // Like Write(), but reports a failure on standard error.
-  [[nodiscard]] ExitCode Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
+  // Like Write(), but reports a failure at once, for a command that goes on.
+  absl::Status Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_) { return Report(Write(text)); }
   // Writes to standard error. Escapes control characters other than line breaks and tabs.
   void Err(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
   // Whether both output streams are a terminal, so that no script reads them.
@@ -69,14 +73,17 @@ class CommandContext {
     if (OnTerminal()) Err(text);
   }
 
-  // Prints "Error: …", followed by the endpoint and advice if known. Returns the exit code.
-  ExitCode Fail(const absl::Status& failure);
+  // Prints "Error: …", followed by the endpoint and advice if known. Returns ExitWith() the exit code of
+  // `failure`. OK and a failure that is already reported pass through. A command calls this only if it has
+  // more to print or to wait for; otherwise it returns the failure.
+  absl::Status Report(const absl::Status& failure);
 
  private:
   // Applies --discovery-srv to the endpoints and TLS options.
   absl::Status DiscoverEndpoints();
 
   GlobalOptions options_;
+  FlagSet* flags_ = nullptr;
   CompleteOptions complete_;  // Null once it has run.
   absl::Mutex mu_;            // Serializes output.
   std::unique_ptr<Printer> printer_;

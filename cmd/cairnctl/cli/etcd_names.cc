@@ -5,11 +5,10 @@
 
 namespace cairn::ctl {
 
-std::string ExpandAbbreviation(const std::vector<std::unique_ptr<Command>>& commands,
-                               const std::string& path) {
+std::string ExpandAbbreviation(CliCommands commands, const std::string& path) {
   std::set<std::string_view> matches;
-  for (const auto& command : commands) {
-    const std::string_view full = command->usage().path;
+  for (const CliCommand* command : commands) {
+    const std::string_view full = command->usage.path;
     if (full.starts_with(path)) matches.insert(full.substr(0, full.find(' ', path.size())));
   }
   return matches.size() == 1 ? std::string(*matches.begin()) : path;

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,8 +13,7 @@ namespace cairn::ctl {
 
 // Returns the only command or group that the last word of `path` abbreviates, as "compact" does "compaction".
 // Otherwise returns `path`.
-std::string ExpandAbbreviation(const std::vector<std::unique_ptr<Command>>& commands,
-                               const std::string& path);
+std::string ExpandAbbreviation(CliCommands commands, const std::string& path);
 
 // Why cairn lacks this command of etcd's tools. Empty for any other path.
 std::string_view WhyUnsupported(std::string_view path);

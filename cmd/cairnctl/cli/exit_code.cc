@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/cli/exit_code.h"
 
 #include <absl/strings/cord.h>
+#include <absl/strings/numbers.h>
 
 #include <utility>
 
@@ -8,9 +9,10 @@ namespace cairn::ctl {
 namespace {
 
 constexpr char kExitCode[] = "cairnctl/exit-code";
+constexpr char kReportedPayload[] = "cairnctl/reported";
 
-absl::Status WithCode(ExitCode code, absl::Status status) {
-  status.SetPayload(kExitCode, absl::Cord(std::to_string(static_cast<int>(code))));
+absl::Status WithCode(int code, absl::Status status) {
+  status.SetPayload(kExitCode, absl::Cord(std::to_string(code)));
   return status;
 }
 
@@ -25,13 +27,19 @@ absl::Status BadFeature(const std::string& message) { return UsageError(kBadFeat
 absl::Status BadInput(const std::string& message) { return UsageError(kInvalidInput, message); }
 absl::Status BadConnection(absl::Status status) { return WithCode(kBadConnection, std::move(status)); }
 
+absl::Status ExitWith(int code) {
+  absl::Status status = WithCode(code, absl::AbortedError(""));
+  status.SetPayload(kReportedPayload, absl::Cord("true"));
+  return status;
+}
+
+bool IsReported(const absl::Status& status) { return status.GetPayload(kReportedPayload).has_value(); }
+
 ExitCode ExitCodeOf(const absl::Status& status) {
+  if (status.ok()) return kSuccess;
   const absl::optional<absl::Cord> payload = status.GetPayload(kExitCode);
-  if (!payload.has_value()) return kError;
-  for (const ExitCode code : {kBadConnection, kBadArguments, kBadFeature, kInvalidInput}) {
-    if (*payload == std::to_string(static_cast<int>(code))) return code;
-  }
-  return kError;
+  int code = kError;
+  return payload && absl::SimpleAtoi(std::string(*payload), &code) ? static_cast<ExitCode>(code) : kError;
 }
 
 }  // namespace cairn::ctl

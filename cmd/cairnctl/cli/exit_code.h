@@ -27,7 +27,11 @@ absl::Status BadInput(const std::string& message);
 // Attaches kBadConnection to `status`. REQUIRES: !status.ok().
 absl::Status BadConnection(absl::Status status);
 
-// Returns the attached exit code, or kError if there is none.
+// An Aborted status for a failure that the command has already explained, so that only the exit code remains.
+absl::Status ExitWith(int code);
+bool IsReported(const absl::Status& status);  // Whether ExitWith() made it.
+
+// Returns the attached exit code, kError for a failure without one, and kSuccess for OK.
 ExitCode ExitCodeOf(const absl::Status& status);
 
 }  // namespace cairn::ctl

@@ -140,6 +140,7 @@ absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& a
   }
   parsed.before_dashes = parsed.arguments.size();
   for (const std::string& argument : scanner.rest()) parsed.arguments.push_back(argument);
+  parsed_ = parsed;
   return parsed;
 }
 

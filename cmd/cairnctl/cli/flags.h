@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,15 @@ class FlagSet {
   FlagSet& Add(std::string name, Target target, std::string help, std::vector<std::string> values = {},
                char short_name = 0);
 
+  // Adds the flags of a new `Flags`, which the set owns.
+  template <typename Flags>
+  Flags& AddOwned() {
+    const auto flags = std::make_shared<Flags>();
+    owned_.push_back(flags);
+    flags->AddTo(*this);
+    return *flags;
+  }
+
   // The positional arguments.
   struct Parsed {
     std::vector<std::string> arguments;
@@ -45,6 +55,7 @@ class FlagSet {
     bool dashes = false;            // There was a `--`.
   };
   absl::StatusOr<Parsed> Parse(const std::vector<std::string>& arguments);
+  const Parsed& parsed() const { return parsed_; }  // The last result of Parse().
 
   // Sets a text flag that was repeated to all of its values, separated by commas. Otherwise the last counts.
   void JoinRepeated(std::string_view name);
@@ -64,7 +75,9 @@ class FlagSet {
   absl::StatusOr<Flag*> FindShort(char name, std::string_view group);
   absl::Status Assign(Flag& flag, std::string_view value);
 
-  std::vector<Flag> flags_;  // In the order of declaration.
+  std::vector<Flag> flags_;                   // In the order of declaration.
+  std::vector<std::shared_ptr<void>> owned_;  // Not shared: the pointer only erases the type.
+  Parsed parsed_;
   std::string unknown_;
 };
 

@@ -40,17 +40,17 @@ std::string GlobalFlagLines() {
   return FlagLines(set);
 }
 
-std::string CommandLines(std::string_view group, const std::vector<std::unique_ptr<Command>>& commands) {
+std::string CommandLines(std::string_view group, CliCommands commands) {
   std::string out;
-  for (const auto& command : commands) {
-    const Usage& usage = command->usage();
+  for (const CliCommand* command : commands) {
+    const Usage& usage = command->usage;
     if (usage.path.substr(0, usage.path.find(' ')) == group)
       out += fmt::format("\t{:<22}  {}\n", usage.path, usage.summary);
   }
   return out;
 }
 
-std::string SectionLines(const std::vector<std::unique_ptr<Command>>& commands) {
+std::string SectionLines(CliCommands commands) {
   std::string out;
   for (const HelpSection& section : HelpSections()) {
     std::string lines;
@@ -62,7 +62,7 @@ std::string SectionLines(const std::vector<std::unique_ptr<Command>>& commands) 
 
 }  // namespace
 
-std::string ProgramHelp(const std::vector<std::unique_ptr<Command>>& commands) {
+std::string ProgramHelp(CliCommands commands) {
   return fmt::format(
       "NAME:\n\tcairnctl - a command-line client for cairn, and for etcd v3\n\n"
       "USAGE:\n\tcairnctl <command> [arguments] [flags]\n"
@@ -75,20 +75,20 @@ std::string ProgramHelp(const std::vector<std::unique_ptr<Command>>& commands) {
       SectionLines(commands), GlobalFlagLines());
 }
 
-std::string GroupHelp(std::string_view group, const std::vector<std::unique_ptr<Command>>& commands) {
+std::string GroupHelp(std::string_view group, CliCommands commands) {
   return fmt::format("USAGE:\n\tcairnctl {} <subcommand> [flags]\n\nCOMMANDS:\n{}", group,
                      CommandLines(group, commands));
 }
 
-std::string CommandHelp(Command& command) {
-  const Usage& usage = command.usage();
+std::string CommandHelp(const CliCommand& command) {
+  const Usage& usage = command.usage;
   std::string out =
       fmt::format("NAME:\n\t{} - {}\n\nUSAGE:\n\tcairnctl {}{}{} [flags]\n", usage.path, usage.summary,
                   usage.path, usage.arguments.empty() ? "" : " ", usage.arguments);
   if (!usage.details.empty()) out += "\nDESCRIPTION:\n" + Indented(usage.details);
   out += "\nEXAMPLES:\n" + Indented(usage.examples);
   FlagSet own;
-  command.AddFlags(own);
+  command.bind(own);
   if (!own.flags().empty()) out += "\nOPTIONS:\n" + FlagLines(own);
   return out + "\nGLOBAL OPTIONS:\n" + GlobalFlagLines();
 }

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,12 +9,12 @@
 namespace cairn::ctl {
 
 // The output of `cairnctl --help`.
-std::string ProgramHelp(const std::vector<std::unique_ptr<Command>>& commands);
+std::string ProgramHelp(CliCommands commands);
 
 // The help for a command group, such as "endpoint".
-std::string GroupHelp(std::string_view group, const std::vector<std::unique_ptr<Command>>& commands);
+std::string GroupHelp(std::string_view group, CliCommands commands);
 
 // The help for one command, with its examples and flags.
-std::string CommandHelp(Command& command);
+std::string CommandHelp(const CliCommand& command);
 
 }  // namespace cairn::ctl

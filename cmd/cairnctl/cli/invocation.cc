@@ -8,11 +8,11 @@ namespace cairn::ctl {
 namespace {
 
 // Whether every command that has this flag gives it a value. In `--name m snapshot restore`, m is no command.
-bool TakesValue(const Commands& commands, std::string_view argument) {
+bool TakesValue(CliCommands commands, std::string_view argument) {
   bool found = false;
-  for (const auto& command : commands) {
+  for (const CliCommand* command : commands) {
     FlagSet set;
-    command->AddFlags(set);
+    command->bind(set);
     for (const FlagSet::Flag& flag : set.flags()) {
       if (argument != "--" + flag.name) continue;
       if (std::holds_alternative<bool*>(flag.target)) return false;
@@ -22,31 +22,31 @@ bool TakesValue(const Commands& commands, std::string_view argument) {
   return found;
 }
 
-bool IsGroup(const Commands& commands, const std::string& path) {
+bool IsGroup(CliCommands commands, const std::string& path) {
   return !path.empty() && !NextWords(commands, path).empty();
 }
 
 }  // namespace
 
-Command* FindCommand(const Commands& commands, std::string_view path) {
-  for (const auto& command : commands) {
-    if (command->usage().path == path) return command.get();
+const CliCommand* FindCommand(CliCommands commands, std::string_view path) {
+  for (const CliCommand* command : commands) {
+    if (command->usage.path == path) return command;
   }
   return nullptr;
 }
 
-std::vector<std::string> NextWords(const Commands& commands, const std::string& path) {
+std::vector<std::string> NextWords(CliCommands commands, const std::string& path) {
   const std::string start = path.empty() ? "" : path + " ";
   std::set<std::string> words;
-  for (const auto& command : commands) {
-    const std::string_view full = command->usage().path;
+  for (const CliCommand* command : commands) {
+    const std::string_view full = command->usage.path;
     if (full.starts_with(start))
       words.emplace(full.substr(0, full.find(' ', start.size())).substr(start.size()));
   }
   return {words.begin(), words.end()};
 }
 
-Invocation SplitInvocation(const Commands& commands, const FlagSet& global, bool abbreviations,
+Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abbreviations,
                            const std::vector<std::string>& arguments) {
   Invocation invocation;
   bool complete = false;

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,8 +8,6 @@
 #include "cmd/cairnctl/cli/command.h"
 
 namespace cairn::ctl {
-
-using Commands = std::vector<std::unique_ptr<Command>>;
 
 // The command line, split into the command's name and the remaining arguments.
 struct Invocation {
@@ -26,13 +23,13 @@ struct Invocation {
 };
 
 // Null if there is none.
-Command* FindCommand(const Commands& commands, std::string_view path);
+const CliCommand* FindCommand(CliCommands commands, std::string_view path);
 
 // The words that can follow `path` in a command's name. The path may be empty.
-std::vector<std::string> NextWords(const Commands& commands, const std::string& path);
+std::vector<std::string> NextWords(CliCommands commands, const std::string& path);
 
 // Flags may appear before, between and after the words of a command's name.
-Invocation SplitInvocation(const Commands& commands, const FlagSet& global, bool abbreviations,
+Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abbreviations,
                            const std::vector<std::string>& arguments);
 
 }  // namespace cairn::ctl

@@ -76,7 +76,7 @@ class NearestNames {
 
 }  // namespace
 
-std::string SuggestCommand(const Commands& commands, const Invocation& invocation) {
+std::string SuggestCommand(CliCommands commands, const Invocation& invocation) {
   NearestNames nearest(*invocation.unknown);
   for (const auto& [synonym, name] : kCommandSynonyms) {
     const std::string path = invocation.PathWith(std::string(name));
@@ -88,8 +88,8 @@ std::string SuggestCommand(const Commands& commands, const Invocation& invocatio
     nearest.Consider(word, invocation.PathWith(word));
   if (!nearest.empty()) return nearest.Question();
   // The group may be missing or wrong, as in `health` for `endpoint health`.
-  for (const auto& command : commands) {
-    const std::string_view path = command->usage().path;
+  for (const CliCommand* command : commands) {
+    const std::string_view path = command->usage.path;
     nearest.Consider(path.substr(path.rfind(' ') + 1), path);
   }
   return nearest.Question();

@@ -10,7 +10,7 @@ namespace cairn::ctl {
 
 // Both return a line such as "Did you mean 'del'?", or nothing if no name is similar.
 // REQUIRES: `invocation.unknown` is set.
-std::string SuggestCommand(const Commands& commands, const Invocation& invocation);
+std::string SuggestCommand(CliCommands commands, const Invocation& invocation);
 std::string SuggestFlag(const FlagSet& flags, std::string_view typed);
 
 }  // namespace cairn::ctl

@@ -2,7 +2,6 @@
 
 #include <cerrno>
 #include <fstream>
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -38,82 +37,85 @@ constexpr Usage kClusterUpUsage = {
         "openssl pkcs12 -export -in browser.crt -inkey browser.key -out client.p12   in that directory",
 };
 
-class ClusterUpCommand final : public LauncherCommand {
- public:
-  ClusterUpCommand() : LauncherCommand(kClusterUpUsage) {}
+struct ClusterUpFlags {
+  ClusterLayout layout;
+  std::string data;
+  LauncherFlags launcher;
 
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("nodes", &layout_.nodes, "number of nodes, 1 to 5")
-        .Add("data", &data_, "directory of the nodes' data; empty: inside --dir")
-        .Add("secure", &layout_.secure, "mutual TLS on all ports, and authentication")
-        .Add("self-managed", &layout_.self_managed,
+  void AddTo(FlagSet& flags) {
+    flags.Add("nodes", &layout.nodes, "number of nodes, 1 to 5")
+        .Add("data", &data, "directory of the nodes' data; empty: inside --dir")
+        .Add("secure", &layout.secure, "mutual TLS on all ports, and authentication")
+        .Add("self-managed", &layout.self_managed,
              "a node without its data replaces itself, and `cluster resize` works")
-        .Add("regions", &layout_.regions, "a round trip of 60 ms between the nodes; needs cairn-torture");
-    LauncherCommand::AddFlags(flags);
+        .Add("regions", &layout.regions, "a round trip of 60 ms between the nodes; needs cairn-torture");
+    launcher.AddTo(flags);
   }
-
- private:
-  absl::Status Execute() override {
-    layout_.directory = directory();
-    layout_.port = PortOr(layout_.port);
-    CAIRN_RETURN_IF_ERROR(layout_.Validate());
-    // Peer URLs are part of the data, so the two schemes do not share a directory.
-    if (data_.empty()) data_ = (directory() / (layout_.secure ? "data-secure" : "data")).string();
-    CAIRN_ASSIGN_OR_RETURN(layout_.data, ResolvedPath(data_));
-    CAIRN_RETURN_IF_ERROR(EnsureDirectory(directory()));
-    CAIRN_RETURN_IF_ERROR(LockDirectory());
-    CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> previous, StoredLayout());
-    if (previous) CAIRN_RETURN_IF_ERROR(TakeOverFrom(*previous));
-    CAIRN_RETURN_IF_ERROR(layout_.CheckAgainstData());
-    if (previous && previous->data != layout_.data) {
-      PrintMessage(
-          fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
-    }
-
-    const LocalCluster cluster = ClusterOf(layout_);
-    CAIRN_RETURN_IF_ERROR(cluster.Up());
-    cluster.ReportVersions();
-    if (cluster.NeedsPassword()) {
-      PrintMessage("authentication is enabled; clients need --user");
-    } else {
-      ShowEndpointStatus(cluster);
-    }
-    WarnIfContextInUse();
-    if (wrapped()) return absl::OkStatus();
-    PrintMessage(fmt::format("data:        {}", layout_.data.string()));
-    PrintMessage(fmt::format("status page: {}/ui", layout_.Url(layout_.client_port(1))));
-    PrintMessage(fmt::format("to connect:  eval \"$({})\"", Hint("env")));
-    PrintMessage(fmt::format("to stop:     {}", Hint("down")));
-    return absl::OkStatus();
-  }
-
-  // The next commands are meant for the new cluster, but a forgotten context may send them to production.
-  void WarnIfContextInUse() {
-    const std::string& named = context().options().context;
-    const std::string name = named.empty() ? ContextFile::Load().value_or(ContextFile()).current : named;
-    if (name.empty()) return;
-    context().Err(fmt::format("Warning: commands without endpoints go to the context {}; `{}` ends that\n",
-                              Quoted(name),
-                              named.empty() ? "cairnctl context use --none" : "unset CAIRNCTL_CONTEXT"));
-  }
-
-  absl::Status TakeOverFrom(const ClusterLayout& previous) {
-    layout_.port = PortOr(previous.port);
-    CAIRN_RETURN_IF_ERROR(layout_.Validate());
-    if (layout_ == previous) return absl::OkStatus();
-    const LocalCluster cluster = ClusterOf(previous);
-    if (!cluster.RunningNodes().empty()) {
-      return absl::FailedPreconditionError(
-          fmt::format("a cluster of {} nodes with data in {} is up; '{}' stops it first", previous.nodes,
-                      previous.data.string(), Hint("down")));
-    }
-    CAIRN_RETURN_IF_ERROR(layout_.CheckChangeFrom(previous));
-    return cluster.Down();  // Its proxy may still run.
-  }
-
-  ClusterLayout layout_;
-  std::string data_;
 };
+
+// The next commands are meant for the new cluster, but a forgotten context may send them to production.
+void WarnIfContextInUse(CommandContext& context) {
+  const std::string& named = context.options().context;
+  const std::string name = named.empty() ? ContextFile::Load().value_or(ContextFile()).current : named;
+  if (name.empty()) return;
+  context.Err(fmt::format("Warning: commands without endpoints go to the context {}; `{}` ends that\n",
+                          Quoted(name),
+                          named.empty() ? "cairnctl context use --none" : "unset CAIRNCTL_CONTEXT"));
+}
+
+absl::Status TakeOverFrom(ClusterLauncher& launcher, const ClusterLayout& previous, ClusterUpFlags& flags) {
+  flags.layout.port = launcher.PortOr(previous.port);
+  CAIRN_RETURN_IF_ERROR(flags.layout.Validate());
+  if (flags.layout == previous) return absl::OkStatus();
+  const LocalCluster cluster = launcher.ClusterOf(previous);
+  if (!cluster.RunningNodes().empty()) {
+    return absl::FailedPreconditionError(
+        fmt::format("a cluster of {} nodes with data in {} is up; '{}' stops it first", previous.nodes,
+                    previous.data.string(), launcher.Hint("down")));
+  }
+  CAIRN_RETURN_IF_ERROR(flags.layout.CheckChangeFrom(previous));
+  return cluster.Down();  // Its proxy may still run.
+}
+
+absl::Status ClusterUp(ClusterLauncher& launcher, ClusterUpFlags& flags) {
+  flags.layout.directory = launcher.directory();
+  flags.layout.port = launcher.PortOr(flags.layout.port);
+  CAIRN_RETURN_IF_ERROR(flags.layout.Validate());
+  // Peer URLs are part of the data, so the two schemes do not share a directory.
+  if (flags.data.empty())
+    flags.data = (launcher.directory() / (flags.layout.secure ? "data-secure" : "data")).string();
+  CAIRN_ASSIGN_OR_RETURN(flags.layout.data, ResolvedPath(flags.data));
+  CAIRN_RETURN_IF_ERROR(EnsureDirectory(launcher.directory()));
+  CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> previous, launcher.StoredLayout());
+  if (previous) CAIRN_RETURN_IF_ERROR(TakeOverFrom(launcher, *previous, flags));
+  CAIRN_RETURN_IF_ERROR(flags.layout.CheckAgainstData());
+  if (previous && previous->data != flags.layout.data) {
+    launcher.PrintMessage(
+        fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
+  }
+
+  const LocalCluster cluster = launcher.ClusterOf(flags.layout);
+  CAIRN_RETURN_IF_ERROR(cluster.Up());
+  cluster.ReportVersions();
+  if (cluster.NeedsPassword()) {
+    launcher.PrintMessage("authentication is enabled; clients need --user");
+  } else {
+    launcher.ShowEndpointStatus(cluster);
+  }
+  WarnIfContextInUse(launcher.context());
+  if (launcher.wrapped()) return absl::OkStatus();
+  launcher.PrintMessage(fmt::format("data:        {}", flags.layout.data.string()));
+  launcher.PrintMessage(fmt::format("status page: {}/ui", flags.layout.Url(flags.layout.client_port(1))));
+  launcher.PrintMessage(fmt::format("to connect:  eval \"$({})\"", launcher.Hint("env")));
+  launcher.PrintMessage(fmt::format("to stop:     {}", launcher.Hint("down")));
+  return absl::OkStatus();
+}
+
+absl::Status RunClusterUp(CommandContext& context, const Arguments& arguments, ClusterUpFlags& flags) {
+  return ClusterLauncher(context, arguments, flags.launcher)
+      .Run(kClusterUpUsage, [&](ClusterLauncher& launcher) { return ClusterUp(launcher, flags); });
+}
 
 constexpr Usage kClusterStatusUsage = {
     .path = "cluster status",
@@ -124,35 +126,30 @@ constexpr Usage kClusterStatusUsage = {
     .examples = "cairnctl cluster status",
 };
 
-class ClusterStatusCommand final : public LauncherCommand {
- public:
-  ClusterStatusCommand() : LauncherCommand(kClusterStatusUsage) {}
-
- private:
-  absl::Status Execute() override {
-    CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
-    const ClusterLayout& layout = cluster.layout();
-    int stopped = 0;
-    for (int node = 1; node <= layout.nodes; ++node) {
-      if (const auto pid = layout.Node(node).RunningPid()) {
-        PrintMessage(fmt::format("node {}: running, pid {}", node, *pid));
-      } else {
-        PrintMessage(
-            fmt::format("node {}: stopped ('{}' starts it)", node, Hint(fmt::format("restart {}", node))));
-        ++stopped;
-      }
+absl::Status ClusterStatus(ClusterLauncher& launcher) {
+  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  const ClusterLayout& layout = cluster.layout();
+  int stopped = 0;
+  for (int node = 1; node <= layout.nodes; ++node) {
+    if (const auto pid = layout.Node(node).RunningPid()) {
+      launcher.PrintMessage(fmt::format("node {}: running, pid {}", node, *pid));
+    } else {
+      launcher.PrintMessage(fmt::format("node {}: stopped ('{}' starts it)", node,
+                                        launcher.Hint(fmt::format("restart {}", node))));
+      ++stopped;
     }
-    if (const auto pid = layout.Proxy().RunningPid()) {
-      PrintMessage(
-          fmt::format("regions: {} ms apart, through the proxy with pid {}", kRegionRoundTripMs, *pid));
-    } else if (layout.regions) {
-      PrintMessage(fmt::format("regions: the proxy is stopped ('{}' starts it)", Hint("up --regions")));
-    }
-    ShowEndpointStatus(cluster);
-    if (stopped == 0) return absl::OkStatus();
-    return absl::UnavailableError(fmt::format("{} of {} nodes stopped", stopped, layout.nodes));
   }
-};
+  if (const auto pid = layout.Proxy().RunningPid()) {
+    launcher.PrintMessage(
+        fmt::format("regions: {} ms apart, through the proxy with pid {}", kRegionRoundTripMs, *pid));
+  } else if (layout.regions) {
+    launcher.PrintMessage(
+        fmt::format("regions: the proxy is stopped ('{}' starts it)", launcher.Hint("up --regions")));
+  }
+  launcher.ShowEndpointStatus(cluster);
+  if (stopped == 0) return absl::OkStatus();
+  return absl::UnavailableError(fmt::format("{} of {} nodes stopped", stopped, layout.nodes));
+}
 
 constexpr Usage kClusterDownUsage = {
     .path = "cluster down",
@@ -162,19 +159,14 @@ constexpr Usage kClusterDownUsage = {
     .examples = "cairnctl cluster down",
 };
 
-class ClusterDownCommand final : public LauncherCommand {
- public:
-  ClusterDownCommand() : LauncherCommand(kClusterDownUsage) {}
-
- private:
-  absl::Status Execute() override {
-    CAIRN_RETURN_IF_ERROR(LockDirectory());
-    CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, StoredLayout());
-    if (layout) CAIRN_RETURN_IF_ERROR(ClusterOf(*layout).Down());
-    PrintMessage(layout ? "stopped; the data is still in " + layout->data.string() : "nothing is running");
-    return absl::OkStatus();
-  }
-};
+absl::Status ClusterDown(ClusterLauncher& launcher) {
+  CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, launcher.StoredLayout());
+  if (layout) CAIRN_RETURN_IF_ERROR(launcher.ClusterOf(*layout).Down());
+  launcher.PrintMessage(layout ? "stopped; the data is still in " + layout->data.string()
+                               : "nothing is running");
+  return absl::OkStatus();
+}
 
 constexpr Usage kClusterEnvUsage = {
     .path = "cluster env",
@@ -186,25 +178,20 @@ constexpr Usage kClusterEnvUsage = {
     .examples = "eval \"$(cairnctl cluster env)\"",
 };
 
-class ClusterEnvCommand final : public LauncherCommand {
- public:
-  ClusterEnvCommand() : LauncherCommand(kClusterEnvUsage) {}
-
- private:
-  absl::Status Execute() override {
-    CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
-    for (const char* prefix : {"CAIRNCTL", "ETCDCTL"}) {
-      Print(fmt::format("unset {0}_ENDPOINTS {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
-    }
-    Print("export CAIRNCTL_ENDPOINTS=" + cluster.layout().Endpoints());
-    if (!cluster.layout().secure) return absl::OkStatus();
-    const kv::client::TlsOptions files = cluster.ClientOptions({}).tls.options;
-    Print(fmt::format("export CAIRNCTL_CACERT={} CAIRNCTL_CERT={} CAIRNCTL_KEY={}",
-                      kv::ShellWord(files.ca_file), kv::ShellWord(files.cert_file),
-                      kv::ShellWord(files.key_file)));
-    return absl::OkStatus();
+absl::Status ClusterEnv(ClusterLauncher& launcher) {
+  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  for (const char* prefix : {"CAIRNCTL", "ETCDCTL"}) {
+    launcher.Print(
+        fmt::format("unset {0}_ENDPOINTS {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
   }
-};
+  launcher.Print("export CAIRNCTL_ENDPOINTS=" + cluster.layout().Endpoints());
+  if (!cluster.layout().secure) return absl::OkStatus();
+  const kv::client::TlsOptions files = cluster.ClientOptions({}).tls.options;
+  launcher.Print(fmt::format("export CAIRNCTL_CACERT={} CAIRNCTL_CERT={} CAIRNCTL_KEY={}",
+                             kv::ShellWord(files.ca_file), kv::ShellWord(files.cert_file),
+                             kv::ShellWord(files.key_file)));
+  return absl::OkStatus();
+}
 
 constexpr Usage kClusterKillUsage = {
     .path = "cluster kill",
@@ -214,21 +201,15 @@ constexpr Usage kClusterKillUsage = {
     .examples = "cairnctl cluster kill 1",
 };
 
-class ClusterKillCommand final : public LauncherCommand {
- public:
-  ClusterKillCommand() : LauncherCommand(kClusterKillUsage) {}
-
- private:
-  absl::Status Execute() override {
-    CAIRN_RETURN_IF_ERROR(LockDirectory());
-    CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
-    CAIRN_ASSIGN_OR_RETURN(const int node, NodeArgument(cluster));
-    CAIRN_RETURN_IF_ERROR(cluster.Kill(node));
-    PrintMessage(fmt::format("node {} killed (SIGKILL); '{}' brings it back", node,
-                             Hint(fmt::format("restart {}", node))));
-    return absl::OkStatus();
-  }
-};
+absl::Status ClusterKill(ClusterLauncher& launcher) {
+  CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
+  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
+  CAIRN_RETURN_IF_ERROR(cluster.Kill(node));
+  launcher.PrintMessage(fmt::format("node {} killed (SIGKILL); '{}' brings it back", node,
+                                    launcher.Hint(fmt::format("restart {}", node))));
+  return absl::OkStatus();
+}
 
 constexpr Usage kClusterRestartUsage = {
     .path = "cluster restart",
@@ -238,18 +219,12 @@ constexpr Usage kClusterRestartUsage = {
     .examples = "cairnctl cluster restart 1",
 };
 
-class ClusterRestartCommand final : public LauncherCommand {
- public:
-  ClusterRestartCommand() : LauncherCommand(kClusterRestartUsage) {}
-
- private:
-  absl::Status Execute() override {
-    CAIRN_RETURN_IF_ERROR(LockDirectory());
-    CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
-    CAIRN_ASSIGN_OR_RETURN(const int node, NodeArgument(cluster));
-    return cluster.Restart(node);
-  }
-};
+absl::Status ClusterRestart(ClusterLauncher& launcher) {
+  CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
+  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
+  return cluster.Restart(node);
+}
 
 constexpr Usage kClusterLogsUsage = {
     .path = "cluster logs",
@@ -259,30 +234,36 @@ constexpr Usage kClusterLogsUsage = {
     .examples = "cairnctl cluster logs 1",
 };
 
-class ClusterLogsCommand final : public LauncherCommand {
- public:
-  ClusterLogsCommand() : LauncherCommand(kClusterLogsUsage) {}
+absl::Status ClusterLogs(ClusterLauncher& launcher) {
+  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
+  const std::string path = cluster.layout().Node(node).log.string();
+  std::ifstream log(path);
+  for (std::string line; std::getline(log, line);) launcher.Print(line);
+  if (log.eof()) return absl::OkStatus();
+  return absl::UnavailableError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
+}
 
- private:
-  absl::Status Execute() override {
-    CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
-    CAIRN_ASSIGN_OR_RETURN(const int node, NodeArgument(cluster));
-    const std::string path = cluster.layout().Node(node).log.string();
-    std::ifstream log(path);
-    for (std::string line; std::getline(log, line);) Print(line);
-    if (log.eof()) return absl::OkStatus();
-    return absl::UnavailableError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
-  }
-};
+template <const Usage& kUsage, auto kAction>
+absl::Status RunWithLauncher(CommandContext& context, const Arguments& arguments,
+                             const LauncherFlags& flags) {
+  return ClusterLauncher(context, arguments, flags).Run(kUsage, kAction);
+}
+
+// A command that has only the launcher's flags.
+template <const Usage& kUsage, auto kAction>
+constexpr CliCommand LauncherCommand() {
+  return {kUsage, WithFlags<LauncherFlags, RunWithLauncher<kUsage, kAction>>};
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewClusterUpCommand() { return std::make_unique<ClusterUpCommand>(); }
-std::unique_ptr<Command> NewClusterStatusCommand() { return std::make_unique<ClusterStatusCommand>(); }
-std::unique_ptr<Command> NewClusterDownCommand() { return std::make_unique<ClusterDownCommand>(); }
-std::unique_ptr<Command> NewClusterEnvCommand() { return std::make_unique<ClusterEnvCommand>(); }
-std::unique_ptr<Command> NewClusterKillCommand() { return std::make_unique<ClusterKillCommand>(); }
-std::unique_ptr<Command> NewClusterRestartCommand() { return std::make_unique<ClusterRestartCommand>(); }
-std::unique_ptr<Command> NewClusterLogsCommand() { return std::make_unique<ClusterLogsCommand>(); }
+constexpr CliCommand kClusterUpCommand = {kClusterUpUsage, WithFlags<ClusterUpFlags, RunClusterUp>};
+constexpr CliCommand kClusterStatusCommand = LauncherCommand<kClusterStatusUsage, ClusterStatus>();
+constexpr CliCommand kClusterDownCommand = LauncherCommand<kClusterDownUsage, ClusterDown>();
+constexpr CliCommand kClusterEnvCommand = LauncherCommand<kClusterEnvUsage, ClusterEnv>();
+constexpr CliCommand kClusterKillCommand = LauncherCommand<kClusterKillUsage, ClusterKill>();
+constexpr CliCommand kClusterRestartCommand = LauncherCommand<kClusterRestartUsage, ClusterRestart>();
+constexpr CliCommand kClusterLogsCommand = LauncherCommand<kClusterLogsUsage, ClusterLogs>();
 
 }  // namespace cairn::ctl

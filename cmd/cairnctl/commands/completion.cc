@@ -44,8 +44,8 @@ class Completer {
   Offers Complete(const std::vector<std::string>& before, const std::string& word) {
     const Invocation invocation =
         SplitInvocation(commands_, flags_, context_.options().has_etcd_name(), before);
-    Command* const command = FindCommand(commands_, invocation.path);
-    if (command != nullptr) command->AddFlags(flags_);
+    const CliCommand* const command = FindCommand(commands_, invocation.path);
+    if (command != nullptr) command->bind(flags_);
     if (std::ranges::count(before, "--") > 0) return {};
     if (const FlagSet::Flag* flag = before.empty() ? nullptr : flags_.FindWithValue(before.back()))
       return ValuesOf(*flag);
@@ -54,7 +54,7 @@ class Completer {
     if (!parsed.ok() || !parsed->arguments.empty()) return {};
     Offers subcommands = NextWords(commands_, invocation.path);
     if (command == nullptr || !subcommands.empty()) return subcommands;
-    return FirstArguments(command->usage(), word);
+    return FirstArguments(command->usage, word);
   }
 
  private:
@@ -110,40 +110,31 @@ class Completer {
 
   CommandContext& context_;
   FlagSet& flags_;
-  const Commands commands_;
+  const CliCommands commands_;
 };
 
-class CompletionCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kCompletionUsage; }
-  void AddFlags(FlagSet& flags) override { flags_ = &flags; }
-
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (arguments.size() > 1 && arguments[0] == "offer")
-      return Offer(context, {arguments.begin() + 1, arguments.end() - 1}, arguments.back());
-    const std::string name(kv::ClientName(context.options().program));
-    for (const auto& [shell, script] : kCompletionScripts) {
-      if (arguments.size() == 1 && arguments[0] == shell)
-        return context.Write(absl::StrReplaceAll(std::string(script), {{"cairnctl", name}}));
-    }
-    return BadArguments("completion command needs 1 argument: bash, zsh or fish");
+absl::Status OfferCompletions(CommandContext& context, const std::vector<std::string>& before,
+                              const std::string& word) {
+  std::string lines;
+  for (const std::string& offer : Completer(context, context.flags()).Complete(before, word)) {
+    if (offer.starts_with(word) && Printable(offer) == offer) lines.append(offer).push_back('\n');
   }
+  return context.Write(lines);
+}
 
-  absl::Status Offer(CommandContext& context, const std::vector<std::string>& before,
-                     const std::string& word) {
-    std::string lines;
-    for (const std::string& offer : Completer(context, *flags_).Complete(before, word)) {
-      if (offer.starts_with(word) && Printable(offer) == offer) lines.append(offer).push_back('\n');
-    }
-    return context.Write(lines);
+absl::Status RunCompletion(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() > 1 && arguments[0] == "offer")
+    return OfferCompletions(context, {arguments.begin() + 1, arguments.end() - 1}, arguments.back());
+  const std::string name(kv::ClientName(context.options().program));
+  for (const auto& [shell, script] : kCompletionScripts) {
+    if (arguments.size() == 1 && arguments[0] == shell)
+      return context.Write(absl::StrReplaceAll(std::string(script), {{"cairnctl", name}}));
   }
-
-  FlagSet* flags_ = nullptr;
-};
+  return BadArguments("completion command needs 1 argument: bash, zsh or fish");
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewCompletionCommand() { return std::make_unique<CompletionCommand>(); }
+constexpr CliCommand kCompletionCommand = {kCompletionUsage, WithoutFlags<RunCompletion>};
 
 }  // namespace cairn::ctl

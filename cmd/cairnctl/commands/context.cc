@@ -52,48 +52,39 @@ constexpr Usage kContextAddUsage = {
         "cairnctl --context prod ls",
 };
 
-class ContextAddCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kContextAddUsage; }
-  void AddFlags(FlagSet& flags) override { flags_ = &flags; }
-
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (arguments.size() != 1) return BadArguments("context add needs one name, and --endpoints");
-    const std::string& name = arguments[0];
-    const GlobalOptions& options = context.options();
-    CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, options.tls.Load());
-    if (const auto endpoints = kv::client::ParseEndpoints(options.endpoints, tls); !endpoints.ok())
-      return BadArguments(std::string(MessageOf(endpoints.status())));
-    const ContextSettings settings = GivenSettings();
-    CAIRN_RETURN_IF_ERROR(CheckContext(name, settings));
-    bool added = false;
-    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
-      added = file.contexts.insert_or_assign(name, settings).second;
-      return absl::OkStatus();
-    }));
-    if (!options.password.empty() || options.user.find(':') != std::string::npos)
-      context.Err("The password is not stored. Commands ask for it, or read CAIRNCTL_PASSWORD.\n");
-    return context.Write(fmt::format("Context {} {}. To make it the default: cairnctl context use {}\n",
-                                     Quoted(name), added ? "added" : "replaced", kv::ShellWord(name)));
+ContextSettings GivenSettings(const CommandContext& context) {
+  ContextSettings settings;
+  for (const FlagSet::Flag& flag : context.flags().flags()) {
+    std::string value = flag.Text();
+    if (!flag.set || value.empty() || std::ranges::count(kContextFlags, flag.name) == 0) continue;
+    if (flag.name == "user") value = value.substr(0, value.find(':'));
+    // Links stay unresolved, because renewing a certificate often redirects one.
+    if (std::error_code error; std::ranges::count(kContextPathFlags, flag.name) > 0)
+      value = std::filesystem::absolute(value, error);
+    settings[flag.name] = value;
   }
+  return settings;
+}
 
-  [[nodiscard]] ContextSettings GivenSettings() const {
-    ContextSettings settings;
-    for (const FlagSet::Flag& flag : flags_->flags()) {
-      std::string value = flag.Text();
-      if (!flag.set || value.empty() || std::ranges::count(kContextFlags, flag.name) == 0) continue;
-      if (flag.name == "user") value = value.substr(0, value.find(':'));
-      // Links stay unresolved, because renewing a certificate often redirects one.
-      if (std::error_code error; std::ranges::count(kContextPathFlags, flag.name) > 0)
-        value = std::filesystem::absolute(value, error);
-      settings[flag.name] = value;
-    }
-    return settings;
-  }
-
-  const FlagSet* flags_ = nullptr;
-};
+absl::Status RunContextAdd(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("context add needs one name, and --endpoints");
+  const std::string& name = arguments[0];
+  const GlobalOptions& options = context.options();
+  CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, options.tls.Load());
+  if (const auto endpoints = kv::client::ParseEndpoints(options.endpoints, tls); !endpoints.ok())
+    return BadArguments(std::string(MessageOf(endpoints.status())));
+  const ContextSettings settings = GivenSettings(context);
+  CAIRN_RETURN_IF_ERROR(CheckContext(name, settings));
+  bool added = false;
+  CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
+    added = file.contexts.insert_or_assign(name, settings).second;
+    return absl::OkStatus();
+  }));
+  if (!options.password.empty() || options.user.find(':') != std::string::npos)
+    context.Err("The password is not stored. Commands ask for it, or read CAIRNCTL_PASSWORD.\n");
+  return context.Write(fmt::format("Context {} {}. To make it the default: cairnctl context use {}\n",
+                                   Quoted(name), added ? "added" : "replaced", kv::ShellWord(name)));
+}
 
 constexpr Usage kContextUseUsage = {
     .path = "context use",
@@ -107,30 +98,28 @@ constexpr Usage kContextUseUsage = {
         "cairnctl context use --none",
 };
 
-class ContextUseCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kContextUseUsage; }
-  void AddFlags(FlagSet& flags) override { flags_ = &flags.Add("none", &none_, "use no context"); }
+struct ContextUseFlags {
+  bool none = false;
 
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (arguments.size() != (none_ ? 0U : 1U)) return BadArguments("context use needs one name, or --none");
-    const std::string name = none_ ? "" : arguments[0];
-    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
-      file.current = name;
-      return none_ ? absl::OkStatus() : file.Find(name).status();
-    }));
-    if (flags_->IsSet("context") && context.options().context != name)
-      context.Err(
-          fmt::format("Warning: CAIRNCTL_CONTEXT still selects {}\n", Quoted(context.options().context)));
-    if (none_) return context.Write("No context is in use.\n");
-    WarnIfVariableOverrides(context, *flags_, name);
-    return context.Write(fmt::format("Context {} is in use.\n", Quoted(name)));
-  }
-
-  const FlagSet* flags_ = nullptr;
-  bool none_ = false;
+  void AddTo(FlagSet& flags) { flags.Add("none", &none, "use no context"); }
 };
+
+absl::Status RunContextUse(CommandContext& context, const Arguments& arguments,
+                           const ContextUseFlags& flags) {
+  if (arguments.size() != (flags.none ? 0U : 1U))
+    return BadArguments("context use needs one name, or --none");
+  const std::string name = flags.none ? "" : arguments[0];
+  CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
+    file.current = name;
+    return flags.none ? absl::OkStatus() : file.Find(name).status();
+  }));
+  if (context.flags().IsSet("context") && context.options().context != name)
+    context.Err(
+        fmt::format("Warning: CAIRNCTL_CONTEXT still selects {}\n", Quoted(context.options().context)));
+  if (flags.none) return context.Write("No context is in use.\n");
+  WarnIfVariableOverrides(context, context.flags(), name);
+  return context.Write(fmt::format("Context {} is in use.\n", Quoted(name)));
+}
 
 constexpr Usage kContextListUsage = {
     .path = "context list",
@@ -142,37 +131,28 @@ constexpr Usage kContextListUsage = {
         "cairnctl context list -w jsonl",
 };
 
-class ContextListCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kContextListUsage; }
-  void AddFlags(FlagSet& flags) override { flags_ = &flags; }
-
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (!arguments.empty()) return BadArguments("context list takes no arguments");
-    const bool json = context.options().format == "jsonl";
-    if (!json && context.options().format != "simple")
-      return BadFeature("context list supports the output formats simple and jsonl");
-    CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
-    const std::string& current = flags_->IsSet("context") ? context.options().context : file.current;
-    if (file.contexts.empty()) context.Hint("There are no contexts; `cairnctl context add` makes one.\n");
-    if (!current.empty()) WarnIfVariableOverrides(context, *flags_, current);
-    for (const auto& [name, settings] : file.contexts) {
-      std::string text = fmt::format("{} {:<12}", name == current ? '*' : ' ', QuotedUnlessPlain(name));
-      JsonLine object;
-      object.Bytes("name", name).Raw("current", fmt::to_string(name == current));
-      for (const char* flag : kContextFlags) {
-        if (!settings.contains(flag)) continue;
-        text += fmt::format(" --{}={}", flag, kv::ShellWord(settings.at(flag)));
-        object.Bytes(flag, settings.at(flag));
-      }
-      CAIRN_RETURN_IF_ERROR(context.Write(json ? object.Line() : text + "\n"));
+absl::Status RunContextList(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("context list takes no arguments");
+  const bool json = context.options().format == "jsonl";
+  if (!json && context.options().format != "simple")
+    return BadFeature("context list supports the output formats simple and jsonl");
+  CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
+  const std::string& current = context.flags().IsSet("context") ? context.options().context : file.current;
+  if (file.contexts.empty()) context.Hint("There are no contexts; `cairnctl context add` makes one.\n");
+  if (!current.empty()) WarnIfVariableOverrides(context, context.flags(), current);
+  for (const auto& [name, settings] : file.contexts) {
+    std::string text = fmt::format("{} {:<12}", name == current ? '*' : ' ', QuotedUnlessPlain(name));
+    JsonLine object;
+    object.Bytes("name", name).Raw("current", fmt::to_string(name == current));
+    for (const char* flag : kContextFlags) {
+      if (!settings.contains(flag)) continue;
+      text += fmt::format(" --{}={}", flag, kv::ShellWord(settings.at(flag)));
+      object.Bytes(flag, settings.at(flag));
     }
-    return current.empty() ? absl::OkStatus() : file.Find(current).status();
+    CAIRN_RETURN_IF_ERROR(context.Write(json ? object.Line() : text + "\n"));
   }
-
-  const FlagSet* flags_ = nullptr;
-};
+  return current.empty() ? absl::OkStatus() : file.Find(current).status();
+}
 
 constexpr Usage kContextRemoveUsage = {
     .path = "context remove",
@@ -182,27 +162,21 @@ constexpr Usage kContextRemoveUsage = {
     .examples = "cairnctl context remove prod",
 };
 
-class ContextRemoveCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kContextRemoveUsage; }
-
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (arguments.size() != 1) return BadArguments("context remove needs one name");
-    const std::string& name = arguments[0];
-    CAIRN_RETURN_IF_ERROR(ChangeContextFile([&name](ContextFile& file) {
-      if (file.current == name) file.current.clear();
-      return file.contexts.erase(name) > 0 ? absl::OkStatus() : file.Find(name).status();
-    }));
-    return context.Write(fmt::format("Context {} removed.\n", Quoted(name)));
-  }
-};
+absl::Status RunContextRemove(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("context remove needs one name");
+  const std::string& name = arguments[0];
+  CAIRN_RETURN_IF_ERROR(ChangeContextFile([&name](ContextFile& file) {
+    if (file.current == name) file.current.clear();
+    return file.contexts.erase(name) > 0 ? absl::OkStatus() : file.Find(name).status();
+  }));
+  return context.Write(fmt::format("Context {} removed.\n", Quoted(name)));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewContextAddCommand() { return std::make_unique<ContextAddCommand>(); }
-std::unique_ptr<Command> NewContextUseCommand() { return std::make_unique<ContextUseCommand>(); }
-std::unique_ptr<Command> NewContextListCommand() { return std::make_unique<ContextListCommand>(); }
-std::unique_ptr<Command> NewContextRemoveCommand() { return std::make_unique<ContextRemoveCommand>(); }
+constexpr CliCommand kContextAddCommand = {kContextAddUsage, WithoutFlags<RunContextAdd>};
+constexpr CliCommand kContextUseCommand = {kContextUseUsage, WithFlags<ContextUseFlags, RunContextUse>};
+constexpr CliCommand kContextListCommand = {kContextListUsage, WithoutFlags<RunContextList>};
+constexpr CliCommand kContextRemoveCommand = {kContextRemoveUsage, WithoutFlags<RunContextRemove>};
 
 }  // namespace cairn::ctl

@@ -16,16 +16,11 @@ constexpr Usage kVersionUsage = {
         "cairnctl --version   the same",
 };
 
-class VersionCommand final : public Command {
- public:
-  const Usage& usage() const override { return kVersionUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (!context.options().has_etcd_name()) return context.Out(VersionText());
-    return context.Out(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
+absl::Status RunVersion(CommandContext& context, const Arguments& /*arguments*/) {
+  if (!context.options().has_etcd_name()) return context.Write(VersionText());
+  return context.Write(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
                                    kv::ClientName(context.options().program), kv::kEtcdApiVersion));
-  }
-};
+}
 
 }  // namespace
 
@@ -34,6 +29,6 @@ std::string VersionText() {
                      kv::kEtcdApiVersion);
 }
 
-std::unique_ptr<Command> NewVersionCommand() { return std::make_unique<VersionCommand>(); }
+constexpr CliCommand kVersionCommand = {kVersionUsage, WithoutFlags<RunVersion>};
 
 }  // namespace cairn::ctl

@@ -55,53 +55,50 @@ absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
   return BadArguments("HOME is not set; give --dir");
 }
 
-void LauncherCommand::AddFlags(FlagSet& flags) {
+void LauncherFlags::AddTo(FlagSet& flags) {
   flags
-      .Add("dir", &directory_flag_,
-           "the cluster's directory; empty: $XDG_STATE_HOME/cairn or ~/.local/state/cairn")
-      .Add("port", &port_, "client port of node 1; 0: as at the last start, or 2379")
-      .Add("invoked-as", &invoked_as_, "for wrapper scripts: the command that hints name");
+      .Add("dir", &directory, "the cluster's directory; empty: $XDG_STATE_HOME/cairn or ~/.local/state/cairn")
+      .Add("port", &port, "client port of node 1; 0: as at the last start, or 2379")
+      .Add("invoked-as", &invoked_as, "for wrapper scripts: the command that hints name");
 }
 
-int LauncherCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed) {
+absl::Status ClusterLauncher::Run(const Usage& usage,
+                                  absl::FunctionRef<absl::Status(ClusterLauncher&)> action) {
   UnsetMemberSettings();
-  context_ = &context;
-  arguments_ = parsed.arguments;
-  if (usage_.arguments.empty() && !arguments_.empty()) {
-    return context.Fail(BadArguments(fmt::format("{} takes no arguments", usage_.path)));
+  if (usage.arguments.empty() && !arguments_.empty()) {
+    return BadArguments(fmt::format("{} takes no arguments", usage.path));
   }
-  if (MakePrinter({.format = context.options().format}) == nullptr) {
-    return context.Fail(BadFeature("unsupported output format"));
+  if (MakePrinter({.format = context_.options().format}) == nullptr) {
+    return BadFeature("unsupported output format");
   }
-  const auto resolved = directory_flag_.empty() ? DefaultClusterDirectory() : ResolvedPath(directory_flag_);
-  if (!resolved.ok()) return context.Fail(resolved.status());
-  directory_ = *resolved;
-  if (const absl::Status status = Execute(); !status.ok()) return context.Fail(status);
-  return exit_code_;
+  CAIRN_ASSIGN_OR_RETURN(
+      directory_, flags_.directory.empty() ? DefaultClusterDirectory() : ResolvedPath(flags_.directory));
+  CAIRN_RETURN_IF_ERROR(action(*this));
+  return printed_;
 }
 
-absl::Status LauncherCommand::LockDirectory() {
+absl::Status ClusterLauncher::LockDirectory() {
   lock_.reset(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (lock_.valid() ? flock(lock_.get(), LOCK_EX) == 0 : errno == ENOENT) return absl::OkStatus();
   return absl::UnavailableError(fmt::format("cannot lock {}: {}", directory_.string(), ErrnoText(errno)));
 }
 
-absl::StatusOr<std::optional<ClusterLayout>> LauncherCommand::StoredLayout() const {
+absl::StatusOr<std::optional<ClusterLayout>> ClusterLauncher::StoredLayout() const {
   return ClusterLayout::Load(directory_, PortOr(ClusterLayout().port));
 }
 
-absl::StatusOr<LocalCluster> LauncherCommand::StoredCluster() {
+absl::StatusOr<LocalCluster> ClusterLauncher::StoredCluster() {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, StoredLayout());
   if (layout) return ClusterOf(*layout);
   return absl::NotFoundError(
       fmt::format("no cluster has been started in {}; '{}' starts one", directory_.string(), Hint("up")));
 }
 
-LocalCluster LauncherCommand::ClusterOf(const ClusterLayout& layout) {
+LocalCluster ClusterLauncher::ClusterOf(const ClusterLayout& layout) {
   return {layout, [this](const std::string& line) { PrintMessage(line); }};
 }
 
-absl::StatusOr<int> LauncherCommand::NodeArgument(const LocalCluster& cluster) const {
+absl::StatusOr<int> ClusterLauncher::NodeArgument(const LocalCluster& cluster) const {
   const std::int64_t nodes = cluster.layout().nodes;
   int node = 0;
   if (arguments_.size() == 1 && absl::SimpleAtoi(arguments_[0], &node) && node >= 1 && node <= nodes)
@@ -109,36 +106,37 @@ absl::StatusOr<int> LauncherCommand::NodeArgument(const LocalCluster& cluster) c
   return BadArguments(fmt::format("which node? a number from 1 to {}", nodes));
 }
 
-bool LauncherCommand::prints_text() const {
-  return context_->options().format == "simple" || context_->options().format == "table";
+bool ClusterLauncher::prints_text() const {
+  return context_.options().format == "simple" || context_.options().format == "table";
 }
 
-void LauncherCommand::Print(const std::string& line) {
-  if (exit_code_ == kSuccess) exit_code_ = context_->Out(line + "\n");
+void ClusterLauncher::Print(const std::string& line) {
+  if (printed_.ok()) printed_ = context_.Out(line + "\n");
 }
 
-void LauncherCommand::PrintMessage(const std::string& line) {
+void ClusterLauncher::PrintMessage(const std::string& line) {
   if (prints_text()) return Print(line);
-  context_->Err(line + "\n");
+  context_.Err(line + "\n");
 }
 
-void LauncherCommand::ShowEndpointStatus(const LocalCluster& cluster) {
+void ClusterLauncher::ShowEndpointStatus(const LocalCluster& cluster) {
   const std::vector<int> running = cluster.RunningNodes();
-  if (running.empty() || exit_code_ != kSuccess) return;
+  if (running.empty() || !printed_.ok()) return;
   GlobalOptions options = cluster.ClientOptions(running);
-  options.format = prints_text() ? "table" : context_->options().format;
-  if (!context_->options().user.empty() && cluster.NeedsPassword()) {
-    options.user = context_->options().user;
-    options.password = context_->options().password;
+  options.format = prints_text() ? "table" : context_.options().format;
+  if (!context_.options().user.empty() && cluster.NeedsPassword()) {
+    options.user = context_.options().user;
+    options.password = context_.options().password;
   }
   CommandContext local(options);
-  exit_code_ = NewEndpointStatusCommand()->Run(local, {});
+  FlagSet defaults;
+  printed_ = local.Report(kEndpointStatusCommand.bind(defaults)(local, {}));
 }
 
-std::string LauncherCommand::Hint(std::string_view verb) const {
-  if (wrapped()) return fmt::format("{} {}", invoked_as_, verb);
+std::string ClusterLauncher::Hint(std::string_view verb) const {
+  if (wrapped()) return fmt::format("{} {}", flags_.invoked_as, verb);
   return fmt::format("cairnctl cluster {}{}", verb,
-                     directory_flag_.empty() ? "" : " --dir " + kv::ShellWord(directory_flag_));
+                     flags_.directory.empty() ? "" : " --dir " + kv::ShellWord(flags_.directory));
 }
 
 }  // namespace cairn::ctl

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
@@ -16,20 +17,27 @@
 
 namespace cairn::ctl {
 
-// Base class of the `cluster` commands: manages the state directory, its lock, and output.
-class LauncherCommand : public Command {
+struct LauncherFlags {
+  std::string directory;
+  std::int64_t port = 0;
+  std::string invoked_as;
+
+  void AddTo(FlagSet& flags);
+};
+
+// The state directory of a local cluster, its lock, and the output of one `cluster` command.
+class ClusterLauncher {
  public:
-  explicit LauncherCommand(const Usage& usage) : usage_(usage) {}
+  // The parameters must outlive the launcher.
+  ClusterLauncher(CommandContext& context, const Arguments& arguments, const LauncherFlags& flags)
+      : context_(context), arguments_(arguments), flags_(flags) {}
 
-  const Usage& usage() const final { return usage_; }
-  void AddFlags(FlagSet& flags) override;
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final;
+  // Validates the command line and calls `action`. The other methods are for that call.
+  absl::Status Run(const Usage& usage, absl::FunctionRef<absl::Status(ClusterLauncher&)> action);
 
- protected:
-  [[nodiscard]] CommandContext& context() const { return *context_; }
-  virtual absl::Status Execute() = 0;
+  [[nodiscard]] CommandContext& context() const { return context_; }
 
-  // Waits for other commands that change this cluster. Held until the program exits.
+  // Waits for other commands that change this cluster. Held until the command ends.
   absl::Status LockDirectory();
   absl::StatusOr<std::optional<ClusterLayout>> StoredLayout() const;
   absl::StatusOr<LocalCluster> StoredCluster();  // NotFound if none was started.
@@ -45,21 +53,18 @@ class LauncherCommand : public Command {
   std::string Hint(std::string_view verb) const;
 
   const std::filesystem::path& directory() const { return directory_; }
-  std::int64_t PortOr(std::int64_t fallback) const { return port_ != 0 ? port_ : fallback; }
-  bool wrapped() const { return !invoked_as_.empty(); }
+  std::int64_t PortOr(std::int64_t fallback) const { return flags_.port != 0 ? flags_.port : fallback; }
+  bool wrapped() const { return !flags_.invoked_as.empty(); }
 
  private:
   bool prints_text() const;
 
-  const Usage usage_;
-  std::string directory_flag_;
-  std::int64_t port_ = 0;
-  std::string invoked_as_;
+  CommandContext& context_;
+  const Arguments& arguments_;
+  const LauncherFlags& flags_;
   std::filesystem::path directory_;
-  std::vector<std::string> arguments_;
-  CommandContext* context_ = nullptr;
   UniqueFd lock_;
-  int exit_code_ = 0;
+  absl::Status printed_;  // The first failure to print, which is already reported.
 };
 
 // Absolute, without symbolic links and without a final slash. The path need not exist.

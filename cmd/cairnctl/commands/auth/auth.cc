@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/enable_auth.h"
 #include "cmd/cairnctl/commands/auth/auth_command.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -14,17 +15,12 @@ constexpr Usage kAuthEnableUsage = {
     .examples = "cairnctl auth enable",
 };
 
-class AuthEnableCommand final : public AuthCommand {
- public:
-  AuthEnableCommand()
-      : AuthCommand(kAuthEnableUsage, {0, 0, "auth enable command does not accept any arguments"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    CAIRN_RETURN_IF_ERROR(EnableAuthWithRootRole(auth(), call()));
-    return "Authentication Enabled\n";
-  }
-};
+absl::Status RunAuthEnable(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("auth enable command does not accept any arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_RETURN_IF_ERROR(EnableAuthWithRootRole(context.client().auth(), context.call_options()));
+  return context.Write("Authentication Enabled\n");
+}
 
 constexpr Usage kAuthDisableUsage = {
     .path = "auth disable",
@@ -34,17 +30,12 @@ constexpr Usage kAuthDisableUsage = {
     .examples = "cairnctl auth disable --user root",
 };
 
-class AuthDisableCommand final : public AuthCommand {
- public:
-  AuthDisableCommand()
-      : AuthCommand(kAuthDisableUsage, {0, 0, "auth disable command does not accept any arguments"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    CAIRN_RETURN_IF_ERROR(auth().Disable(call()).status());
-    return "Authentication Disabled\n";
-  }
-};
+absl::Status RunAuthDisable(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("auth disable command does not accept any arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_RETURN_IF_ERROR(context.client().auth().Disable(context.call_options()).status());
+  return context.Write("Authentication Disabled\n");
+}
 
 constexpr Usage kAuthStatusUsage = {
     .path = "auth status",
@@ -54,24 +45,20 @@ constexpr Usage kAuthStatusUsage = {
     .examples = "cairnctl auth status",
 };
 
-class AuthStatusCommand final : public AuthCommand {
- public:
-  AuthStatusCommand()
-      : AuthCommand(kAuthStatusUsage, {0, 0, "auth status command does not accept any arguments"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().Status(call()));
-    return Format(fmt::format("Authentication Status: {}\nAuthRevision: {}\n", response.enabled(),
-                              response.authrevision()),
-                  response);
-  }
-};
+absl::Status RunAuthStatus(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("auth status command does not accept any arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().Status(context.call_options()));
+  return PrintAuth(context,
+                   fmt::format("Authentication Status: {}\nAuthRevision: {}\n", response.enabled(),
+                               response.authrevision()),
+                   response);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewAuthEnableCommand() { return std::make_unique<AuthEnableCommand>(); }
-std::unique_ptr<Command> NewAuthDisableCommand() { return std::make_unique<AuthDisableCommand>(); }
-std::unique_ptr<Command> NewAuthStatusCommand() { return std::make_unique<AuthStatusCommand>(); }
+constexpr CliCommand kAuthEnableCommand = {kAuthEnableUsage, WithoutFlags<RunAuthEnable>};
+constexpr CliCommand kAuthDisableCommand = {kAuthDisableUsage, WithoutFlags<RunAuthDisable>};
+constexpr CliCommand kAuthStatusCommand = {kAuthStatusUsage, WithoutFlags<RunAuthStatus>};
 
 }  // namespace cairn::ctl

@@ -10,39 +10,36 @@
 namespace cairn::ctl {
 namespace {
 
-// The flags and the output that the cert commands share.
-class CertCommand : public Command {
- public:
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("dir", &directory_, "the directory of the CA and the certificates")
-        .Add("days", &days_, "how many days member and client certificates are valid");
+// The flags that the cert commands share.
+struct CertFlags {
+  std::string directory = "certs";
+  std::int64_t days = 365;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("dir", &directory, "the directory of the CA and the certificates")
+        .Add("days", &days, "how many days member and client certificates are valid");
   }
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
-    if (!std::in_range<int>(days_)) return context.Fail(BadArguments("--days is out of range"));
-    const kv::tls::WrittenPaths written = Write(parsed.arguments, directory_, static_cast<int>(days_));
-    if (absl::IsInvalidArgument(written.status()))
-      return context.Fail(BadArguments(std::string(MessageOf(written.status()))));
-    if (!written.ok()) return context.Fail(written.status());
-    if (written->empty()) return context.Out(fmt::format("{} {}\n", directory_, NoChangeMessage()));
-    std::string text;
-    for (const std::string& path : *written) text += fmt::format("Wrote {}\n", path);
-    const ExitCode code = context.Out(text);
-    context.Err(Note(parsed.arguments, *written));
-    return code;
+  [[nodiscard]] absl::StatusOr<int> Days() const {
+    if (!std::in_range<int>(days)) return BadArguments("--days is out of range");
+    return static_cast<int>(days);
   }
-
- private:
-  using Words = std::vector<std::string>;
-
-  virtual kv::tls::WrittenPaths Write(const Words& arguments, const std::string& directory, int days) = 0;
-  // A note for standard error; standard output lists only the files.
-  [[nodiscard]] virtual std::string Note(const Words& arguments, const Words& written) const = 0;
-  [[nodiscard]] virtual const char* NoChangeMessage() const { return "has all certificates already"; }
-
-  std::string directory_ = "certs";
-  std::int64_t days_ = 365;
 };
+
+// Standard output lists only the files, so `note` goes to standard error.
+absl::Status PrintCertificates(CommandContext& context, const CertFlags& flags,
+                               const kv::tls::WrittenPaths& written, std::string_view note,
+                               std::string_view if_none = "has all certificates already") {
+  if (absl::IsInvalidArgument(written.status()))
+    return BadArguments(std::string(MessageOf(written.status())));
+  CAIRN_RETURN_IF_ERROR(written.status());
+  if (written->empty()) return context.Write(fmt::format("{} {}\n", flags.directory, if_none));
+  std::string text;
+  for (const std::string& path : *written) text += fmt::format("Wrote {}\n", path);
+  absl::Status shown = context.Out(text);
+  context.Err(note);
+  return shown;
+}
 
 constexpr Usage kCertInitUsage = {
     .path = "cert init",
@@ -61,34 +58,33 @@ constexpr Usage kCertInitUsage = {
         "cairnctl cert init --hosts n4.example --days 90   one more member, signed by the same CA",
 };
 
-class CertInitCommand final : public CertCommand {
- public:
-  const Usage& usage() const override { return kCertInitUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("hosts", &hosts_, "host names or IP addresses of the members, separated by commas");
-    CertCommand::AddFlags(flags);
-  }
+struct CertInitFlags {
+  std::string hosts;
+  CertFlags cert;
 
- private:
-  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                              int days) override {
-    if (hosts_.empty() || !arguments.empty())
-      return BadArguments("cert init needs --hosts, separated by commas, and takes no arguments");
-    return kv::tls::WriteClusterCertificates(directory, absl::StrSplit(hosts_, ','), days);
+  void AddTo(FlagSet& flags) {
+    flags.Add("hosts", &hosts, "host names or IP addresses of the members, separated by commas");
+    cert.AddTo(flags);
   }
-
-  std::string Note(const std::vector<std::string>& /*arguments*/,
-                   const std::vector<std::string>& written) const override {
-    for (const std::string& path : written) {
-      if (!path.ends_with("/root.crt") && !path.ends_with("/client.crt")) continue;
-      return "root.crt and client.crt identify the user root, who may do everything.\n"
-             "For an application, make a limited certificate with `cairnctl cert issue NAME`.\n";
-    }
-    return "";
-  }
-
-  std::string hosts_;
 };
+
+std::string NoteOnRoot(const std::vector<std::string>& written) {
+  for (const std::string& path : written) {
+    if (!path.ends_with("/root.crt") && !path.ends_with("/client.crt")) continue;
+    return "root.crt and client.crt identify the user root, who may do everything.\n"
+           "For an application, make a limited certificate with `cairnctl cert issue NAME`.\n";
+  }
+  return "";
+}
+
+absl::Status RunCertInit(CommandContext& context, const Arguments& arguments, const CertInitFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const int days, flags.cert.Days());
+  if (flags.hosts.empty() || !arguments.empty())
+    return BadArguments("cert init needs --hosts, separated by commas, and takes no arguments");
+  const kv::tls::WrittenPaths written =
+      kv::tls::WriteClusterCertificates(flags.cert.directory, absl::StrSplit(flags.hosts, ','), days);
+  return PrintCertificates(context, flags.cert, written, written.ok() ? NoteOnRoot(*written) : "");
+}
 
 constexpr Usage kCertIssueUsage = {
     .path = "cert issue",
@@ -103,33 +99,31 @@ constexpr Usage kCertIssueUsage = {
         "cairnctl user add web --no-password && cairnctl user grant-role web app",
 };
 
-class CertIssueCommand final : public CertCommand {
- public:
-  const Usage& usage() const override { return kCertIssueUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("hosts", &hosts_, "names or addresses for --client-cert-allowed-hostname, separated by commas");
-    CertCommand::AddFlags(flags);
-  }
+struct CertIssueFlags {
+  std::string hosts;
+  CertFlags cert;
 
- private:
-  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                              int days) override {
-    if (arguments.size() != 1) return BadArguments("cert issue needs one argument, the name of a user");
-    std::vector<std::string> hosts;
-    if (!hosts_.empty()) hosts = absl::StrSplit(hosts_, ',');
-    return kv::tls::WriteUserCertificate(directory, arguments[0], hosts, days);
+  void AddTo(FlagSet& flags) {
+    flags.Add("hosts", &hosts, "names or addresses for --client-cert-allowed-hostname, separated by commas");
+    cert.AddTo(flags);
   }
-
-  std::string Note(const std::vector<std::string>& arguments,
-                   const std::vector<std::string>& /*written*/) const override {
-    if (arguments[0] == "root") return "It identifies the user root, who may do everything.\n";
-    return fmt::format(
-        "It identifies the user {}. Its access is limited only while authentication is enabled.\n",
-        arguments[0]);
-  }
-
-  std::string hosts_;
 };
+
+std::string NoteOnUser(const std::string& user) {
+  if (user == "root") return "It identifies the user root, who may do everything.\n";
+  return fmt::format(
+      "It identifies the user {}. Its access is limited only while authentication is enabled.\n", user);
+}
+
+absl::Status RunCertIssue(CommandContext& context, const Arguments& arguments, const CertIssueFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const int days, flags.cert.Days());
+  if (arguments.size() != 1) return BadArguments("cert issue needs one argument, the name of a user");
+  std::vector<std::string> hosts;
+  if (!flags.hosts.empty()) hosts = absl::StrSplit(flags.hosts, ',');
+  return PrintCertificates(context, flags.cert,
+                           kv::tls::WriteUserCertificate(flags.cert.directory, arguments[0], hosts, days),
+                           NoteOnUser(arguments[0]));
+}
 
 constexpr Usage kCertRenewUsage = {
     .path = "cert renew",
@@ -147,28 +141,18 @@ constexpr Usage kCertRenewUsage = {
         "cairnctl cert renew web n1.example --days 90",
 };
 
-class CertRenewCommand final : public CertCommand {
- public:
-  const Usage& usage() const override { return kCertRenewUsage; }
-
- private:
-  kv::tls::WrittenPaths Write(const std::vector<std::string>& arguments, const std::string& directory,
-                              int days) override {
-    return kv::tls::RenewCertificates(directory, arguments, days);
-  }
-
-  std::string Note(const std::vector<std::string>& /*arguments*/,
-                   const std::vector<std::string>& /*written*/) const override {
-    return "Copy these over the old files; the keys are unchanged. Members load them without a restart.\n";
-  }
-
-  const char* NoChangeMessage() const override { return "has no certificate that its CA issued"; }
-};
+absl::Status RunCertRenew(CommandContext& context, const Arguments& arguments, const CertFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const int days, flags.Days());
+  return PrintCertificates(
+      context, flags, kv::tls::RenewCertificates(flags.directory, arguments, days),
+      "Copy these over the old files; the keys are unchanged. Members load them without a restart.\n",
+      "has no certificate that its CA issued");
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewCertInitCommand() { return std::make_unique<CertInitCommand>(); }
-std::unique_ptr<Command> NewCertIssueCommand() { return std::make_unique<CertIssueCommand>(); }
-std::unique_ptr<Command> NewCertRenewCommand() { return std::make_unique<CertRenewCommand>(); }
+constexpr CliCommand kCertInitCommand = {kCertInitUsage, WithFlags<CertInitFlags, RunCertInit>};
+constexpr CliCommand kCertIssueCommand = {kCertIssueUsage, WithFlags<CertIssueFlags, RunCertIssue>};
+constexpr CliCommand kCertRenewCommand = {kCertRenewUsage, WithFlags<CertFlags, RunCertRenew>};
 
 }  // namespace cairn::ctl

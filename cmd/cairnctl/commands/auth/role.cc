@@ -7,6 +7,7 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -43,17 +44,13 @@ constexpr Usage kRoleAddUsage = {
     .examples = "cairnctl role add reader",
 };
 
-class RoleAddCommand final : public AuthCommand {
- public:
-  RoleAddCommand()
-      : AuthCommand(kRoleAddUsage, {1, 1, "role add command requires role name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleAdd(arguments[0], call()));
-    return Format(fmt::format("Role {} created\n", PrintableName(arguments[0])), response);
-  }
-};
+absl::Status RunRoleAdd(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("role add command requires role name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().RoleAdd(arguments[0], context.call_options()));
+  return PrintAuth(context, fmt::format("Role {} created\n", PrintableName(arguments[0])), response);
+}
 
 constexpr Usage kRoleDeleteUsage = {
     .path = "role delete",
@@ -63,17 +60,13 @@ constexpr Usage kRoleDeleteUsage = {
     .examples = "cairnctl role delete reader",
 };
 
-class RoleDeleteCommand final : public AuthCommand {
- public:
-  RoleDeleteCommand()
-      : AuthCommand(kRoleDeleteUsage, {1, 1, "role delete command requires role name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleDelete(arguments[0], call()));
-    return Format(fmt::format("Role {} deleted\n", PrintableName(arguments[0])), response);
-  }
-};
+absl::Status RunRoleDelete(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("role delete command requires role name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().RoleDelete(arguments[0], context.call_options()));
+  return PrintAuth(context, fmt::format("Role {} deleted\n", PrintableName(arguments[0])), response);
+}
 
 constexpr Usage kRoleGetUsage = {
     .path = "role get",
@@ -83,17 +76,13 @@ constexpr Usage kRoleGetUsage = {
     .examples = "cairnctl role get reader",
 };
 
-class RoleGetCommand final : public AuthCommand {
- public:
-  RoleGetCommand()
-      : AuthCommand(kRoleGetUsage, {1, 1, "role get command requires role name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleGet(arguments[0], call()));
-    return Format(RoleText(arguments[0], response), response);
-  }
-};
+absl::Status RunRoleGet(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("role get command requires role name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().RoleGet(arguments[0], context.call_options()));
+  return PrintAuth(context, RoleText(arguments[0], response), response);
+}
 
 constexpr Usage kRoleListUsage = {
     .path = "role list",
@@ -103,16 +92,12 @@ constexpr Usage kRoleListUsage = {
     .examples = "cairnctl role list",
 };
 
-class RoleListCommand final : public AuthCommand {
- public:
-  RoleListCommand() : AuthCommand(kRoleListUsage, {0, 0, "role list command requires no arguments"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleList(call()));
-    return Format(NameLines(response.roles()), response);
-  }
-};
+absl::Status RunRoleList(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("role list command requires no arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().RoleList(context.call_options()));
+  return PrintAuth(context, NameLines(response.roles()), response);
+}
 
 constexpr Usage kRoleGrantPermissionUsage = {
     .path = "role grant-permission",
@@ -122,34 +107,25 @@ constexpr Usage kRoleGrantPermissionUsage = {
     .examples = "cairnctl role grant-permission reader read app/ --prefix",
 };
 
-class RoleGrantPermissionCommand final : public AuthCommand {
- public:
-  RoleGrantPermissionCommand()
-      : AuthCommand(
-            kRoleGrantPermissionUsage,
-            {3, 4,
-             "role grant command requires role name, permission type, and key [endkey] as its argument"}) {}
-  void AddFlags(FlagSet& flags) override { range_.AddTo(flags); }
-
- private:
-  absl::Status ReadInput(const Arguments& arguments) override {
-    if (!authpb::Permission::Type_Parse(absl::AsciiStrToUpper(arguments[1]), &type_)) {
-      return BadArguments("invalid permission type: " + arguments[1]);
-    }
-    return range_.Parse(std::span(arguments).subspan(2));
+absl::Status RunRoleGrantPermission(CommandContext& context, const Arguments& arguments,
+                                    PermissionRange& flags) {
+  if (arguments.size() < 3 || arguments.size() > 4)
+    return BadArguments(
+        "role grant command requires role name, permission type, and key [endkey] as its argument");
+  authpb::Permission::Type type = authpb::Permission::READ;
+  if (!authpb::Permission::Type_Parse(absl::AsciiStrToUpper(arguments[1]), &type)) {
+    return BadArguments("invalid permission type: " + arguments[1]);
   }
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    authpb::Permission permission;
-    permission.set_permtype(type_);
-    permission.set_key(range_.span.key);
-    permission.set_range_end(range_.span.end);
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleGrantPermission(arguments[0], permission, call()));
-    return Format(fmt::format("Role {} updated\n", PrintableName(arguments[0])), response);
-  }
-
-  PermissionRange range_;
-  authpb::Permission::Type type_ = authpb::Permission::READ;
-};
+  CAIRN_RETURN_IF_ERROR(flags.Parse(std::span(arguments).subspan(2)));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  authpb::Permission permission;
+  permission.set_permtype(type);
+  permission.set_key(flags.span.key);
+  permission.set_range_end(flags.span.end);
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().RoleGrantPermission(
+                                                  arguments[0], permission, context.call_options()));
+  return PrintAuth(context, fmt::format("Role {} updated\n", PrintableName(arguments[0])), response);
+}
 
 constexpr Usage kRoleRevokePermissionUsage = {
     .path = "role revoke-permission",
@@ -159,42 +135,31 @@ constexpr Usage kRoleRevokePermissionUsage = {
     .examples = "cairnctl role revoke-permission reader app/ --prefix",
 };
 
-class RoleRevokePermissionCommand final : public AuthCommand {
- public:
-  RoleRevokePermissionCommand()
-      : AuthCommand(
-            kRoleRevokePermissionUsage,
-            {2, 3, "role revoke-permission command requires role name and key [endkey] as its argument"}) {}
-  void AddFlags(FlagSet& flags) override { range_.AddTo(flags); }
-
- private:
-  absl::Status ReadInput(const Arguments& arguments) override {
-    return range_.Parse(std::span(arguments).subspan(1));
-  }
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    const KeySpan& span = range_.span;
-    CAIRN_ASSIGN_OR_RETURN(const auto response,
-                           auth().RoleRevokePermission(arguments[0], span.key, span.end, call()));
-    return Format(
-        fmt::format("Permission of {} {} is revoked from role {}\n", span.end.empty() ? "key" : "range",
-                    RangeText(arguments[1], span.end), PrintableName(arguments[0])),
-        response);
-  }
-
-  PermissionRange range_;
-};
+absl::Status RunRoleRevokePermission(CommandContext& context, const Arguments& arguments,
+                                     PermissionRange& flags) {
+  if (arguments.size() < 2 || arguments.size() > 3)
+    return BadArguments("role revoke-permission command requires role name and key [endkey] as its argument");
+  CAIRN_RETURN_IF_ERROR(flags.Parse(std::span(arguments).subspan(1)));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const KeySpan& span = flags.span;
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().RoleRevokePermission(
+                                                  arguments[0], span.key, span.end, context.call_options()));
+  return PrintAuth(
+      context,
+      fmt::format("Permission of {} {} is revoked from role {}\n", span.end.empty() ? "key" : "range",
+                  RangeText(arguments[1], span.end), PrintableName(arguments[0])),
+      response);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewRoleAddCommand() { return std::make_unique<RoleAddCommand>(); }
-std::unique_ptr<Command> NewRoleDeleteCommand() { return std::make_unique<RoleDeleteCommand>(); }
-std::unique_ptr<Command> NewRoleGetCommand() { return std::make_unique<RoleGetCommand>(); }
-std::unique_ptr<Command> NewRoleListCommand() { return std::make_unique<RoleListCommand>(); }
-std::unique_ptr<Command> NewRoleGrantPermissionCommand() {
-  return std::make_unique<RoleGrantPermissionCommand>();
-}
-std::unique_ptr<Command> NewRoleRevokePermissionCommand() {
-  return std::make_unique<RoleRevokePermissionCommand>();
-}
+constexpr CliCommand kRoleAddCommand = {kRoleAddUsage, WithoutFlags<RunRoleAdd>};
+constexpr CliCommand kRoleDeleteCommand = {kRoleDeleteUsage, WithoutFlags<RunRoleDelete>};
+constexpr CliCommand kRoleGetCommand = {kRoleGetUsage, WithoutFlags<RunRoleGet>};
+constexpr CliCommand kRoleListCommand = {kRoleListUsage, WithoutFlags<RunRoleList>};
+constexpr CliCommand kRoleGrantPermissionCommand = {kRoleGrantPermissionUsage,
+                                                    WithFlags<PermissionRange, RunRoleGrantPermission>};
+constexpr CliCommand kRoleRevokePermissionCommand = {kRoleRevokePermissionUsage,
+                                                     WithFlags<PermissionRange, RunRoleRevokePermission>};
 
 }  // namespace cairn::ctl

@@ -3,6 +3,7 @@
 #include "cmd/cairnctl/commands/auth/auth_command.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -35,36 +36,40 @@ constexpr Usage kUserAddUsage = {
         "cairnctl user add apiserver --no-password",
 };
 
-class UserAddCommand final : public AuthCommand {
- public:
-  UserAddCommand()
-      : AuthCommand(kUserAddUsage, {1, 1, "user add command requires user name as its argument"}) {}
-  void AddFlags(FlagSet& flags) override {
-    password_.AddTo(flags);
-    flags.Add("new-user-password", &password_.text, "the password; the name may then contain a colon")
-        .Add("no-password", &no_password_, "identify the user only by a client certificate's common name");
-  }
+struct UserAddFlags {
+  NewPassword password;
+  bool no_password = false;
 
- private:
-  absl::Status ReadInput(const Arguments& arguments) override {
-    name_ = arguments[0];
-    if (no_password_ || !password_.text.empty()) return absl::OkStatus();
-    const std::size_t colon = name_.find(':');
-    if (colon == std::string::npos) return password_.Read(name_);
-    password_.text = name_.substr(colon + 1);
-    name_.resize(colon);
-    return name_.empty() ? BadArguments("empty user name is not allowed") : absl::OkStatus();
+  void AddTo(FlagSet& flags) {
+    password.AddTo(flags);
+    flags.Add("new-user-password", &password.text, "the password; the name may then contain a colon")
+        .Add("no-password", &no_password, "identify the user only by a client certificate's common name");
   }
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    const std::optional<std::string> password = no_password_ ? std::nullopt : std::optional(password_.text);
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserAdd(name_, password, call()));
-    return Format(fmt::format("User {} created\n", PrintableName(name_)), response);
-  }
-
-  std::string name_;
-  NewPassword password_;
-  bool no_password_ = false;
 };
+
+// Returns the name in `argument`, and sets the password unless a flag has.
+absl::StatusOr<std::string> ReadNewUser(const std::string& argument, UserAddFlags& flags) {
+  if (flags.no_password || !flags.password.text.empty()) return argument;
+  const std::size_t colon = argument.find(':');
+  if (colon == 0) return BadArguments("empty user name is not allowed");
+  if (colon == std::string::npos) {
+    CAIRN_RETURN_IF_ERROR(flags.password.Read(argument));
+  } else {
+    flags.password.text = argument.substr(colon + 1);
+  }
+  return argument.substr(0, colon);
+}
+
+absl::Status RunUserAdd(CommandContext& context, const Arguments& arguments, UserAddFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("user add command requires user name as its argument");
+  CAIRN_ASSIGN_OR_RETURN(const std::string name, ReadNewUser(arguments[0], flags));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const std::optional<std::string> password =
+      flags.no_password ? std::nullopt : std::optional(flags.password.text);
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().UserAdd(name, password, context.call_options()));
+  return PrintAuth(context, fmt::format("User {} created\n", PrintableName(name)), response);
+}
 
 constexpr Usage kUserDeleteUsage = {
     .path = "user delete",
@@ -74,17 +79,13 @@ constexpr Usage kUserDeleteUsage = {
     .examples = "cairnctl user delete alice",
 };
 
-class UserDeleteCommand final : public AuthCommand {
- public:
-  UserDeleteCommand()
-      : AuthCommand(kUserDeleteUsage, {1, 1, "user delete command requires user name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserDelete(arguments[0], call()));
-    return Format(fmt::format("User {} deleted\n", PrintableName(arguments[0])), response);
-  }
-};
+absl::Status RunUserDelete(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("user delete command requires user name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().UserDelete(arguments[0], context.call_options()));
+  return PrintAuth(context, fmt::format("User {} deleted\n", PrintableName(arguments[0])), response);
+}
 
 constexpr Usage kUserGetUsage = {
     .path = "user get",
@@ -94,32 +95,29 @@ constexpr Usage kUserGetUsage = {
     .examples = "cairnctl user get alice --detail",
 };
 
-class UserGetCommand final : public AuthCommand {
- public:
-  UserGetCommand()
-      : AuthCommand(kUserGetUsage, {1, 1, "user get command requires user name as its argument"}) {}
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("detail", &detail_, "also print the permissions of each role");
-  }
+struct UserGetFlags {
+  bool detail = false;
 
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserGet(arguments[0], call()));
-    std::string text = fmt::format("User: {}\n", PrintableName(arguments[0]));
-    if (!detail_) {
-      text += "Roles:";
-      for (const std::string& role : response.roles()) text += " " + PrintableName(role);
-      return Format(text + "\n", response);
-    }
-    for (const std::string& name : response.roles()) {
-      CAIRN_ASSIGN_OR_RETURN(const auto role, auth().RoleGet(name, call()));
-      text += "\n" + Format(RoleText(name, role), role);
-    }
-    return text;
-  }
-
-  bool detail_ = false;
+  void AddTo(FlagSet& flags) { flags.Add("detail", &detail, "also print the permissions of each role"); }
 };
+
+absl::Status RunUserGet(CommandContext& context, const Arguments& arguments, const UserGetFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("user get command requires user name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         context.client().auth().UserGet(arguments[0], context.call_options()));
+  std::string text = fmt::format("User: {}\n", PrintableName(arguments[0]));
+  if (!flags.detail) {
+    text += "Roles:";
+    for (const std::string& role : response.roles()) text += " " + PrintableName(role);
+    return PrintAuth(context, text + "\n", response);
+  }
+  for (const std::string& name : response.roles()) {
+    CAIRN_ASSIGN_OR_RETURN(const auto role, context.client().auth().RoleGet(name, context.call_options()));
+    text += "\n" + context.printer().Auth(RoleText(name, role), role.header(), role);
+  }
+  return context.Write(text);
+}
 
 constexpr Usage kUserListUsage = {
     .path = "user list",
@@ -129,16 +127,12 @@ constexpr Usage kUserListUsage = {
     .examples = "cairnctl user list",
 };
 
-class UserListCommand final : public AuthCommand {
- public:
-  UserListCommand() : AuthCommand(kUserListUsage, {0, 0, "user list command requires no arguments"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserList(call()));
-    return Format(NameLines(response.users()), response);
-  }
-};
+absl::Status RunUserList(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("user list command requires no arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().UserList(context.call_options()));
+  return PrintAuth(context, NameLines(response.users()), response);
+}
 
 constexpr Usage kUserPasswdUsage = {
     .path = "user passwd",
@@ -148,22 +142,14 @@ constexpr Usage kUserPasswdUsage = {
     .examples = "cairnctl user passwd alice",
 };
 
-class UserPasswdCommand final : public AuthCommand {
- public:
-  UserPasswdCommand()
-      : AuthCommand(kUserPasswdUsage, {1, 1, "user passwd command requires user name as its argument"}) {}
-  void AddFlags(FlagSet& flags) override { password_.AddTo(flags); }
-
- private:
-  absl::Status ReadInput(const Arguments& arguments) override { return password_.Read(arguments[0]); }
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response,
-                           auth().UserChangePassword(arguments[0], password_.text, call()));
-    return Format("Password updated\n", response);
-  }
-
-  NewPassword password_;
-};
+absl::Status RunUserPasswd(CommandContext& context, const Arguments& arguments, NewPassword& flags) {
+  if (arguments.size() != 1) return BadArguments("user passwd command requires user name as its argument");
+  CAIRN_RETURN_IF_ERROR(flags.Read(arguments[0]));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().UserChangePassword(
+                                                  arguments[0], flags.text, context.call_options()));
+  return PrintAuth(context, "Password updated\n", response);
+}
 
 constexpr Usage kUserGrantRoleUsage = {
     .path = "user grant-role",
@@ -173,20 +159,17 @@ constexpr Usage kUserGrantRoleUsage = {
     .examples = "cairnctl user grant-role alice reader",
 };
 
-class UserGrantRoleCommand final : public AuthCommand {
- public:
-  UserGrantRoleCommand()
-      : AuthCommand(kUserGrantRoleUsage,
-                    {2, 2, "user grant command requires user name and role name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserGrantRole(arguments[0], arguments[1], call()));
-    return Format(fmt::format("Role {} is granted to user {}\n", PrintableName(arguments[1]),
-                              PrintableName(arguments[0])),
-                  response);
-  }
-};
+absl::Status RunUserGrantRole(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 2)
+    return BadArguments("user grant command requires user name and role name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().UserGrantRole(
+                                                  arguments[0], arguments[1], context.call_options()));
+  return PrintAuth(context,
+                   fmt::format("Role {} is granted to user {}\n", PrintableName(arguments[1]),
+                               PrintableName(arguments[0])),
+                   response);
+}
 
 constexpr Usage kUserRevokeRoleUsage = {
     .path = "user revoke-role",
@@ -196,29 +179,26 @@ constexpr Usage kUserRevokeRoleUsage = {
     .examples = "cairnctl user revoke-role alice reader",
 };
 
-class UserRevokeRoleCommand final : public AuthCommand {
- public:
-  UserRevokeRoleCommand()
-      : AuthCommand(kUserRevokeRoleUsage,
-                    {2, 2, "user revoke-role requires user name and role name as its argument"}) {}
-
- private:
-  absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserRevokeRole(arguments[0], arguments[1], call()));
-    return Format(fmt::format("Role {} is revoked from user {}\n", PrintableName(arguments[1]),
-                              PrintableName(arguments[0])),
-                  response);
-  }
-};
+absl::Status RunUserRevokeRole(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 2)
+    return BadArguments("user revoke-role requires user name and role name as its argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, context.client().auth().UserRevokeRole(
+                                                  arguments[0], arguments[1], context.call_options()));
+  return PrintAuth(context,
+                   fmt::format("Role {} is revoked from user {}\n", PrintableName(arguments[1]),
+                               PrintableName(arguments[0])),
+                   response);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewUserAddCommand() { return std::make_unique<UserAddCommand>(); }
-std::unique_ptr<Command> NewUserDeleteCommand() { return std::make_unique<UserDeleteCommand>(); }
-std::unique_ptr<Command> NewUserGetCommand() { return std::make_unique<UserGetCommand>(); }
-std::unique_ptr<Command> NewUserListCommand() { return std::make_unique<UserListCommand>(); }
-std::unique_ptr<Command> NewUserPasswdCommand() { return std::make_unique<UserPasswdCommand>(); }
-std::unique_ptr<Command> NewUserGrantRoleCommand() { return std::make_unique<UserGrantRoleCommand>(); }
-std::unique_ptr<Command> NewUserRevokeRoleCommand() { return std::make_unique<UserRevokeRoleCommand>(); }
+constexpr CliCommand kUserAddCommand = {kUserAddUsage, WithFlags<UserAddFlags, RunUserAdd>};
+constexpr CliCommand kUserDeleteCommand = {kUserDeleteUsage, WithoutFlags<RunUserDelete>};
+constexpr CliCommand kUserGetCommand = {kUserGetUsage, WithFlags<UserGetFlags, RunUserGet>};
+constexpr CliCommand kUserListCommand = {kUserListUsage, WithoutFlags<RunUserList>};
+constexpr CliCommand kUserPasswdCommand = {kUserPasswdUsage, WithFlags<NewPassword, RunUserPasswd>};
+constexpr CliCommand kUserGrantRoleCommand = {kUserGrantRoleUsage, WithoutFlags<RunUserGrantRole>};
+constexpr CliCommand kUserRevokeRoleCommand = {kUserRevokeRoleUsage, WithoutFlags<RunUserRevokeRole>};
 
 }  // namespace cairn::ctl

@@ -1,4 +1,5 @@
 #include "cmd/cairnctl/cli/command.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -17,31 +18,23 @@ constexpr Usage kAlarmDisarmUsage = {
         "cairnctl alarm disarm",
 };
 
-class AlarmDisarmCommand final : public Command {
- public:
-  const Usage& usage() const override { return kAlarmDisarmUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) {
-      return context.Fail(BadArguments("alarm disarm command accepts no arguments"));
-    }
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    kv::client::Maintenance& maintenance = context.client().maintenance();
-    const absl::StatusOr<pb::AlarmResponse> on = maintenance.Alarms(context.call_options());
-    if (!on.ok()) return context.Fail(on.status());
-    // Merges several responses and, as in etcdctl, has no header.
-    pb::AlarmResponse disarmed;
-    for (const pb::AlarmMember& alarm : on->alarms()) {
-      const absl::StatusOr<pb::AlarmResponse> response = maintenance.Disarm(alarm, context.call_options());
-      if (!response.ok()) return context.Fail(response.status());
-      disarmed.mutable_alarms()->MergeFrom(response->alarms());
-    }
-    return context.Out(context.printer().Alarms(disarmed));
+absl::Status RunAlarmDisarm(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("alarm disarm command accepts no arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  kv::client::Maintenance& maintenance = context.client().maintenance();
+  CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse on, maintenance.Alarms(context.call_options()));
+  // Merges several responses and, as in etcdctl, has no header.
+  pb::AlarmResponse disarmed;
+  for (const pb::AlarmMember& alarm : on.alarms()) {
+    CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse response,
+                           maintenance.Disarm(alarm, context.call_options()));
+    disarmed.mutable_alarms()->MergeFrom(response.alarms());
   }
-};
+  return context.Write(context.printer().Alarms(disarmed));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewAlarmDisarmCommand() { return std::make_unique<AlarmDisarmCommand>(); }
+constexpr CliCommand kAlarmDisarmCommand = {kAlarmDisarmUsage, WithoutFlags<RunAlarmDisarm>};
 
 }  // namespace cairn::ctl

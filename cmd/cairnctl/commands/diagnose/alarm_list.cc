@@ -1,4 +1,5 @@
 #include "cmd/cairnctl/cli/command.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -11,24 +12,16 @@ constexpr Usage kAlarmListUsage = {
     .examples = "cairnctl alarm list",
 };
 
-class AlarmListCommand final : public Command {
- public:
-  const Usage& usage() const override { return kAlarmListUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) {
-      return context.Fail(BadArguments("alarm list command accepts no arguments"));
-    }
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::AlarmResponse> response =
-        context.client().maintenance().Alarms(context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(context.printer().Alarms(*response));
-  }
-};
+absl::Status RunAlarmList(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("alarm list command accepts no arguments");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse response,
+                         context.client().maintenance().Alarms(context.call_options()));
+  return context.Write(context.printer().Alarms(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewAlarmListCommand() { return std::make_unique<AlarmListCommand>(); }
+constexpr CliCommand kAlarmListCommand = {kAlarmListUsage, WithoutFlags<RunAlarmList>};
 
 }  // namespace cairn::ctl

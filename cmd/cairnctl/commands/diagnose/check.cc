@@ -126,54 +126,50 @@ class MemberComparison {
   std::int64_t revision_ = 0;
 };
 
-class CheckCommand final : public Command {
- public:
-  const Usage& usage() const override { return kCheckUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
-        .Add("data-dir", &data_directory_, "check the data directory of a member that does not run")
-        .Add("wal-dir", &log_directory_, "as cairnd's: the log's directory; the one in --data-dir if empty");
-  }
+struct CheckFlags {
+  bool cluster = false;
+  std::string data_directory;
+  std::string log_directory;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return context.Fail(BadArguments("check takes no arguments"));
-    return data_directory_.empty() ? CheckMembers(context) : CheckFiles(context);
+  void AddTo(FlagSet& flags) {
+    flags.Add("cluster", &cluster, "use all endpoints from the cluster member list")
+        .Add("data-dir", &data_directory, "check the data directory of a member that does not run")
+        .Add("wal-dir", &log_directory, "as cairnd's: the log's directory; the one in --data-dir if empty");
   }
-
- private:
-  int CheckMembers(CommandContext& context) const {
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
-    if (!client.ok()) return context.Fail(client.status());
-    const StateVerdict verdict = CompareStates(MemberComparison(**client, context.call_options()).Run());
-    const ExitCode shown = context.Out(PrintableLines(verdict.text));
-    if (verdict.damaged) return kDamaged;
-    return verdict.equal ? shown : kError;
-  }
-
-  int CheckFiles(CommandContext& context) const {
-    const absl::StatusOr<kv::DirectoryCheck> check = kv::CheckDirectory(data_directory_, log_directory_);
-    if (!check.ok()) return context.Fail(check.status());
-    std::string text;
-    if (const auto& last = check->last_entry)
-      text += fmt::format("note: the log ends with entry {} of term {}\n", last->index.value(),
-                          last->term.value());
-    for (const std::string& note : check->notes) text += fmt::format("note: {}\n", Printable(note));
-    for (const std::string& damage : check->damage) text += fmt::format("damaged: {}\n", Printable(damage));
-    text +=
-        fmt::format("{} log segments and {} tables read, {}\n", check->segments, check->tables,
-                    check->damage.empty() ? "all whole" : fmt::format("{} damaged", check->damage.size()));
-    const ExitCode shown = context.Out(text);
-    return check->damage.empty() ? shown : kDamaged;
-  }
-
-  bool cluster_ = false;
-  std::string data_directory_;
-  std::string log_directory_;
 };
+
+absl::Status CheckMembers(CommandContext& context, const CheckFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::client::Client> client,
+                         EndpointClient(context, flags.cluster));
+  const StateVerdict verdict = CompareStates(MemberComparison(*client, context.call_options()).Run());
+  absl::Status shown = context.Out(PrintableLines(verdict.text));
+  if (verdict.damaged) return ExitWith(kDamaged);
+  return verdict.equal ? shown : ExitWith(kError);
+}
+
+absl::Status CheckFiles(CommandContext& context, const CheckFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const kv::DirectoryCheck check,
+                         kv::CheckDirectory(flags.data_directory, flags.log_directory));
+  std::string text;
+  if (const auto& last = check.last_entry)
+    text +=
+        fmt::format("note: the log ends with entry {} of term {}\n", last->index.value(), last->term.value());
+  for (const std::string& note : check.notes) text += fmt::format("note: {}\n", Printable(note));
+  for (const std::string& damage : check.damage) text += fmt::format("damaged: {}\n", Printable(damage));
+  text += fmt::format("{} log segments and {} tables read, {}\n", check.segments, check.tables,
+                      check.damage.empty() ? "all whole" : fmt::format("{} damaged", check.damage.size()));
+  absl::Status shown = context.Out(text);
+  return check.damage.empty() ? shown : ExitWith(kDamaged);
+}
+
+absl::Status RunCheck(CommandContext& context, const Arguments& arguments, const CheckFlags& flags) {
+  if (!arguments.empty()) return BadArguments("check takes no arguments");
+  return flags.data_directory.empty() ? CheckMembers(context, flags) : CheckFiles(context, flags);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewCheckCommand() { return std::make_unique<CheckCommand>(); }
+constexpr CliCommand kCheckCommand = {kCheckUsage, WithFlags<CheckFlags, RunCheck>};
 
 }  // namespace cairn::ctl

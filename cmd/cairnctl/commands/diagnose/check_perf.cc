@@ -98,94 +98,90 @@ class Writers {
   PerfResult result_ ABSL_GUARDED_BY(mu_);
 };
 
-class CheckPerfCommand final : public Command {
- public:
-  const Usage& usage() const override { return kCheckPerfUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("load", &load_, "the load: s(small), m(medium), l(large), xl(xLarge)", {"s", "m", "l", "xl"})
-        .Add("prefix", &prefix_, "prefix of the test keys; it must be unused")
-        .Add("duration", &duration_, "how long to write")
-        .Add("auto-compact", &compact_, "compact the history afterwards")
-        .Add("auto-defrag", &defragment_, "defragment the members afterwards");
+struct CheckPerfFlags {
+  std::string load = "s";
+  std::string prefix = "/etcdctl-check-perf/";
+  std::chrono::milliseconds duration{60'000};
+  bool compact = false;
+  bool defragment = false;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("load", &load, "the load: s(small), m(medium), l(large), xl(xLarge)", {"s", "m", "l", "xl"})
+        .Add("prefix", &prefix, "prefix of the test keys; it must be unused")
+        .Add("duration", &duration, "how long to write")
+        .Add("auto-compact", &compact, "compact the history afterwards")
+        .Add("auto-defrag", &defragment, "defragment the members afterwards");
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    const std::optional<PerfLoad> load = FindPerfLoad(load_);
-    if (!load.has_value()) return context.Fail(BadFeature("unknown load option " + load_));
-    if (prefix_.empty())
-      return context.Fail(BadArguments("--prefix must not be empty: its keys are deleted"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ParseEndpoints(context.options().endpoints, context.tls());
-    if (!endpoints.ok()) return context.Fail(endpoints.status());
-    if (absl::Status status = CheckPrefixIsEmpty(context); !status.ok()) return context.Fail(status);
-
-    context.Err(fmt::format("writing for {}: {} writes/s by {} clients\n", DurationText(duration_),
-                            load->writes_per_second, load->clients));
-    const PerfResult result =
-        Writers(*load, prefix_, context.call_options()).Run(*endpoints, context.channel_options(), duration_);
-    if (absl::Status status = CleanUp(context); !status.ok()) return context.Fail(status);
-    const PerfVerdict verdict = EvaluatePerf(*load, result);
-    const ExitCode shown = context.Out(verdict.text);
-    return verdict.passed ? shown : kError;
-  }
-
- private:
-  template <typename Request>
-  Request PrefixRequest() const {
-    Request request;
-    const KeySpan span = PrefixSpan(prefix_);
-    request.set_key(span.key);
-    request.set_range_end(span.end);
-    return request;
-  }
-
-  absl::Status CheckPrefixIsEmpty(CommandContext& context) const {
-    auto request = PrefixRequest<pb::RangeRequest>();
-    request.set_limit(1);
-    request.set_keys_only(true);
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
-                           context.client().kv().Get(request, context.call_options()));
-    if (found.kvs().empty()) return absl::OkStatus();
-    return BadInput(fmt::format("prefix {} has keys. Delete with cairnctl del --prefix {} first",
-                                Quoted(prefix_), prefix_));
-  }
-
-  absl::Status CleanUp(CommandContext& context) const {
-    kv::client::Client& client = context.client();
-    kv::client::CallOptions options = context.call_options();
-    options.timeout = kCleanupTimeout;
-    CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse deleted,
-                           client.kv().Delete(PrefixRequest<pb::DeleteRangeRequest>(), options));
-    const std::int64_t revision = deleted.header().revision();
-    if (compact_) {
-      // Failures to print progress are ignored; only printing the verdict affects the exit code.
-      static_cast<void>(context.Out(fmt::format("Compacting with revision {}\n", revision)));
-      pb::CompactionRequest request;
-      request.set_revision(revision);
-      request.set_physical(true);
-      CAIRN_RETURN_IF_ERROR(client.kv().Compact(request, options).status());
-      static_cast<void>(context.Out(fmt::format("Compacted with revision {}\n", revision)));
-    }
-    if (!defragment_) return absl::OkStatus();
-    for (std::size_t i = 0; i < client.endpoints().size(); ++i) {
-      const std::string name = Quoted(client.endpoints().name(i));
-      static_cast<void>(context.Out(fmt::format("Defragmenting {}\n", name)));
-      CAIRN_RETURN_IF_ERROR(client.maintenance().Defragment(i, options).status());
-      static_cast<void>(context.Out(fmt::format("Defragmented {}\n", name)));
-    }
-    return absl::OkStatus();
-  }
-
-  std::string load_ = "s";
-  std::string prefix_ = "/etcdctl-check-perf/";
-  std::chrono::milliseconds duration_{60'000};
-  bool compact_ = false;
-  bool defragment_ = false;
 };
+
+template <typename Request>
+Request PrefixRequest(const CheckPerfFlags& flags) {
+  Request request;
+  const KeySpan span = PrefixSpan(flags.prefix);
+  request.set_key(span.key);
+  request.set_range_end(span.end);
+  return request;
+}
+
+absl::Status CheckPrefixIsEmpty(CommandContext& context, const CheckPerfFlags& flags) {
+  auto request = PrefixRequest<pb::RangeRequest>(flags);
+  request.set_limit(1);
+  request.set_keys_only(true);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
+                         context.client().kv().Get(request, context.call_options()));
+  if (found.kvs().empty()) return absl::OkStatus();
+  return BadInput(fmt::format("prefix {} has keys. Delete with cairnctl del --prefix {} first",
+                              Quoted(flags.prefix), flags.prefix));
+}
+
+absl::Status CleanUpPerfKeys(CommandContext& context, const CheckPerfFlags& flags) {
+  kv::client::Client& client = context.client();
+  kv::client::CallOptions options = context.call_options();
+  options.timeout = kCleanupTimeout;
+  CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse deleted,
+                         client.kv().Delete(PrefixRequest<pb::DeleteRangeRequest>(flags), options));
+  const std::int64_t revision = deleted.header().revision();
+  if (flags.compact) {
+    // Failures to print progress are ignored; only printing the verdict affects the exit code.
+    context.Out(fmt::format("Compacting with revision {}\n", revision)).IgnoreError();
+    pb::CompactionRequest request;
+    request.set_revision(revision);
+    request.set_physical(true);
+    CAIRN_RETURN_IF_ERROR(client.kv().Compact(request, options).status());
+    context.Out(fmt::format("Compacted with revision {}\n", revision)).IgnoreError();
+  }
+  if (!flags.defragment) return absl::OkStatus();
+  for (std::size_t i = 0; i < client.endpoints().size(); ++i) {
+    const std::string name = Quoted(client.endpoints().name(i));
+    context.Out(fmt::format("Defragmenting {}\n", name)).IgnoreError();
+    CAIRN_RETURN_IF_ERROR(client.maintenance().Defragment(i, options).status());
+    context.Out(fmt::format("Defragmented {}\n", name)).IgnoreError();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunCheckPerf(CommandContext& context, const Arguments& /*arguments*/,
+                          const CheckPerfFlags& flags) {
+  const std::optional<PerfLoad> load = FindPerfLoad(flags.load);
+  if (!load.has_value()) return BadFeature("unknown load option " + flags.load);
+  if (flags.prefix.empty()) return BadArguments("--prefix must not be empty: its keys are deleted");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<kv::client::Endpoint> endpoints,
+                         kv::client::ParseEndpoints(context.options().endpoints, context.tls()));
+  CAIRN_RETURN_IF_ERROR(CheckPrefixIsEmpty(context, flags));
+
+  context.Err(fmt::format("writing for {}: {} writes/s by {} clients\n", DurationText(flags.duration),
+                          load->writes_per_second, load->clients));
+  const PerfResult result = Writers(*load, flags.prefix, context.call_options())
+                                .Run(endpoints, context.channel_options(), flags.duration);
+  CAIRN_RETURN_IF_ERROR(CleanUpPerfKeys(context, flags));
+  const PerfVerdict verdict = EvaluatePerf(*load, result);
+  CAIRN_RETURN_IF_ERROR(context.Write(verdict.text));
+  return verdict.passed ? absl::OkStatus() : ExitWith(kError);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewCheckPerfCommand() { return std::make_unique<CheckPerfCommand>(); }
+constexpr CliCommand kCheckPerfCommand = {kCheckPerfUsage, WithFlags<CheckPerfFlags, RunCheckPerf>};
 
 }  // namespace cairn::ctl

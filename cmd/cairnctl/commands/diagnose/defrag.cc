@@ -24,57 +24,51 @@ constexpr Usage kDefragUsage = {
 
 // Maintenance scripts defragment a stopped etcd. On cairn's data there is nothing to do, so they must not
 // fail.
-ExitCode SkipOfflineDefrag(CommandContext& context, const std::string& directory) {
-  if (directory.empty()) return context.Fail(absl::InvalidArgumentError("defrag needs --data-dir"));
-  const auto owner = kv::LockedDirectory::OwnerOf(directory);
-  if (!owner.ok()) return context.Fail(owner.status());
-  if (!owner->has_value()) {
-    return context.Fail(absl::NotFoundError(fmt::format(
-        "{} is not a data directory of cairn; only etcd's own tools defragment etcd's files", directory)));
+absl::Status SkipOfflineDefrag(CommandContext& context, const std::string& directory) {
+  if (directory.empty()) return absl::InvalidArgumentError("defrag needs --data-dir");
+  CAIRN_ASSIGN_OR_RETURN(const auto owner, kv::LockedDirectory::OwnerOf(directory));
+  if (!owner.has_value()) {
+    return absl::NotFoundError(fmt::format(
+        "{} is not a data directory of cairn; only etcd's own tools defragment etcd's files", directory));
   }
   context.Err(fmt::format("{} is unchanged: cairn frees unused space while it runs\n", directory));
-  return kSuccess;
+  return absl::OkStatus();
 }
 
-class DefragCommand final : public Command {
- public:
-  const Usage& usage() const override { return kDefragUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
-        .Add("data-dir", &data_directory_, "a directory that no server uses; not supported");
-  }
+struct DefragFlags {
+  bool cluster = false;
+  std::string data_directory;
 
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (!data_directory_.empty() || context.options().program == kv::ProgramName::kEtcdutl) {
-      if (context.options().has_etcd_name()) return SkipOfflineDefrag(context, data_directory_);
-      return context.Fail(
-          BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir"));
-    }
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
-    if (!client.ok()) return context.Fail(client.status());
-    ExitCode code = kSuccess;
-    for (std::size_t i = 0; i < (*client)->endpoints().size(); ++i) {
-      const std::string name = Printable((*client)->endpoints().name(i));
-      const absl::Status status = (*client)->maintenance().Defragment(i, context.call_options()).status();
-      if (status.ok()) {
-        const ExitCode shown = context.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name));
-        if (shown != kSuccess) code = shown;
-      } else {
-        context.Err(fmt::format("Failed to defragment etcd member[{}] ({})\n", name, MessageOf(status)));
-        code = kError;
-      }
-    }
-    return code;
+  void AddTo(FlagSet& flags) {
+    flags.Add("cluster", &cluster, "use all endpoints from the cluster member list")
+        .Add("data-dir", &data_directory, "a directory that no server uses; not supported");
   }
-
- private:
-  bool cluster_ = false;
-  std::string data_directory_;
 };
+
+absl::Status RunDefrag(CommandContext& context, const Arguments& /*arguments*/, const DefragFlags& flags) {
+  if (!flags.data_directory.empty() || context.options().program == kv::ProgramName::kEtcdutl) {
+    if (context.options().has_etcd_name()) return SkipOfflineDefrag(context, flags.data_directory);
+    return BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir");
+  }
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::client::Client> client,
+                         EndpointClient(context, flags.cluster));
+  absl::Status result;
+  for (std::size_t i = 0; i < client->endpoints().size(); ++i) {
+    const std::string name = Printable(client->endpoints().name(i));
+    const absl::Status status = client->maintenance().Defragment(i, context.call_options()).status();
+    if (status.ok()) {
+      result.Update(context.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name)));
+    } else {
+      context.Err(fmt::format("Failed to defragment etcd member[{}] ({})\n", name, MessageOf(status)));
+      result = ExitWith(kError);
+    }
+  }
+  return result;
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewDefragCommand() { return std::make_unique<DefragCommand>(); }
+constexpr CliCommand kDefragCommand = {kDefragUsage, WithFlags<DefragFlags, RunDefrag>};
 
 }  // namespace cairn::ctl

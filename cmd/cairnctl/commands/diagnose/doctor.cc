@@ -9,6 +9,7 @@
 #include "cmd/cairnctl/output/doctor_report.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/rules.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -44,53 +45,45 @@ std::map<std::string, std::string> ConnectionSettings(const FlagSet& flags) {
   return settings;
 }
 
-class DoctorCommand final : public Command {
- public:
-  const Usage& usage() const override { return kDoctorUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags_ = &flags;
-    from_environment_ = ConnectionSettings(flags);
-  }
+// `doctor` has no flags of its own, but notes what the environment gave the global ones.
+struct DoctorFlags {
+  std::map<std::string, std::string> from_environment;  // Captured before the command line is parsed.
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty())
-      return context.Fail(BadArguments("doctor takes no arguments; name members with --endpoints"));
-    const std::string& format = context.options().format;
-    if (format != "simple" && format != "json")
-      return context.Fail(BadFeature("doctor supports the output formats simple and json"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<v1::DiagnoseResponse> cluster =
-        CollectReports(context, CommandLineFlags(context.options()));
-    if (!cluster.ok()) return context.Fail(cluster.status());
-    const ExitCode shown = context.Out(format == "json" ? DoctorJson(*cluster) : DoctorText(*cluster));
-    return shown != kSuccess || kv::diagnosis::IsHealthy(*cluster) ? shown : kProblemsFound;
-  }
-
- private:
-  // Suggested commands need these flags, or they would fail or act on another cluster.
-  [[nodiscard]] kv::diagnosis::ConnectionFlags CommandLineFlags(const GlobalOptions& options) const {
-    kv::diagnosis::ConnectionFlags given;
-    std::vector<std::string> others;
-    for (const auto& [name, value] : ConnectionSettings(*flags_)) {
-      if (value == from_environment_.at(name)) continue;
-      (name == "endpoints" ? given.endpoints : others.emplace_back()) =
-          fmt::format("--{}={}", name, kv::ShellWord(value));
-    }
-    given.others = fmt::to_string(fmt::join(others, " "));
-    const std::filesystem::path ca_file = options.tls.options.ca_file;
-    std::error_code error;
-    const std::filesystem::path directory = std::filesystem::absolute(ca_file, error).parent_path();
-    if (!ca_file.empty() && std::filesystem::exists(directory / "ca.key", error))
-      given.signing_directory = directory.string();
-    return given;
-  }
-
-  const FlagSet* flags_ = nullptr;
-  std::map<std::string, std::string> from_environment_;  // Captured before the command line is parsed.
+  void AddTo(FlagSet& flags) { from_environment = ConnectionSettings(flags); }
 };
+
+// Suggested commands need these flags, or they would fail or act on another cluster.
+kv::diagnosis::ConnectionFlags CommandLineFlags(const CommandContext& context, const DoctorFlags& flags) {
+  kv::diagnosis::ConnectionFlags given;
+  std::vector<std::string> others;
+  for (const auto& [name, value] : ConnectionSettings(context.flags())) {
+    if (value == flags.from_environment.at(name)) continue;
+    (name == "endpoints" ? given.endpoints : others.emplace_back()) =
+        fmt::format("--{}={}", name, kv::ShellWord(value));
+  }
+  given.others = fmt::to_string(fmt::join(others, " "));
+  const std::filesystem::path ca_file = context.options().tls.options.ca_file;
+  std::error_code error;
+  const std::filesystem::path directory = std::filesystem::absolute(ca_file, error).parent_path();
+  if (!ca_file.empty() && std::filesystem::exists(directory / "ca.key", error))
+    given.signing_directory = directory.string();
+  return given;
+}
+
+absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, const DoctorFlags& flags) {
+  if (!arguments.empty()) return BadArguments("doctor takes no arguments; name members with --endpoints");
+  const std::string& format = context.options().format;
+  if (format != "simple" && format != "json")
+    return BadFeature("doctor supports the output formats simple and json");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster,
+                         CollectReports(context, CommandLineFlags(context, flags)));
+  CAIRN_RETURN_IF_ERROR(context.Write(format == "json" ? DoctorJson(cluster) : DoctorText(cluster)));
+  return kv::diagnosis::IsHealthy(cluster) ? absl::OkStatus() : ExitWith(kProblemsFound);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewDoctorCommand() { return std::make_unique<DoctorCommand>(); }
+constexpr CliCommand kDoctorCommand = {kDoctorUsage, WithFlags<DoctorFlags, RunDoctor>};
 
 }  // namespace cairn::ctl

@@ -19,41 +19,39 @@ constexpr Usage kEndpointHealthUsage = {
         "cairnctl endpoint health -w json",
 };
 
-class EndpointHealthCommand final : public Command {
- public:
-  const Usage& usage() const override { return kEndpointHealthUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
-  }
+struct EndpointHealthFlags {
+  bool cluster = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
-    if (!client.ok()) return context.Fail(client.status());
-    kv::client::Client& nodes = **client;
-    std::vector<EndpointHealth> health(nodes.endpoints().size());
-    ForEachEndpoint(nodes, [&](std::size_t i) {
-      const auto start = std::chrono::steady_clock::now();
-      const absl::Status status = nodes.maintenance().Health(i, context.call_options());
-      const auto took = std::chrono::steady_clock::now() - start;
-      health[i] = {.endpoint = nodes.endpoints().name(i),
-                   .healthy = status.ok(),
-                   .took = GoDuration(std::chrono::duration_cast<std::chrono::nanoseconds>(took).count()),
-                   .error = std::string(MessageOf(status))};
-    });
-    const ExitCode shown = context.Out(context.printer().Health(health));
-    for (const EndpointHealth& endpoint : health) {
-      if (!endpoint.healthy) return context.Fail(absl::UnavailableError("unhealthy cluster"));
-    }
-    return shown;
+  void AddTo(FlagSet& flags) {
+    flags.Add("cluster", &cluster, "use all endpoints from the cluster member list");
   }
-
- private:
-  bool cluster_ = false;
 };
+
+absl::Status RunEndpointHealth(CommandContext& context, const Arguments& /*arguments*/,
+                               const EndpointHealthFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::client::Client> client, EndpointClient(context, flags.cluster));
+  kv::client::Client& nodes = *client;
+  std::vector<EndpointHealth> health(nodes.endpoints().size());
+  ForEachEndpoint(nodes, [&](std::size_t i) {
+    const auto start = std::chrono::steady_clock::now();
+    const absl::Status status = nodes.maintenance().Health(i, context.call_options());
+    const auto took = std::chrono::steady_clock::now() - start;
+    health[i] = {.endpoint = nodes.endpoints().name(i),
+                 .healthy = status.ok(),
+                 .took = GoDuration(std::chrono::duration_cast<std::chrono::nanoseconds>(took).count()),
+                 .error = std::string(MessageOf(status))};
+  });
+  absl::Status shown = context.Out(context.printer().Health(health));
+  for (const EndpointHealth& endpoint : health) {
+    if (!endpoint.healthy) return absl::UnavailableError("unhealthy cluster");
+  }
+  return shown;
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewEndpointHealthCommand() { return std::make_unique<EndpointHealthCommand>(); }
+constexpr CliCommand kEndpointHealthCommand = {kEndpointHealthUsage,
+                                               WithFlags<EndpointHealthFlags, RunEndpointHealth>};
 
 }  // namespace cairn::ctl

@@ -99,52 +99,49 @@ absl::StatusOr<v1::SlowRequestsResponse> FetchSlowRequests(kv::client::Client& c
   return response;
 }
 
-class SlowRequestsCommand final : public Command {
- public:
-  const Usage& usage() const override { return kSlowRequestsUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
+struct SlowRequestsFlags {
+  bool cluster = false;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("cluster", &cluster, "use all endpoints from the cluster member list");
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty())
-      return context.Fail(BadArguments("slow-requests takes no arguments; name members with --endpoints"));
-    const bool json = context.options().format == "json";
-    if (!json && context.options().format != "simple")
-      return context.Fail(BadFeature("slow-requests supports the output formats simple and json"));
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const auto client = EndpointClient(context, cluster_);
-    if (!client.ok()) return context.Fail(client.status());
-    std::vector<absl::StatusOr<v1::SlowRequestsResponse>> responses((*client)->endpoints().size());
-    ForEachEndpoint(**client, [&](std::size_t i) {
-      responses[i] = FetchSlowRequests(**client, i, context.call_options());
-    });
-
-    std::vector<SlowAtEndpoint> all;
-    bool complete = true;
-    for (std::size_t i = 0; i < responses.size(); ++i) {
-      const std::string& endpoint = (*client)->endpoints().name(i);
-      if (responses[i].ok()) {
-        for (const auto& request : responses[i]->requests()) all.push_back({endpoint, request});
-      } else {
-        context.Err(fmt::format("Failed to get the slow requests of endpoint {} ({})\n", endpoint,
-                                MessageOf(responses[i].status())));
-        complete = false;
-      }
-    }
-    if (all.empty() && complete && !json) return context.Out("No slow requests in the last ten minutes.\n");
-    std::ranges::sort(all, std::greater(),
-                      [](const SlowAtEndpoint& slow) { return slow.request.total_micros(); });
-    const ExitCode shown = context.Out(json ? SlowRequestsJson(all) : SlowRequestsText(all));
-    return complete ? shown : kError;
-  }
-
- private:
-  bool cluster_ = false;
 };
+
+absl::Status RunSlowRequests(CommandContext& context, const Arguments& arguments,
+                             const SlowRequestsFlags& flags) {
+  if (!arguments.empty())
+    return BadArguments("slow-requests takes no arguments; name members with --endpoints");
+  const bool json = context.options().format == "json";
+  if (!json && context.options().format != "simple")
+    return BadFeature("slow-requests supports the output formats simple and json");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const auto client, EndpointClient(context, flags.cluster));
+  std::vector<absl::StatusOr<v1::SlowRequestsResponse>> responses(client->endpoints().size());
+  ForEachEndpoint(
+      *client, [&](std::size_t i) { responses[i] = FetchSlowRequests(*client, i, context.call_options()); });
+
+  std::vector<SlowAtEndpoint> all;
+  bool complete = true;
+  for (std::size_t i = 0; i < responses.size(); ++i) {
+    const std::string& endpoint = client->endpoints().name(i);
+    if (responses[i].ok()) {
+      for (const auto& request : responses[i]->requests()) all.push_back({endpoint, request});
+    } else {
+      context.Err(fmt::format("Failed to get the slow requests of endpoint {} ({})\n", endpoint,
+                              MessageOf(responses[i].status())));
+      complete = false;
+    }
+  }
+  if (all.empty() && complete && !json) return context.Write("No slow requests in the last ten minutes.\n");
+  std::ranges::sort(all, std::greater(),
+                    [](const SlowAtEndpoint& slow) { return slow.request.total_micros(); });
+  CAIRN_RETURN_IF_ERROR(context.Write(json ? SlowRequestsJson(all) : SlowRequestsText(all)));
+  return complete ? absl::OkStatus() : ExitWith(kError);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewSlowRequestsCommand() { return std::make_unique<SlowRequestsCommand>(); }
+constexpr CliCommand kSlowRequestsCommand = {kSlowRequestsUsage,
+                                             WithFlags<SlowRequestsFlags, RunSlowRequests>};
 
 }  // namespace cairn::ctl

@@ -21,39 +21,47 @@ constexpr Usage kDiffUsage = {
         "cairnctl diff /app/ --prefix --from 2d --archive s3://bucket/prod",
 };
 
-class DiffCommand final : public TimelineCommand {
- public:
-  const Usage& usage() const override { return kDiffUsage; }
-  void AddFlags(FlagSet& flags) override {
-    AddTimelineFlags(flags, "the first moment; required", "the second moment; default: the cluster now");
-  }
+struct DiffFlags {
+  TimelineFlags timeline;
 
- private:
-  absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
-    if (!query.from)
-      return BadArguments("diff needs --from: a revision, an RFC 3339 time, or a duration such as 10m");
-    CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/!query.to));
-    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint from, timelines.StartAt(*query.from));
-    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint to, query.to ? timelines.At(*query.to) : timelines.now());
-    report.Field("from", from.revision.value());
-    report.Field("to", to.revision.value());
-    report.BeginList("differences");
-    std::uint64_t count = 0;
-    CAIRN_RETURN_IF_ERROR(ForEachDifference(query.keys, from, to, [&](const KeyDifference& difference) {
-      ++count;
-      return report.Difference(difference);
-    }));
-    CAIRN_RETURN_IF_ERROR(report.Finish());
-    if (report.empty()) context.Err(query.keys.HintIfNothingFound());
-    if (!report.json())
-      context.Err(fmt::format("{} {} between revisions {} and {}.\n", count,
-                              count == 1 ? "key differs" : "keys differ", from.revision, to.revision));
-    return absl::OkStatus();
+  void AddTo(FlagSet& flags) {
+    timeline.AddTo(flags, "the first moment; required", "the second moment; default: the cluster now");
   }
 };
 
+absl::Status ListDifferences(CommandContext& context, const TimelineQuery& query, ChangeReport& report,
+                             const DiffFlags& flags) {
+  if (!query.from)
+    return BadArguments("diff needs --from: a revision, an RFC 3339 time, or a duration such as 10m");
+  CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
+                         OpenTimelines(context, flags.timeline, /*needs_cluster=*/!query.to));
+  CAIRN_ASSIGN_OR_RETURN(const TimelinePoint from, timelines.StartAt(*query.from));
+  CAIRN_ASSIGN_OR_RETURN(const TimelinePoint to, query.to ? timelines.At(*query.to) : timelines.now());
+  report.Field("from", from.revision.value());
+  report.Field("to", to.revision.value());
+  report.BeginList("differences");
+  std::uint64_t count = 0;
+  CAIRN_RETURN_IF_ERROR(ForEachDifference(query.keys, from, to, [&](const KeyDifference& difference) {
+    ++count;
+    return report.Difference(difference);
+  }));
+  CAIRN_RETURN_IF_ERROR(report.Finish());
+  if (report.empty()) context.Err(query.keys.HintIfNothingFound());
+  if (!report.json())
+    context.Err(fmt::format("{} {} between revisions {} and {}.\n", count,
+                            count == 1 ? "key differs" : "keys differ", from.revision, to.revision));
+  return absl::OkStatus();
+}
+
+absl::Status RunDiff(CommandContext& context, const Arguments& arguments, const DiffFlags& flags) {
+  return RunTimelineQuery(context, arguments, flags.timeline, {.command = kDiffUsage.path},
+                          [&](const TimelineQuery& query, ChangeReport& report) {
+                            return ListDifferences(context, query, report, flags);
+                          });
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewDiffCommand() { return std::make_unique<DiffCommand>(); }
+constexpr CliCommand kDiffCommand = {kDiffUsage, WithFlags<DiffFlags, RunDiff>};
 
 }  // namespace cairn::ctl

@@ -125,48 +125,56 @@ class KeptChanges {
   std::int64_t listed_ = 0;  // The last revision in the report.
 };
 
-class HistoryCommand final : public TimelineCommand {
- public:
-  const Usage& usage() const override { return kHistoryUsage; }
-  void AddFlags(FlagSet& flags) override {
-    AddTimelineFlags(flags, "list the changes after this moment; default: all that are kept",
-                     "list the changes up to this moment; default: now");
-  }
+struct HistoryFlags {
+  TimelineFlags timeline;
 
- private:
-  static absl::StatusOr<kv::Revision> ResolveStart(const Timelines& timelines, const kv::Moment& moment) {
-    CAIRN_ASSIGN_OR_RETURN(const TimelinePoint start, timelines.StartAt(moment));
-    return start.revision;
-  }
-
-  absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
-    CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/false));
-    Timeline& past = timelines.past();
-    CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
-                           query.from ? ResolveStart(timelines, *query.from) : past.oldest());
-    CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? past.Resolve(*query.to) : past.newest());
-    if (from > to)
-      return BadArguments(fmt::format("--from (revision {}) is after --to (revision {})", from, to));
-    if (!query.from && from > kv::kFirstRevision)
-      context.Err(fmt::format("The history starts at revision {}.\n", from));
-    if (timelines.archive != nullptr && to == past.newest())
-      context.Err(fmt::format("The archive ends at revision {}.\n", to));
-    report.Field("from", from.value());
-    report.Field("to", to.value());
-    report.BeginList("changes");
-    PreviousVersions previous(timelines.cluster != nullptr ? &context : nullptr);
-    const auto list = [&](const mvccpb::KeyValue& kv, const kv::Stamp& stamp) {
-      return report.Change(kv, stamp, report.pretty() ? previous.Exchange(kv) : mvccpb::KeyValue());
-    };
-    CAIRN_RETURN_IF_ERROR(query.from ? past.ForEachChange(query.keys, from, to, list)
-                                     : KeptChanges(context, past, query.keys, report, list).List(to));
-    if (report.empty()) context.Err(query.keys.HintIfNothingFound());
-    return report.Finish();
+  void AddTo(FlagSet& flags) {
+    timeline.AddTo(flags, "list the changes after this moment; default: all that are kept",
+                   "list the changes up to this moment; default: now");
   }
 };
 
+absl::StatusOr<kv::Revision> ResolveStart(const Timelines& timelines, const kv::Moment& moment) {
+  CAIRN_ASSIGN_OR_RETURN(const TimelinePoint start, timelines.StartAt(moment));
+  return start.revision;
+}
+
+absl::Status ListHistory(CommandContext& context, const TimelineQuery& query, ChangeReport& report,
+                         const HistoryFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
+                         OpenTimelines(context, flags.timeline, /*needs_cluster=*/false));
+  Timeline& past = timelines.past();
+  CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
+                         query.from ? ResolveStart(timelines, *query.from) : past.oldest());
+  CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? past.Resolve(*query.to) : past.newest());
+  if (from > to)
+    return BadArguments(fmt::format("--from (revision {}) is after --to (revision {})", from, to));
+  if (!query.from && from > kv::kFirstRevision)
+    context.Err(fmt::format("The history starts at revision {}.\n", from));
+  if (timelines.archive != nullptr && to == past.newest())
+    context.Err(fmt::format("The archive ends at revision {}.\n", to));
+  report.Field("from", from.value());
+  report.Field("to", to.value());
+  report.BeginList("changes");
+  PreviousVersions previous(timelines.cluster != nullptr ? &context : nullptr);
+  const auto list = [&](const mvccpb::KeyValue& kv, const kv::Stamp& stamp) {
+    return report.Change(kv, stamp, report.pretty() ? previous.Exchange(kv) : mvccpb::KeyValue());
+  };
+  CAIRN_RETURN_IF_ERROR(query.from ? past.ForEachChange(query.keys, from, to, list)
+                                   : KeptChanges(context, past, query.keys, report, list).List(to));
+  if (report.empty()) context.Err(query.keys.HintIfNothingFound());
+  return report.Finish();
+}
+
+absl::Status RunHistory(CommandContext& context, const Arguments& arguments, const HistoryFlags& flags) {
+  return RunTimelineQuery(context, arguments, flags.timeline, {.command = kHistoryUsage.path},
+                          [&](const TimelineQuery& query, ChangeReport& report) {
+                            return ListHistory(context, query, report, flags);
+                          });
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewHistoryCommand() { return std::make_unique<HistoryCommand>(); }
+constexpr CliCommand kHistoryCommand = {kHistoryUsage, WithFlags<HistoryFlags, RunHistory>};
 
 }  // namespace cairn::ctl

@@ -24,30 +24,18 @@ void ShowKeptSpan(CommandContext& context, Timeline& timeline) {
     context.Err(fmt::format("Note: {}\n", MessageOf(outside).substr(cause_end + 2)));
 }
 
-}  // namespace
-
-void TimelineCommand::AddTimelineFlags(FlagSet& flags, std::string from_help, std::string to_help) {
-  flags_ = &flags;
-  selection_.AddTo(flags);
-  archive_.AddTo(flags);
-  flags.Add("from", &from_, std::move(from_help))
-      .Add("to", &to_, std::move(to_help))
-      .Add("full-values", &full_values_, "do not shorten the long values of a range")
-      .Add("pretty", &pretty_, "show the changed lines, with JSON indented and Kubernetes' objects decoded");
-}
-
-absl::StatusOr<std::optional<kv::Moment>> TimelineCommand::MomentOf(std::string_view flag,
-                                                                    const std::string& text) const {
-  if (!flags_->IsSet(flag)) return std::nullopt;
+absl::StatusOr<std::optional<kv::Moment>> MomentOf(const FlagSet& given, std::string_view flag,
+                                                   const std::string& text) {
+  if (!given.IsSet(flag)) return std::nullopt;
   const absl::StatusOr<kv::Moment> moment = kv::ParseMoment(text);
   if (!moment.ok()) return BadArguments(fmt::format("--{} {}", flag, MessageOf(moment.status())));
   return std::optional(*moment);
 }
 
 // Without quotes, `KEY --to 10 min` would mean revision 10, and all keys from KEY to "min".
-absl::Status TimelineCommand::RejectSplitMoments(const std::vector<std::string>& arguments) const {
-  if (arguments.size() == 1 && !flags_->IsSet("kubernetes-namespace")) return absl::OkStatus();
-  for (const FlagSet::Flag& flag : flags_->flags()) {
+absl::Status RejectSplitMoments(const FlagSet& given, const Arguments& arguments) {
+  if (arguments.size() == 1 && !given.IsSet("kubernetes-namespace")) return absl::OkStatus();
+  for (const FlagSet::Flag& flag : given.flags()) {
     if ((flag.name != "from" && flag.name != "to") || !flag.next_argument) continue;
     const std::string& next = arguments[*flag.next_argument];
     const std::string joined = fmt::format("{} {}", flag.given.back(), next);
@@ -60,33 +48,46 @@ absl::Status TimelineCommand::RejectSplitMoments(const std::vector<std::string>&
   return absl::OkStatus();
 }
 
-absl::StatusOr<TimelineCommand::Query> TimelineCommand::QueryOf(
-    const std::vector<std::string>& arguments) const {
-  if (!archive_.history.empty() && !flags_->IsSet("archive"))
+absl::StatusOr<TimelineQuery> QueryOf(const FlagSet& given, const Arguments& arguments,
+                                      const TimelineFlags& flags) {
+  if (!flags.archive.history.empty() && !given.IsSet("archive"))
     return BadArguments("--archive-history needs --archive");
-  CAIRN_RETURN_IF_ERROR(RejectSplitMoments(arguments));
-  Query query;
-  CAIRN_ASSIGN_OR_RETURN(query.from, MomentOf("from", from_));
-  CAIRN_ASSIGN_OR_RETURN(query.to, MomentOf("to", to_));
-  CAIRN_ASSIGN_OR_RETURN(query.keys, selection_.Selection(arguments));
+  CAIRN_RETURN_IF_ERROR(RejectSplitMoments(given, arguments));
+  TimelineQuery query;
+  CAIRN_ASSIGN_OR_RETURN(query.from, MomentOf(given, "from", flags.from));
+  CAIRN_ASSIGN_OR_RETURN(query.to, MomentOf(given, "to", flags.to));
+  CAIRN_ASSIGN_OR_RETURN(query.keys, flags.selection.Selection(arguments));
   return query;
 }
 
-absl::StatusOr<TimelineCommand::Timelines> TimelineCommand::OpenTimelines(CommandContext& context,
-                                                                          bool needs_cluster) const {
+}  // namespace
+
+void TimelineFlags::AddTo(FlagSet& flags, std::string from_help, std::string to_help) {
+  selection.AddTo(flags);
+  archive.AddTo(flags);
+  flags.Add("from", &from, std::move(from_help))
+      .Add("to", &to, std::move(to_help))
+      .Add("full-values", &full_values, "do not shorten the long values of a range")
+      .Add("pretty", &pretty, "show the changed lines, with JSON indented and Kubernetes' objects decoded");
+}
+
+absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, const TimelineFlags& flags,
+                                        bool needs_cluster) {
+  const FlagSet& given = context.flags();
   Timelines timelines;
-  if (needs_cluster || !flags_->IsSet("archive")) {
+  if (needs_cluster || !given.IsSet("archive")) {
     CAIRN_ASSIGN_OR_RETURN(timelines.cluster, ClusterTimeline::Open(context));
   }
-  if (flags_->IsSet("archive")) {
-    CAIRN_ASSIGN_OR_RETURN(auto archive, ArchiveTimeline::Open(context, archive_, timelines.cluster.get()));
+  if (given.IsSet("archive")) {
+    CAIRN_ASSIGN_OR_RETURN(auto archive,
+                           ArchiveTimeline::Open(context, flags.archive, timelines.cluster.get()));
     timelines.foreign = !archive->is_own();
     timelines.archive = std::move(archive);
   }
   return timelines;
 }
 
-absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::InClusterOrArchive(const kv::Moment& moment) const {
+absl::StatusOr<TimelinePoint> Timelines::InClusterOrArchive(const kv::Moment& moment) const {
   const absl::StatusOr<kv::Revision> kept = cluster->Resolve(moment);
   if (kept.ok() && archive != nullptr && !foreign && !std::holds_alternative<kv::Revision>(moment)) {
     // Only the archive has a second clock, which can show that the stamps are wrong.
@@ -103,40 +104,40 @@ absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::InClusterOrArchive(con
   return absl::OutOfRangeError(fmt::format("{}; {}", MessageOf(kept.status()), MessageOf(archived.status())));
 }
 
-absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::At(const kv::Moment& moment) const {
+absl::StatusOr<TimelinePoint> Timelines::At(const kv::Moment& moment) const {
   if (!foreign) return InClusterOrArchive(moment);
   CAIRN_ASSIGN_OR_RETURN(const kv::Revision revision, archive->Resolve(moment));
   return TimelinePoint{.timeline = archive.get(), .revision = revision, .foreign = true};
 }
 
-absl::StatusOr<TimelinePoint> TimelineCommand::Timelines::StartAt(const kv::Moment& moment) const {
+absl::StatusOr<TimelinePoint> Timelines::StartAt(const kv::Moment& moment) const {
   absl::StatusOr<TimelinePoint> point = At(moment);
   const bool was_empty = SaysClusterWasEmpty(point.status());
   return was_empty && std::holds_alternative<std::chrono::milliseconds>(moment) ? At(kv::kFirstRevision)
                                                                                 : point;
 }
 
-int TimelineCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed) {
-  const absl::StatusOr<Query> query = QueryOf(parsed.arguments);
+absl::Status RunTimelineQuery(CommandContext& context, const Arguments& arguments, const TimelineFlags& flags,
+                              const TimelineOutput& output,
+                              absl::FunctionRef<absl::Status(const TimelineQuery&, ChangeReport&)> run) {
+  const absl::StatusOr<TimelineQuery> query = QueryOf(context.flags(), arguments, flags);
   if (!query.ok()) {
-    const int code = context.Fail(query.status());
-    if (MessageOf(query.status()).find("no time zone") == std::string_view::npos) return code;
-    if (const auto timelines = OpenTimelines(context, /*needs_cluster=*/false); timelines.ok())
+    absl::Status reported = context.Report(query.status());
+    if (MessageOf(query.status()).find("no time zone") == std::string_view::npos) return reported;
+    if (const auto timelines = OpenTimelines(context, flags, /*needs_cluster=*/false); timelines.ok())
       ShowKeptSpan(context, timelines->past());
-    return code;
+    return reported;
   }
-  ChangeReport report(context,
-                      {.full_values = full_values_ || query->keys.span.end.empty(), .pretty = pretty_});
-  if (!report.json() && context.options().format != "simple" &&
-      !(report.json_lines() && prints_json_lines())) {
-    return context.Fail(BadFeature(fmt::format("{} supports the output formats simple and json{}",
-                                               usage().path, prints_json_lines() ? " or jsonl" : "")));
+  ChangeReport report(
+      context, {.full_values = flags.full_values || query->keys.span.end.empty(), .pretty = flags.pretty});
+  if (!report.json() && context.options().format != "simple" && !(report.json_lines() && output.json_lines)) {
+    return BadFeature(fmt::format("{} supports the output formats simple and json{}", output.command,
+                                  output.json_lines ? " or jsonl" : ""));
   }
-  absl::Status status = pretty_ ? CheckPrettyAllowed(context.options()) : absl::OkStatus();
-  if (status.ok()) status = Execute(context, *query, report);
-  if (status.ok()) return kSuccess;
-  if (!report.json()) report.Flush().IgnoreError();
-  return context.Fail(status);
+  absl::Status status = flags.pretty ? CheckPrettyAllowed(context.options()) : absl::OkStatus();
+  if (status.ok()) status = run(*query, report);
+  if (!status.ok() && !report.json()) report.Flush().IgnoreError();
+  return status;
 }
 
 }  // namespace cairn::ctl

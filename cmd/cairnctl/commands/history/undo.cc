@@ -101,34 +101,48 @@ absl::Status ConfirmUndo(CommandContext& context) {
   return reply == "y" || reply == "yes" ? absl::OkStatus() : absl::CancelledError("nothing was written");
 }
 
-class UndoCommand final : public TimelineCommand {
- public:
-  const Usage& usage() const override { return kUndoUsage; }
-  void AddFlags(FlagSet& flags) override {
-    AddTimelineFlags(flags, "keep the changes after this moment; default: now",
-                     "the moment to go back to; required");
-    flags.Add("dry-run", &dry_run_, "list the whole plan and write nothing")
-        .Add("include-locks", &include_locks_,
+struct UndoFlags {
+  TimelineFlags timeline;
+  bool dry_run = false;
+  bool include_locks = false;
+  bool yes = false;
+
+  void AddTo(FlagSet& flags) {
+    timeline.AddTo(flags, "keep the changes after this moment; default: now",
+                   "the moment to go back to; required");
+    flags.Add("dry-run", &dry_run, "list the whole plan and write nothing")
+        .Add("include-locks", &include_locks,
              "also take back keys named NAME/LEASE-ID; unsafe for real locks")
-        .Add("yes", &yes_, "write without asking");
+        .Add("yes", &yes, "write without asking");
+  }
+};
+
+// Makes the plan of one undo, shows it and writes it.
+class UndoRunner {
+ public:
+  explicit UndoRunner(UndoFlags flags) : flags_(std::move(flags)) {}
+
+  absl::Status Run(CommandContext& context, const Arguments& arguments) {
+    return RunTimelineQuery(
+        context, arguments, flags_.timeline, {.command = kUndoUsage.path, .json_lines = false},
+        [&](const TimelineQuery& query, ChangeReport& report) { return Undo(context, query, report); });
   }
 
  private:
-  [[nodiscard]] bool prints_json_lines() const override { return false; }
-
-  absl::Status Execute(CommandContext& context, const Query& query, ChangeReport& report) override {
+  absl::Status Undo(CommandContext& context, const TimelineQuery& query, ChangeReport& report) {
     if (!query.to)
       return BadArguments(
           "undo needs --to: a revision, an RFC 3339 time, or a duration such as 10m; `history` lists the "
           "revisions");
-    if (report.json() && !yes_ && !dry_run_)
+    if (report.json() && !flags_.yes && !flags_.dry_run)
       return BadArguments("with -w json, undo needs --yes or --dry-run");
-    CAIRN_ASSIGN_OR_RETURN(const Timelines timelines, OpenTimelines(context, /*needs_cluster=*/true));
+    CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
+                           OpenTimelines(context, flags_.timeline, /*needs_cluster=*/true));
     CAIRN_ASSIGN_OR_RETURN(const UndoPoints points, PointsOf(query, timelines));
     KnownLeases leases(context);
     CAIRN_ASSIGN_OR_RETURN(plan_, PlanUndo(
                                       query.keys, points, [&](std::int64_t id) { return leases.Exists(id); },
-                                      include_locks_ ? LockKeys::kInclude : LockKeys::kSkip));
+                                      flags_.include_locks ? LockKeys::kInclude : LockKeys::kSkip));
     CAIRN_RETURN_IF_ERROR(ShowPlan(points, report));
     context.Err(plan_.steps.empty() ? query.keys.HintIfNothingFound() : WarningsAboutPlan(plan_));
     if (!plan_.steps.empty() && !query.keys.kubernetes_namespace.empty())
@@ -139,15 +153,15 @@ class UndoCommand final : public TimelineCommand {
     UndoWriter writer(context, plan_,
                       {.operations = member.max_txn_ops(), .bytes = member.max_request_bytes()});
     absl::Status status = CheckUndoFitsQuotas(context, plan_);
-    if (status.ok() && !dry_run_) status = Write(context, points, writer);
+    if (status.ok() && !flags_.dry_run) status = Write(context, points, writer);
     status.Update(ShowResult(writer.written(), timelines.foreign, report));
     context.Err(WarningsAboutReversal(plan_, query.keys, points, writer.written()));
     const std::int64_t left = std::ranges::count_if(plan_.steps, IsLeftWrong);
-    if (!status.ok() || dry_run_ || left == 0) return status;
+    if (!status.ok() || flags_.dry_run || left == 0) return status;
     return absl::AbortedError(fmt::format("{} of {} keys could not be taken back", left, plan_.steps.size()));
   }
 
-  static absl::StatusOr<UndoPoints> PointsOf(const Query& query, const Timelines& timelines) {
+  static absl::StatusOr<UndoPoints> PointsOf(const TimelineQuery& query, const Timelines& timelines) {
     CAIRN_ASSIGN_OR_RETURN(const TimelinePoint to, timelines.At(*query.to));
     // An archive may know a time before the first write. Nobody means that: it deletes every key.
     if (to.revision == kv::kFirstRevision && to.timeline == timelines.archive.get() &&
@@ -169,7 +183,7 @@ class UndoCommand final : public TimelineCommand {
     report.Field("to", points.to.revision.value());
     report.BeginList("plan");
     CAIRN_RETURN_IF_ERROR(
-        ListPendingSteps(plan_, dry_run_ || report.json() ? INT64_MAX : kUndoStepsShown, report));
+        ListPendingSteps(plan_, flags_.dry_run || report.json() ? INT64_MAX : kUndoStepsShown, report));
     report.BeginList("skipped");
     CAIRN_RETURN_IF_ERROR(ListSkippedSteps(plan_, listed_, report));
     report.Line(UndoSummary(plan_, points));
@@ -186,7 +200,7 @@ class UndoCommand final : public TimelineCommand {
           fmt::format("This takes several transactions. If it is interrupted, {}\nAfter a compaction, that "
                       "needs --archive.\n",
                       resume));
-    if (!yes_) CAIRN_RETURN_IF_ERROR(ConfirmUndo(context));
+    if (!flags_.yes) CAIRN_RETURN_IF_ERROR(ConfirmUndo(context));
     absl::Status status = writer.Write();
     if (!status.ok() && plan_.Count(UndoState::kPending) > 0)
       context.Err(fmt::format("To write the remaining keys, {}\n", resume));
@@ -210,15 +224,17 @@ class UndoCommand final : public TimelineCommand {
     return report.Finish();
   }
 
-  bool dry_run_ = false;
-  bool include_locks_ = false;
-  bool yes_ = false;
+  UndoFlags flags_;
   UndoPlan plan_;
   std::vector<bool> listed_;  // The skipped steps that the report has named.
 };
 
+absl::Status RunUndo(CommandContext& context, const Arguments& arguments, const UndoFlags& flags) {
+  return UndoRunner(flags).Run(context, arguments);
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewUndoCommand() { return std::make_unique<UndoCommand>(); }
+constexpr CliCommand kUndoCommand = {kUndoUsage, WithFlags<UndoFlags, RunUndo>};
 
 }  // namespace cairn::ctl

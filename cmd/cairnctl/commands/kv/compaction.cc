@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -18,34 +19,29 @@ constexpr Usage kCompactionUsage = {
         "versions",
 };
 
-class CompactionCommand final : public Command {
- public:
-  const Usage& usage() const override { return kCompactionUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("physical", &physical_, "wait until old versions are physically removed");
-  }
+struct CompactionFlags {
+  bool physical = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1)
-      return context.Fail(BadArguments("compaction command needs 1 argument"));
-    const absl::StatusOr<std::int64_t> revision = ParseInt(parsed.arguments[0], 10);
-    if (!revision.ok()) return context.Fail(revision.status());
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    pb::CompactionRequest request;
-    request.set_revision(*revision);
-    request.set_physical(physical_);
-    const absl::StatusOr<pb::CompactionResponse> response =
-        context.client().kv().Compact(request, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(fmt::format("compacted revision {}\n", *revision));
+  void AddTo(FlagSet& flags) {
+    flags.Add("physical", &physical, "wait until old versions are physically removed");
   }
-
- private:
-  bool physical_ = false;
 };
+
+absl::Status RunCompaction(CommandContext& context, const Arguments& arguments,
+                           const CompactionFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("compaction command needs 1 argument");
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t revision, ParseInt(arguments[0], 10));
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  pb::CompactionRequest request;
+  request.set_revision(revision);
+  request.set_physical(flags.physical);
+  CAIRN_ASSIGN_OR_RETURN(const pb::CompactionResponse response,
+                         context.client().kv().Compact(request, context.call_options()));
+  return context.Write(fmt::format("compacted revision {}\n", revision));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewCompactionCommand() { return std::make_unique<CompactionCommand>(); }
+constexpr CliCommand kCompactionCommand = {kCompactionUsage, WithFlags<CompactionFlags, RunCompaction>};
 
 }  // namespace cairn::ctl

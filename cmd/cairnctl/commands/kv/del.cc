@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -16,27 +17,16 @@ constexpr Usage kDelUsage = {
         "cairnctl del greeting --prev-kv       prints the previous value",
 };
 
-class DelCommand final : public Command {
- public:
-  const Usage& usage() const override { return kDelUsage; }
-  void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<pb::DeleteRangeRequest> request = flags_.Request(parsed.arguments);
-    if (!request.ok()) return context.Fail(request.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::DeleteRangeResponse> response =
-        context.client().kv().Delete(*request, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(context.printer().Del(*response));
-  }
-
- private:
-  DelFlags flags_;
-};
+absl::Status RunDel(CommandContext& context, const Arguments& arguments, const DelFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeRequest request, flags.Request(arguments));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
+                         context.client().kv().Delete(request, context.call_options()));
+  return context.Write(context.printer().Del(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewDelCommand() { return std::make_unique<DelCommand>(); }
+constexpr CliCommand kDelCommand = {kDelUsage, WithFlags<DelFlags, RunDel>};
 
 }  // namespace cairn::ctl

@@ -85,62 +85,59 @@ class EditedValue {
   const bool indents_;
 };
 
-class EditCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kEditUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("pretty", &pretty_, "indent one line of JSON for the editor, and store it as one line again");
+struct EditFlags {
+  bool pretty = false;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("pretty", &pretty, "indent one line of JSON for the editor, and store it as one line again");
   }
-
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
-    if (arguments.size() != 1) return BadArguments("edit needs one key");
-    CAIRN_RETURN_IF_ERROR(context.Prepare());
-    pb::RangeRequest request;
-    request.set_key(arguments[0]);
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
-                           context.client().kv().Get(request, context.call_options()));
-    mvccpb::KeyValue stored = found.kvs().empty() ? mvccpb::KeyValue() : found.kvs(0);
-    stored.set_key(arguments[0]);
-    if (!IsUtf8(stored.value()) || stored.value().find('\0') != std::string::npos)
-      return absl::FailedPreconditionError(
-          "the value is not text, and an editor could damage it; `get --pretty` shows it");
-
-    const EditedValue value(stored.value(), pretty_);
-    CAIRN_ASSIGN_OR_RETURN(const std::string directory, MakeEditDirectory());
-    const std::string path = directory + "/" + value.file_name();
-    absl::Status status = Edit(context, stored, value, path);
-    if (status.ok() || files::ReadAll(path).value_or(value.Text()) == value.Text()) {
-      files::RemoveTree(directory);
-    } else {
-      context.Err(fmt::format("The edited text is kept in {}\n", path));
-    }
-    return status;
-  }
-
-  static absl::Status Edit(CommandContext& context, const mvccpb::KeyValue& stored, const EditedValue& value,
-                           const std::string& path) {
-    CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
-    CAIRN_RETURN_IF_ERROR(RunEditor(path));
-    CAIRN_ASSIGN_OR_RETURN(const std::string text, files::ReadAll(path));
-    pb::PutRequest put;
-    put.set_key(stored.key());
-    put.set_lease(stored.lease());
-    CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), value.ValueOf(text));
-    if (put.value() == stored.value()) {
-      context.Err("The value is unchanged, so nothing was written.\n");
-      return absl::OkStatus();
-    }
-    CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
-                           PutIf(context, put, {.revision = stored.mod_revision()}));
-    return context.Write(context.printer().Put(response));
-  }
-
-  bool pretty_ = false;
 };
+
+absl::Status EditAndPut(CommandContext& context, const mvccpb::KeyValue& stored, const EditedValue& value,
+                        const std::string& path) {
+  CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
+  CAIRN_RETURN_IF_ERROR(RunEditor(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, files::ReadAll(path));
+  pb::PutRequest put;
+  put.set_key(stored.key());
+  put.set_lease(stored.lease());
+  CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), value.ValueOf(text));
+  if (put.value() == stored.value()) {
+    context.Err("The value is unchanged, so nothing was written.\n");
+    return absl::OkStatus();
+  }
+  CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
+                         PutIf(context, put, {.revision = stored.mod_revision()}));
+  return context.Write(context.printer().Put(response));
+}
+
+absl::Status RunEdit(CommandContext& context, const Arguments& arguments, const EditFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("edit needs one key");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  pb::RangeRequest request;
+  request.set_key(arguments[0]);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
+                         context.client().kv().Get(request, context.call_options()));
+  mvccpb::KeyValue stored = found.kvs().empty() ? mvccpb::KeyValue() : found.kvs(0);
+  stored.set_key(arguments[0]);
+  if (!IsUtf8(stored.value()) || stored.value().find('\0') != std::string::npos)
+    return absl::FailedPreconditionError(
+        "the value is not text, and an editor could damage it; `get --pretty` shows it");
+
+  const EditedValue value(stored.value(), flags.pretty);
+  CAIRN_ASSIGN_OR_RETURN(const std::string directory, MakeEditDirectory());
+  const std::string path = directory + "/" + value.file_name();
+  absl::Status status = EditAndPut(context, stored, value, path);
+  if (status.ok() || files::ReadAll(path).value_or(value.Text()) == value.Text()) {
+    files::RemoveTree(directory);
+  } else {
+    context.Err(fmt::format("The edited text is kept in {}\n", path));
+  }
+  return status;
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewEditCommand() { return std::make_unique<EditCommand>(); }
+constexpr CliCommand kEditCommand = {kEditUsage, WithFlags<EditFlags, RunEdit>};
 
 }  // namespace cairn::ctl

@@ -7,6 +7,7 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -36,70 +37,56 @@ constexpr Usage kGetUsage = {
 // The member scans the whole range before it sends the first chunk of a sorted result.
 constexpr std::chrono::milliseconds kStreamTimeout{30'000};
 
-class GetCommand final : public Command {
- public:
-  const Usage& usage() const override { return kGetUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags_.AddTo(flags);
-    flags.Add("stream", &stream_, "for results of any size: print them while they arrive")
-        .Add("pretty", &pretty_, "indent JSON, decode Kubernetes' objects, and escape unprintable bytes");
-  }
+struct GetCommandFlags {
+  GetFlags request;
+  bool stream = false;
+  bool pretty = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<pb::RangeRequest> request = flags_.Request(parsed.arguments);
-    if (!request.ok()) return context.Fail(request.status());
-    if (flags_.count_only && context.options().format != "fields" && context.options().format != "json") {
-      return context.Fail(
-          BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`"));
-    }
-    if (absl::Status status = context.Prepare(
-            {.value_only = flags_.value_only, .keys_only = flags_.keys_only, .pretty = pretty_});
-        !status.ok()) {
-      return context.Fail(status);
-    }
-    if (stream_) return Stream(context, *request);
-    const absl::StatusOr<pb::RangeResponse> response =
-        context.client().kv().Get(*request, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    if (response->count() == 0 && request->range_end().empty()) MaybeHintAtPrefix(context, *request);
-    return context.Out(context.printer().Get(*response));
+  void AddTo(FlagSet& flags) {
+    request.AddTo(flags);
+    flags.Add("stream", &stream, "for results of any size: print them while they arrive")
+        .Add("pretty", &pretty, "indent JSON, decode Kubernetes' objects, and escape unprintable bytes");
   }
-
- private:
-  void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request) const {
-    // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
-    if (flags_.value_only || flags_.keys_only || context.options().format != "simple") return;
-    if (!CommandContext::OnTerminal() || context.options().has_etcd_name()) return;
-    request.set_range_end(kv::client::PrefixEnd(request.key()));
-    request.set_count_only(true);
-    const absl::StatusOr<pb::RangeResponse> below =
-        context.client().kv().Get(request, context.call_options());
-    if (!below.ok() || below->count() == 0) return;
-    context.Err(
-        fmt::format("There is no such key, but it is the prefix of {}. Add --prefix, or try `ls {}`.\n",
-                    KeyCount(below->count()), kv::ShellWord(request.key())));
-  }
-
-  static int Stream(CommandContext& context, const pb::RangeRequest& request) {
-    kv::client::CallOptions options = context.call_options();
-    options.timeout = std::max(options.timeout, kStreamTimeout);
-    ExitCode printed = kSuccess;
-    const absl::Status status =
-        context.client().kv().Stream(request, options, [&](const pb::RangeResponse& chunk) {
-          printed = context.Out(context.printer().GetChunk(chunk));
-          return printed == kSuccess ? absl::OkStatus() : absl::CancelledError();
-        });
-    if (printed != kSuccess) return printed;  // Out() has reported the error.
-    return status.ok() ? kSuccess : context.Fail(status);
-  }
-
-  GetFlags flags_;
-  bool stream_ = false;
-  bool pretty_ = false;
 };
+
+void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request, const GetCommandFlags& flags) {
+  // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
+  if (flags.request.value_only || flags.request.keys_only || context.options().format != "simple") return;
+  if (!CommandContext::OnTerminal() || context.options().has_etcd_name()) return;
+  request.set_range_end(kv::client::PrefixEnd(request.key()));
+  request.set_count_only(true);
+  const absl::StatusOr<pb::RangeResponse> below = context.client().kv().Get(request, context.call_options());
+  if (!below.ok() || below->count() == 0) return;
+  context.Err(fmt::format("There is no such key, but it is the prefix of {}. Add --prefix, or try `ls {}`.\n",
+                          KeyCount(below->count()), kv::ShellWord(request.key())));
+}
+
+absl::Status StreamRange(CommandContext& context, const pb::RangeRequest& request) {
+  kv::client::CallOptions options = context.call_options();
+  options.timeout = std::max(options.timeout, kStreamTimeout);
+  return context.client().kv().Stream(request, options, [&](const pb::RangeResponse& chunk) {
+    return context.Write(context.printer().GetChunk(chunk));
+  });
+}
+
+absl::Status RunGet(CommandContext& context, const Arguments& arguments, const GetCommandFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeRequest request, flags.request.Request(arguments));
+  if (flags.request.count_only && context.options().format != "fields" &&
+      context.options().format != "json") {
+    return BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`");
+  }
+  CAIRN_RETURN_IF_ERROR(context.Prepare({.value_only = flags.request.value_only,
+                                         .keys_only = flags.request.keys_only,
+                                         .pretty = flags.pretty}));
+  if (flags.stream) return StreamRange(context, request);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
+                         context.client().kv().Get(request, context.call_options()));
+  if (response.count() == 0 && request.range_end().empty()) MaybeHintAtPrefix(context, request, flags);
+  return context.Write(context.printer().Get(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewGetCommand() { return std::make_unique<GetCommand>(); }
+constexpr CliCommand kGetCommand = {kGetUsage, WithFlags<GetCommandFlags, RunGet>};
 
 }  // namespace cairn::ctl

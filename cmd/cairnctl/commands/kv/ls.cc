@@ -28,29 +28,39 @@ constexpr Usage kLsUsage = {
 // Bounds the recursion. A tree lists the keys below this level without splitting them further.
 constexpr std::int64_t kTreeDepthMax = 64;
 
-class LsCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kLsUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("recursive", &recursive_, "draw all levels as a tree", {}, 'r')
-        .Add("depth", &depth_, "draw a tree of this many levels")
-        .Add("separator", &separator_, "the text that ends a level")
-        .Add("rev", &revision_, "the revision to list; 0: the current one")
-        .Add("prefix", &prefix_flag_, "accepted as by get; the argument is always a prefix");
-  }
+struct LsFlags {
+  bool recursive = false;
+  std::int64_t depth = 0;
+  std::string separator = "/";
+  std::int64_t revision = 0;
+  bool prefix_flag = true;
 
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+  void AddTo(FlagSet& flags) {
+    flags.Add("recursive", &recursive, "draw all levels as a tree", {}, 'r')
+        .Add("depth", &depth, "draw a tree of this many levels")
+        .Add("separator", &separator, "the text that ends a level")
+        .Add("rev", &revision, "the revision to list; 0: the current one")
+        .Add("prefix", &prefix_flag, "accepted as by get; the argument is always a prefix");
+  }
+};
+
+// Prints one level of keys, or a tree of them.
+class KeyLister {
+ public:
+  explicit KeyLister(LsFlags flags) : flags_(std::move(flags)) {}
+
+  absl::Status Run(CommandContext& context, const Arguments& arguments) {
     if (arguments.size() > 1) return BadArguments("ls takes at most one prefix");
-    if (depth_ < 0 || revision_ < 0) return BadArguments("--depth and --rev must not be negative");
+    if (flags_.depth < 0 || flags_.revision < 0)
+      return BadArguments("--depth and --rev must not be negative");
     json_ = context.options().format == "jsonl";
     hex_ = context.options().hex;
     if (!json_ && context.options().format != "simple")
       return BadFeature("ls supports the output formats simple and jsonl");
-    recursive_ = recursive_ || depth_ > 0;
+    flags_.recursive = flags_.recursive || flags_.depth > 0;
     std::string prefix = arguments.empty() ? "" : arguments[0];
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
-    CAIRN_ASSIGN_OR_RETURN(KeyLevels levels, KeyLevels::Open(context, prefix, revision_));
+    CAIRN_ASSIGN_OR_RETURN(KeyLevels levels, KeyLevels::Open(context, prefix, flags_.revision));
     if (levels.restricted()) context.Hint("Only the keys that this user may read are listed.\n");
     if (levels.total() == 0) {
       context.Hint(prefix.empty() ? "There are no keys.\n"
@@ -58,23 +68,24 @@ class LsCommand final : public StatusCommand {
       return absl::OkStatus();
     }
     // `ls /app` means `ls /app/`, unless that would hide a key such as /apple.
-    if (!prefix.ends_with(separator_)) {
-      CAIRN_ASSIGN_OR_RETURN(const std::int64_t below, levels.Count(prefix + separator_));
-      if (below == levels.total()) prefix += separator_;
+    if (!prefix.ends_with(flags_.separator)) {
+      CAIRN_ASSIGN_OR_RETURN(const std::int64_t below, levels.Count(prefix + flags_.separator));
+      if (below == levels.total()) prefix += flags_.separator;
     }
     BufferedOutput out(context);
-    if (recursive_ && !json_) out.Append(TreeLabel(prefix, levels.total()));
+    if (flags_.recursive && !json_) out.Append(TreeLabel(prefix, levels.total()));
     absl::Status status = List(levels, prefix, 1, "", out);
     status.Update(out.Flush());
     return status;
   }
 
+ private:
   absl::Status List(KeyLevels& levels, const std::string& prefix, std::int64_t depth,
                     const std::string& margin, BufferedOutput& out) const {
     return levels.List(
-        prefix, depth < kTreeDepthMax ? separator_ : "", [&](const LevelEntry& entry) -> absl::Status {
+        prefix, depth < kTreeDepthMax ? flags_.separator : "", [&](const LevelEntry& entry) -> absl::Status {
           CAIRN_RETURN_IF_ERROR(out.Write(Line(entry, prefix, margin)));
-          if (!recursive_ || entry.keys == 0 || depth == depth_) return absl::OkStatus();
+          if (!flags_.recursive || entry.keys == 0 || depth == flags_.depth) return absl::OkStatus();
           return List(levels, entry.name, depth + 1, margin + (entry.last ? "    " : "│   "), out);
         });
   }
@@ -83,9 +94,9 @@ class LsCommand final : public StatusCommand {
                                  const std::string& margin) const {
     if (json_ && entry.keys == 0) return JsonLine().Bytes("key", entry.name).Line();
     if (json_) return JsonLine().Bytes("prefix", entry.name).Number("keys", entry.keys).Line();
-    if (!recursive_)
+    if (!flags_.recursive)
       return fmt::format("{:>8}  {}\n", entry.keys == 0 ? "-" : std::to_string(entry.keys), Name(entry.name));
-    const std::size_t shown_above = prefix.ends_with(separator_) ? prefix.size() : 0;
+    const std::size_t shown_above = prefix.ends_with(flags_.separator) ? prefix.size() : 0;
     return margin + (entry.last ? "└── " : "├── ") + TreeLabel(entry.name.substr(shown_above), entry.keys);
   }
 
@@ -98,17 +109,17 @@ class LsCommand final : public StatusCommand {
     return hex_ ? HexBytes(name) : QuotedUnlessPlain(name);
   }
 
-  bool recursive_ = false;
-  std::int64_t depth_ = 0;
-  std::string separator_ = "/";
-  std::int64_t revision_ = 0;
-  bool prefix_flag_ = true;
+  LsFlags flags_;
   bool json_ = false;
   bool hex_ = false;
 };
 
+absl::Status RunLs(CommandContext& context, const Arguments& arguments, const LsFlags& flags) {
+  return KeyLister(flags).Run(context, arguments);
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewLsCommand() { return std::make_unique<LsCommand>(); }
+constexpr CliCommand kLsCommand = {kLsUsage, WithFlags<LsFlags, RunLs>};
 
 }  // namespace cairn::ctl

@@ -4,6 +4,7 @@
 #include "cmd/cairnctl/cli/destination.h"
 #include "cmd/cairnctl/commands/kv/mirror.h"
 #include "kv/client/failure.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -24,65 +25,49 @@ constexpr Usage kMakeMirrorUsage = {
         "there on",
 };
 
-class MakeMirrorCommand final : public Command {
- public:
-  const Usage& usage() const override { return kMakeMirrorUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("prefix", &prefix_, "the prefix of the keys to mirror")
-        .Add("dest-prefix", &destination_prefix_, "the prefix that they have at the destination")
-        .Add("no-dest-prefix", &no_destination_prefix_, "strip the prefix at the destination")
-        .Add("rev", &revision_, "mirror changes from this revision on; 0: current keys, then changes")
-        .Add("max-txn-ops", &max_operations_,
-             "how many operations a transaction at the destination may have");
-    destination_.AddFlags(flags);
+struct MakeMirrorFlags {
+  std::string prefix;
+  std::string destination_prefix;
+  bool no_destination_prefix = false;
+  std::int64_t revision = 0;
+  std::int64_t max_operations = 128;
+  Destination destination;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("prefix", &prefix, "the prefix of the keys to mirror")
+        .Add("dest-prefix", &destination_prefix, "the prefix that they have at the destination")
+        .Add("no-dest-prefix", &no_destination_prefix, "strip the prefix at the destination")
+        .Add("rev", &revision, "mirror changes from this revision on; 0: current keys, then changes")
+        .Add("max-txn-ops", &max_operations, "how many operations a transaction at the destination may have");
+    destination.AddFlags(flags);
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) {
-      return context.Fail(BadArguments("make-mirror takes one destination argument"));
-    }
-    if (no_destination_prefix_ && !destination_prefix_.empty()) {
-      return context.Fail(
-          BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one"));
-    }
-    if (absl::Status status = Check(); !status.ok()) return context.Fail(status);
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const auto destination = destination_.Connect(context, parsed.arguments[0]);
-    if (!destination.ok()) return context.Fail(destination.status());
-
-    MirrorOptions options;
-    options.prefix = prefix_;
-    if (!no_destination_prefix_) {
-      options.destination_prefix = destination_prefix_.empty() ? prefix_ : destination_prefix_;
-    }
-    options.revision = revision_;
-    options.max_operations = max_operations_;
-    options.call = context.call_options();
-    const absl::Status end =
-        Mirror(context.client(), **destination, std::move(options)).Run([&](std::int64_t total) {
-          return context.Out(fmt::format("{}\n", total)) == kSuccess ? absl::OkStatus()
-                                                                     : absl::AbortedError("");
-        });
-    // Out() has already reported an output error.
-    return absl::IsAborted(end) && end.message().empty() ? static_cast<int>(kError) : context.Fail(end);
-  }
-
- private:
-  absl::Status Check() const {
-    if (max_operations_ < 1) return BadArguments("--max-txn-ops must be at least 1");
-    return absl::OkStatus();
-  }
-
-  std::string prefix_;
-  std::string destination_prefix_;
-  bool no_destination_prefix_ = false;
-  std::int64_t revision_ = 0;
-  std::int64_t max_operations_ = 128;
-  Destination destination_;
 };
+
+absl::Status RunMakeMirror(CommandContext& context, const Arguments& arguments,
+                           const MakeMirrorFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("make-mirror takes one destination argument");
+  if (flags.no_destination_prefix && !flags.destination_prefix.empty()) {
+    return BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
+  }
+  if (flags.max_operations < 1) return BadArguments("--max-txn-ops must be at least 1");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const auto destination, flags.destination.Connect(context, arguments[0]));
+
+  MirrorOptions options;
+  options.prefix = flags.prefix;
+  if (!flags.no_destination_prefix) {
+    options.destination_prefix = flags.destination_prefix.empty() ? flags.prefix : flags.destination_prefix;
+  }
+  options.revision = flags.revision;
+  options.max_operations = flags.max_operations;
+  options.call = context.call_options();
+  return Mirror(context.client(), *destination, std::move(options)).Run([&](std::int64_t total) {
+    return context.Write(fmt::format("{}\n", total));
+  });
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewMakeMirrorCommand() { return std::make_unique<MakeMirrorCommand>(); }
+constexpr CliCommand kMakeMirrorCommand = {kMakeMirrorUsage, WithFlags<MakeMirrorFlags, RunMakeMirror>};
 
 }  // namespace cairn::ctl

@@ -51,93 +51,94 @@ absl::StatusOr<std::string> ReadAll(std::FILE* file) {
   return text;
 }
 
-class PutCommand final : public Command {
- public:
-  const Usage& usage() const override { return kPutUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags_.AddTo(flags);
-    given_ = &flags;
-    flags.Add("ttl", &ttl_, "delete the key after this time, such as 30s or 2h, by a new lease")
-        .Add("if-absent", &if_absent_, "write only if the key does not exist")
-        .Add("if-rev", &if_revision_, "write only if the key was last changed at this revision")
-        .Add("if-value", &if_value_, "write only if the key has this value")
-        .Add("from-file", &file_, "put the keys and values in this file; - is standard input")
-        .Add("raw", &raw_, "with --from-file: keep every byte but LF, and write each line as it is read");
-  }
+struct PutCommandFlags {
+  PutFlags request;
+  std::string ttl;
+  bool if_absent = false;
+  std::int64_t if_revision = 0;
+  std::string if_value;
+  std::string file;
+  bool raw = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (absl::Status status = ReadTtlAndCondition(); !status.ok()) return context.Fail(status);
-    if (!file_.empty()) {
-      if (parsed.arguments.empty())
-        return PutFile(context, file_, flags_, raw_ ? LineReader::Mode::kRaw : LineReader::Mode::kText);
-      return context.Fail(BadArguments("with --from-file, keys and values are in the file"));
-    }
-    std::vector<std::string> arguments = parsed.arguments;
-    if (flags_.WantsInput(arguments)) {
-      context.ReserveStdin();
-      absl::StatusOr<std::string> value = ReadAll(stdin);
-      if (!value.ok()) return context.Fail(value.status());
-      arguments.push_back(*std::move(value));
-    }
-    const absl::StatusOr<pb::PutRequest> request = flags_.Request(arguments);
-    if (!request.ok()) return context.Fail(request.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::PutResponse> response = Put(context, *request);
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(context.printer().Put(*response));
+  void AddTo(FlagSet& flags) {
+    request.AddTo(flags);
+    flags.Add("ttl", &ttl, "delete the key after this time, such as 30s or 2h, by a new lease")
+        .Add("if-absent", &if_absent, "write only if the key does not exist")
+        .Add("if-rev", &if_revision, "write only if the key was last changed at this revision")
+        .Add("if-value", &if_value, "write only if the key has this value")
+        .Add("from-file", &file, "put the keys and values in this file; - is standard input")
+        .Add("raw", &raw, "with --from-file: keep every byte but LF, and write each line as it is read");
   }
-
- private:
-  absl::Status ReadTtlAndCondition() {
-    if (given_->IsSet("if-rev")) condition_.revision = if_revision_;
-    if (given_->IsSet("if-value")) condition_.value = if_value_;
-    if (if_revision_ < 0) return BadArguments("--if-rev must not be negative");
-    if (if_absent_ && (condition_.revision || condition_.value))
-      return BadArguments("--if-absent excludes --if-rev and --if-value");
-    if (if_absent_) condition_.revision = 0;
-    if (!file_.empty() && (condition_.revision || condition_.value || given_->IsSet("ttl")))
-      return BadArguments("--ttl and the --if flags are for one key, not for --from-file");
-    if (!given_->IsSet("ttl")) return absl::OkStatus();
-    if (given_->IsSet("lease") || flags_.ignore_lease)
-      return BadArguments("--ttl excludes --lease and --ignore-lease");
-    // A plain number means seconds, as for `lease grant` and `lock --ttl`.
-    const auto parsed = kv::ParseMoment(std::ranges::all_of(ttl_, absl::ascii_isdigit) ? ttl_ + "s" : ttl_);
-    const auto* const time = parsed.ok() ? std::get_if<std::chrono::milliseconds>(&*parsed) : nullptr;
-    if (time == nullptr || time->count() <= 0 || ttl_.starts_with('-'))
-      return BadArguments("--ttl takes a positive time, such as 30s, 10m or 2d");
-    lifetime_ = std::chrono::ceil<std::chrono::seconds>(*time);
-    return absl::OkStatus();
-  }
-
-  absl::StatusOr<pb::PutResponse> Put(CommandContext& context, pb::PutRequest request) const {
-    if (!lifetime_) return PutIf(context, request, condition_);
-    kv::client::Lease& leases = context.client().lease();
-    CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse lease,
-                           leases.Grant(*lifetime_, 0, context.call_options()));
-    if (lease.ttl() > lifetime_->count())
-      context.Err(fmt::format("The server raised the TTL to its minimum of {}s.\n", lease.ttl()));
-    request.set_lease(lease.id());
-    absl::StatusOr<pb::PutResponse> response = PutIf(context, request, condition_);
-    // After an unknown outcome the lease stays, because revoking it could delete the key early.
-    if (!response.ok() && kv::client::OutcomeOf(response.status()) == kv::client::Outcome::kNotApplied)
-      leases.Revoke(lease.id(), context.call_options()).IgnoreError();
-    return response;
-  }
-
-  const FlagSet* given_ = nullptr;
-  PutFlags flags_;
-  std::string ttl_;
-  bool if_absent_ = false;
-  std::int64_t if_revision_ = 0;
-  std::string if_value_;
-  std::optional<std::chrono::seconds> lifetime_;
-  PutCondition condition_;
-  std::string file_;
-  bool raw_ = false;
 };
+
+absl::StatusOr<PutCondition> PutConditionOf(const CommandContext& context, const PutCommandFlags& flags) {
+  PutCondition condition;
+  if (context.flags().IsSet("if-rev")) condition.revision = flags.if_revision;
+  if (context.flags().IsSet("if-value")) condition.value = flags.if_value;
+  if (flags.if_revision < 0) return BadArguments("--if-rev must not be negative");
+  if (flags.if_absent && (condition.revision || condition.value))
+    return BadArguments("--if-absent excludes --if-rev and --if-value");
+  if (flags.if_absent) condition.revision = 0;
+  if (!flags.file.empty() && (condition.revision || condition.value || context.flags().IsSet("ttl")))
+    return BadArguments("--ttl and the --if flags are for one key, not for --from-file");
+  return condition;
+}
+
+absl::StatusOr<std::optional<std::chrono::seconds>> PutLifetimeOf(const CommandContext& context,
+                                                                  const PutCommandFlags& flags) {
+  if (!context.flags().IsSet("ttl")) return std::nullopt;
+  if (context.flags().IsSet("lease") || flags.request.ignore_lease)
+    return BadArguments("--ttl excludes --lease and --ignore-lease");
+  // A plain number means seconds, as for `lease grant` and `lock --ttl`.
+  const auto parsed =
+      kv::ParseMoment(std::ranges::all_of(flags.ttl, absl::ascii_isdigit) ? flags.ttl + "s" : flags.ttl);
+  const auto* const time = parsed.ok() ? std::get_if<std::chrono::milliseconds>(&*parsed) : nullptr;
+  if (time == nullptr || time->count() <= 0 || flags.ttl.starts_with('-'))
+    return BadArguments("--ttl takes a positive time, such as 30s, 10m or 2d");
+  return std::optional(std::chrono::ceil<std::chrono::seconds>(*time));
+}
+
+absl::StatusOr<pb::PutResponse> PutWithNewLease(CommandContext& context, pb::PutRequest request,
+                                                const PutCondition& condition,
+                                                std::chrono::seconds lifetime) {
+  kv::client::Lease& leases = context.client().lease();
+  CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse lease,
+                         leases.Grant(lifetime, 0, context.call_options()));
+  if (lease.ttl() > lifetime.count())
+    context.Err(fmt::format("The server raised the TTL to its minimum of {}s.\n", lease.ttl()));
+  request.set_lease(lease.id());
+  absl::StatusOr<pb::PutResponse> response = PutIf(context, request, condition);
+  // After an unknown outcome the lease stays, because revoking it could delete the key early.
+  if (!response.ok() && kv::client::OutcomeOf(response.status()) == kv::client::Outcome::kNotApplied)
+    leases.Revoke(lease.id(), context.call_options()).IgnoreError();
+  return response;
+}
+
+absl::Status RunPut(CommandContext& context, const Arguments& arguments, const PutCommandFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const PutCondition condition, PutConditionOf(context, flags));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<std::chrono::seconds> lifetime, PutLifetimeOf(context, flags));
+  if (!flags.file.empty()) {
+    if (arguments.empty())
+      return PutFile(context, flags.file, flags.request,
+                     flags.raw ? LineReader::Mode::kRaw : LineReader::Mode::kText);
+    return BadArguments("with --from-file, keys and values are in the file");
+  }
+  std::vector<std::string> words = arguments;
+  if (flags.request.WantsInput(words)) {
+    context.ReserveStdin();
+    CAIRN_ASSIGN_OR_RETURN(std::string value, ReadAll(stdin));
+    words.push_back(std::move(value));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const pb::PutRequest request, flags.request.Request(words));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
+                         lifetime ? PutWithNewLease(context, request, condition, *lifetime)
+                                  : PutIf(context, request, condition));
+  return context.Write(context.printer().Put(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewPutCommand() { return std::make_unique<PutCommand>(); }
+constexpr CliCommand kPutCommand = {kPutUsage, WithFlags<PutCommandFlags, RunPut>};
 
 }  // namespace cairn::ctl

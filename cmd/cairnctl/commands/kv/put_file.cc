@@ -47,11 +47,11 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mod
 
 }  // namespace
 
-int PutFile(CommandContext& context, const std::string& path, const PutFlags& flags, LineReader::Mode mode) {
-  const absl::StatusOr<InputFile> file = OpenValidated(path, mode);
-  if (!file.ok()) return context.Fail(file.status());
+absl::Status PutFile(CommandContext& context, const std::string& path, const PutFlags& flags,
+                     LineReader::Mode mode) {
+  CAIRN_ASSIGN_OR_RETURN(const InputFile file, OpenValidated(path, mode));
   context.ReserveStdin();  // The path may be /dev/stdin.
-  if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
   Progress progress;
   const auto on_response = [&progress](std::uint64_t /*number*/, const v1::PipelineAnswer& response) {
     if (response.code() == 0) {
@@ -63,24 +63,23 @@ int PutFile(CommandContext& context, const std::string& path, const PutFlags& fl
     }
     progress.in_flight.pop_front();
   };
-  absl::StatusOr<std::unique_ptr<Pipeline>> pipeline =
-      Pipeline::Open(context.client(), on_response, {.call = context.call_options()});
-  if (!pipeline.ok()) return context.Fail(pipeline.status());
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Pipeline> pipeline,
+                         Pipeline::Open(context.client(), on_response, {.call = context.call_options()}));
   const auto send = [&](std::uint64_t number, const PutLine& put) -> absl::Status {
     pb::RequestOp command;
     CAIRN_ASSIGN_OR_RETURN(*command.mutable_request_put(),
                            flags.Request({std::string(put.key), std::string(put.value)}));
     progress.in_flight.push_back(number);
-    CAIRN_RETURN_IF_ERROR((*pipeline)->Send(std::move(command)));
+    CAIRN_RETURN_IF_ERROR(pipeline->Send(std::move(command)));
     return progress.rejected;
   };
-  absl::Status status = ForEachPut(file->get(), mode, send);
+  absl::Status status = ForEachPut(file.get(), mode, send);
   // Puts sent before an error still take effect, so wait for them.
-  const absl::Status end = (*pipeline)->Flush();
+  const absl::Status end = pipeline->Flush();
   if (!end.ok()) status = end;
   if (status.ok()) status = progress.rejected;
-  const ExitCode printed = context.Out(fmt::format("{} keys written\n", progress.written));
-  return status.ok() ? printed : context.Fail(status);
+  absl::Status printed = context.Out(fmt::format("{} keys written\n", progress.written));
+  return status.ok() ? printed : status;
 }
 
 }  // namespace cairn::ctl

@@ -9,7 +9,8 @@
 namespace cairn::ctl {
 
 // Implements `put --from-file`: puts each line's tab-separated key and value, in order. "-" is standard
-// input. Text is fully validated before the first write. Returns the exit code.
-int PutFile(CommandContext& context, const std::string& path, const PutFlags& flags, LineReader::Mode mode);
+// input. Text is fully validated before the first write.
+absl::Status PutFile(CommandContext& context, const std::string& path, const PutFlags& flags,
+                     LineReader::Mode mode);
 
 }  // namespace cairn::ctl

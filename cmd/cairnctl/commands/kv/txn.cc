@@ -3,6 +3,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/txn_grammar.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -29,38 +30,34 @@ constexpr Usage kTxnUsage = {
         "END",
 };
 
-class TxnCommand final : public Command {
- public:
-  const Usage& usage() const override { return kTxnUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("interactive", &interactive_, "ask for the parts of the transaction", {}, 'i');
-  }
+struct TxnFlags {
+  bool interactive = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return context.Fail(BadArguments("txn command does not accept argument"));
-    context.ReserveStdin();
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    LineReader input(stdin);
-    const absl::StatusOr<pb::TxnRequest> request =
-        ReadTxn([&] { return input.NextComplete(); },
-                [&](std::string_view title) {
-                  // A failure to print the prompt does not affect the exit code.
-                  if (interactive_) static_cast<void>(context.Out(std::string(title) + "\n"));
-                });
-    if (!input.status().ok()) return context.Fail(input.status());
-    if (!request.ok()) return context.Fail(request.status());
-    const absl::StatusOr<pb::TxnResponse> response =
-        context.client().kv().Txn(*request, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(context.printer().Txn(*response));
+  void AddTo(FlagSet& flags) {
+    flags.Add("interactive", &interactive, "ask for the parts of the transaction", {}, 'i');
   }
-
- private:
-  bool interactive_ = false;
 };
+
+absl::Status RunTxn(CommandContext& context, const Arguments& arguments, const TxnFlags& flags) {
+  if (!arguments.empty()) return BadArguments("txn command does not accept argument");
+  context.ReserveStdin();
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  LineReader input(stdin);
+  const absl::StatusOr<pb::TxnRequest> request =
+      ReadTxn([&] { return input.NextComplete(); },
+              [&](std::string_view title) {
+                // A failure to print the prompt does not affect the exit code.
+                if (flags.interactive) context.Out(std::string(title) + "\n").IgnoreError();
+              });
+  if (!input.status().ok()) return input.status();
+  if (!request.ok()) return request.status();
+  CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response,
+                         context.client().kv().Txn(*request, context.call_options()));
+  return context.Write(context.printer().Txn(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewTxnCommand() { return std::make_unique<TxnCommand>(); }
+constexpr CliCommand kTxnCommand = {kTxnUsage, WithFlags<TxnFlags, RunTxn>};
 
 }  // namespace cairn::ctl

@@ -60,13 +60,13 @@ class WatchRunner {
       if (response->events().empty() && context_.options().format != "jsonl") {
         text = fmt::format("progress notify: {}\n", response->header().revision());
       }
-      if (context_.Out(text + context_.printer().Watch(*response)) != kSuccess) return absl::AbortedError("");
+      CAIRN_RETURN_IF_ERROR(context_.Out(text + context_.printer().Watch(*response)));
       if (command_.empty()) continue;
       for (const mvccpb::Event& event : response->events()) {
         const absl::Status status = RunHook(command_, response->header().revision(), event);
         if (status.ok()) continue;
         context_.Err(fmt::format("{}\n", MessageOf(status)));
-        return absl::AbortedError("");
+        return ExitWith(kError);
       }
     }
   }
@@ -80,9 +80,9 @@ class WatchRunner {
     if (cancelled_by_server()) {
       context_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
       // The exit code is an error even if this write succeeds.
-      static_cast<void>(context_.Out(context_.printer().Watch(*watcher_->cancellation())));
+      context_.Out(context_.printer().Watch(*watcher_->cancellation())).IgnoreError();
     } else if (!absl::IsCancelled(status)) {
-      context_.Fail(status);
+      context_.Report(status).IgnoreError();
     }
     return status;
   }
@@ -103,24 +103,23 @@ class InteractiveWatch {
     for (Running& running : running_) running.thread.join();
   }
 
-  int Run() {
+  absl::Status Run() {
     LineReader input(stdin);
     while (const std::optional<std::string> next = input.NextComplete()) {
       const std::string& line = *next;
-      const absl::StatusOr<std::vector<std::string>> words = SplitArguments(line);
-      if (!words.ok()) return context_.Fail(words.status());
-      if (words->empty()) {
+      CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> words, SplitArguments(line));
+      if (words.empty()) {
         context_.Err(fmt::format("Invalid command: {} (watch and progress supported)\n", line));
-      } else if (words->front() == "watch") {
-        if (absl::Status status = Watch(*words, line); !status.ok()) return context_.Fail(status);
-      } else if (words->front() == "progress") {
+      } else if (words.front() == "watch") {
+        CAIRN_RETURN_IF_ERROR(Watch(words, line));
+      } else if (words.front() == "progress") {
         for (Running& running : running_) running.runner.RequestProgress();
       } else {
         context_.Err(fmt::format("Invalid command {} (only support watch)\n", line));
       }
     }
-    if (!input.status().ok()) return context_.Fail(input.status());
-    return context_.Fail(BadInput("Error reading watch request line: EOF"));
+    if (!input.status().ok()) return input.status();
+    return BadInput("Error reading watch request line: EOF");
   }
 
  private:
@@ -159,56 +158,51 @@ class InteractiveWatch {
   std::list<Running> running_;  // A list, because threads point to the elements.
 };
 
-class WatchCommand final : public Command {
- public:
-  const Usage& usage() const override { return kWatchUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("interactive", &interactive_, "take watches from standard input", {}, 'i')
-        .Add("pretty", &pretty_,
+struct WatchCommandFlags {
+  WatchFlags request;
+  bool interactive = false;
+  bool pretty = false;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("interactive", &interactive, "take watches from standard input", {}, 'i')
+        .Add("pretty", &pretty,
              "indent JSON and decode Kubernetes' objects; with --prev-kv, show the changed lines");
-    flags_.AddTo(flags);
+    request.AddTo(flags);
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    absl::StatusOr<WatchEnvironment> environment = ReadWatchEnvironment(kv::Getenv);
-    if (!environment.ok()) return context.Fail(environment.status());
-    if (interactive_) {
-      context.ReserveStdin();
-      if (absl::Status status = context.Prepare({.pretty = pretty_}); !status.ok())
-        return context.Fail(status);
-      return InteractiveWatch(context, *std::move(environment)).Run();
-    }
-    absl::StatusOr<WatchPlan> plan = MakeWatchPlan(flags_, parsed, *environment);
-    if (!plan.ok()) return context.Fail(plan.status());
-    if (absl::Status status = context.Prepare({.pretty = pretty_}); !status.ok()) return context.Fail(status);
-    plan->options.first_open_timeout = context.options().command_timeout;
-    WatchRunner runner(context, *std::move(plan));
-    const absl::Status end = runner.Run();
-    if (absl::IsAborted(end)) return kError;
-    if (absl::IsUnavailable(end) || MessageOf(end).find("authentication failed") != std::string_view::npos) {
-      return kError;
-    }
-    context.Fail(absl::CancelledError("watch is canceled by the server"));
-    const std::string advice = AdviceFor(end, runner.cancelled_by_server());
-    if (!advice.empty()) context.Err(fmt::format("  try: {}\n", advice));
-    return kInterrupted;
-  }
-
- private:
-  static std::string AdviceFor(const absl::Status& end, bool cancelled_by_server) {
-    const std::int64_t oldest = kv::client::CompactRevisionOf(end);
-    if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
-    // ReportEnd() has printed advice for any other error.
-    return cancelled_by_server ? AdviceForRejection(MessageOf(end)) : "";
-  }
-
-  WatchFlags flags_;
-  bool interactive_ = false;
-  bool pretty_ = false;
 };
+
+std::string AdviceForWatchEnd(const absl::Status& end, bool cancelled_by_server) {
+  const std::int64_t oldest = kv::client::CompactRevisionOf(end);
+  if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
+  // ReportEnd() has printed advice for any other error.
+  return cancelled_by_server ? AdviceForRejection(MessageOf(end)) : "";
+}
+
+absl::Status RunWatch(CommandContext& context, const Arguments& /*arguments*/,
+                      const WatchCommandFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(WatchEnvironment environment, ReadWatchEnvironment(kv::Getenv));
+  if (flags.interactive) {
+    context.ReserveStdin();
+    CAIRN_RETURN_IF_ERROR(context.Prepare({.pretty = flags.pretty}));
+    return InteractiveWatch(context, std::move(environment)).Run();
+  }
+  CAIRN_ASSIGN_OR_RETURN(WatchPlan plan, MakeWatchPlan(flags.request, context.flags().parsed(), environment));
+  CAIRN_RETURN_IF_ERROR(context.Prepare({.pretty = flags.pretty}));
+  plan.options.first_open_timeout = context.options().command_timeout;
+  WatchRunner runner(context, std::move(plan));
+  const absl::Status end = runner.Run();
+  if (absl::IsAborted(end)) return ExitWith(kError);
+  if (absl::IsUnavailable(end) || MessageOf(end).find("authentication failed") != std::string_view::npos) {
+    return ExitWith(kError);
+  }
+  context.Report(absl::CancelledError("watch is canceled by the server")).IgnoreError();
+  const std::string advice = AdviceForWatchEnd(end, runner.cancelled_by_server());
+  if (!advice.empty()) context.Err(fmt::format("  try: {}\n", advice));
+  return ExitWith(kInterrupted);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewWatchCommand() { return std::make_unique<WatchCommand>(); }
+constexpr CliCommand kWatchCommand = {kWatchUsage, WithFlags<WatchCommandFlags, RunWatch>};
 
 }  // namespace cairn::ctl

@@ -23,33 +23,29 @@ constexpr Usage kLeaseGrantUsage = {
         "cairnctl lease grant 60 --id 1f                        an id of your own, in hexadecimal",
 };
 
-class LeaseGrantCommand final : public Command {
- public:
-  const Usage& usage() const override { return kLeaseGrantUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("id", &id_, "the lease's id (in hexadecimal); 0: the cluster chooses");
-  }
+struct LeaseGrantFlags {
+  std::string id = "0";
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1)
-      return context.Fail(BadArguments("lease grant command needs TTL argument"));
-    const absl::StatusOr<std::int64_t> ttl = ParseInt(parsed.arguments[0], 10);
-    if (!ttl.ok()) return context.Fail(BadArguments(fmt::format("bad TTL ({})", MessageOf(ttl.status()))));
-    const absl::StatusOr<std::int64_t> id = LeaseArgument({id_}, "");
-    if (!id.ok()) return context.Fail(id.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::LeaseGrantResponse> response =
-        context.client().lease().Grant(std::chrono::seconds(*ttl), *id, context.call_options());
-    if (!response.ok()) return context.Fail(FailedTo("grant lease", response.status()));
-    return context.Out(context.printer().LeaseGrant(*response));
+  void AddTo(FlagSet& flags) {
+    flags.Add("id", &id, "the lease's id (in hexadecimal); 0: the cluster chooses");
   }
-
- private:
-  std::string id_ = "0";
 };
+
+absl::Status RunLeaseGrant(CommandContext& context, const Arguments& arguments,
+                           const LeaseGrantFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("lease grant command needs TTL argument");
+  const absl::StatusOr<std::int64_t> ttl = ParseInt(arguments[0], 10);
+  if (!ttl.ok()) return BadArguments(fmt::format("bad TTL ({})", MessageOf(ttl.status())));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t id, LeaseArgument({flags.id}, ""));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const absl::StatusOr<pb::LeaseGrantResponse> response =
+      context.client().lease().Grant(std::chrono::seconds(*ttl), id, context.call_options());
+  if (!response.ok()) return FailedTo("grant lease", response.status());
+  return context.Write(context.printer().LeaseGrant(*response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewLeaseGrantCommand() { return std::make_unique<LeaseGrantCommand>(); }
+constexpr CliCommand kLeaseGrantCommand = {kLeaseGrantUsage, WithFlags<LeaseGrantFlags, RunLeaseGrant>};
 
 }  // namespace cairn::ctl

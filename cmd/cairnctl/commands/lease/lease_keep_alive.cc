@@ -5,6 +5,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/lease/lease_arguments.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -30,23 +31,21 @@ class KeepAliveRunner {
  public:
   KeepAliveRunner(CommandContext& context, std::int64_t lease) : context_(context), lease_(lease) {}
 
-  int Run() {
+  absl::Status Run() {
     // The remaining TTL is unknown until the first response, so assume the command timeout.
     const std::unique_ptr<kv::client::KeepAlive> keep_alive = context_.client().KeepLeaseAlive(
         {.lease = lease_, .life = context_.options().command_timeout, .first = {}},
         {.answered =
              [this](const pb::LeaseKeepAliveResponse& response) {
                // Out() reports its own error.
-               if (context_.Out(context_.printer().LeaseKeepAlive(response)) != kSuccess) {
-                 End(absl::AbortedError(""));
-               }
+               if (!context_.Out(context_.printer().LeaseKeepAlive(response)).ok()) End(ExitWith(kError));
              },
          .ended = [this](const absl::Status& status) { End(status); }});
     const absl::Status end = WaitForEnd();
     keep_alive->Stop();
-    if (absl::IsAborted(end)) return kError;
-    if (absl::IsNotFound(end)) return context_.Out(context_.printer().LeaseGone(lease_));
-    return context_.Fail(BadConnection(end));
+    if (absl::IsAborted(end)) return ExitWith(kError);
+    if (absl::IsNotFound(end)) return context_.Write(context_.printer().LeaseGone(lease_));
+    return BadConnection(end);
   }
 
  private:
@@ -70,29 +69,27 @@ class KeepAliveRunner {
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Only meaningful if ended_.
 };
 
-class LeaseKeepAliveCommand final : public Command {
- public:
-  const Usage& usage() const override { return kLeaseKeepAliveUsage; }
-  void AddFlags(FlagSet& flags) override { flags.Add("once", &once_, "renew the lease once and exit"); }
+struct LeaseKeepAliveFlags {
+  bool once = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::int64_t> lease =
-        LeaseArgument(parsed.arguments, "lease keep-alive command needs lease ID as argument");
-    if (!lease.ok()) return context.Fail(lease.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    if (!once_) return KeepAliveRunner(context, *lease).Run();
-    const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
-        context.client().lease().KeepAliveOnce(*lease, context.call_options());
-    if (!response.ok()) return context.Fail(BadConnection(response.status()));
-    return context.Out(context.printer().LeaseKeepAlive(*response));
-  }
-
- private:
-  bool once_ = false;
+  void AddTo(FlagSet& flags) { flags.Add("once", &once, "renew the lease once and exit"); }
 };
+
+absl::Status RunLeaseKeepAlive(CommandContext& context, const Arguments& arguments,
+                               const LeaseKeepAliveFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease,
+                         LeaseArgument(arguments, "lease keep-alive command needs lease ID as argument"));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  if (!flags.once) return KeepAliveRunner(context, lease).Run();
+  const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
+      context.client().lease().KeepAliveOnce(lease, context.call_options());
+  if (!response.ok()) return BadConnection(response.status());
+  return context.Write(context.printer().LeaseKeepAlive(*response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewLeaseKeepAliveCommand() { return std::make_unique<LeaseKeepAliveCommand>(); }
+constexpr CliCommand kLeaseKeepAliveCommand = {kLeaseKeepAliveUsage,
+                                               WithFlags<LeaseKeepAliveFlags, RunLeaseKeepAlive>};
 
 }  // namespace cairn::ctl

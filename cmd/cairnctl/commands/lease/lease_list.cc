@@ -1,4 +1,5 @@
 #include "cmd/cairnctl/cli/command.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -11,21 +12,16 @@ constexpr Usage kLeaseListUsage = {
     .examples = "cairnctl lease list",
 };
 
-class LeaseListCommand final : public Command {
- public:
-  const Usage& usage() const override { return kLeaseListUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::LeaseLeasesResponse> response =
-        context.client().lease().List(context.call_options());
-    if (!response.ok()) return context.Fail(BadConnection(response.status()));
-    return context.Out(context.printer().LeaseList(*response));
-  }
-};
+absl::Status RunLeaseList(CommandContext& context, const Arguments& /*arguments*/) {
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const absl::StatusOr<pb::LeaseLeasesResponse> response =
+      context.client().lease().List(context.call_options());
+  if (!response.ok()) return BadConnection(response.status());
+  return context.Write(context.printer().LeaseList(*response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewLeaseListCommand() { return std::make_unique<LeaseListCommand>(); }
+constexpr CliCommand kLeaseListCommand = {kLeaseListUsage, WithoutFlags<RunLeaseList>};
 
 }  // namespace cairn::ctl

@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/lease/lease_arguments.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -14,24 +15,18 @@ constexpr Usage kLeaseRevokeUsage = {
         "cairnctl lease revoke 32695410dcc0ca06",
 };
 
-class LeaseRevokeCommand final : public Command {
- public:
-  const Usage& usage() const override { return kLeaseRevokeUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::int64_t> lease =
-        LeaseArgument(parsed.arguments, "lease revoke command needs 1 argument");
-    if (!lease.ok()) return context.Fail(lease.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::LeaseRevokeResponse> response =
-        context.client().lease().Revoke(*lease, context.call_options());
-    if (!response.ok()) return context.Fail(FailedTo("revoke lease", response.status()));
-    return context.Out(context.printer().LeaseRevoke(*lease, *response));
-  }
-};
+absl::Status RunLeaseRevoke(CommandContext& context, const Arguments& arguments) {
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease,
+                         LeaseArgument(arguments, "lease revoke command needs 1 argument"));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const absl::StatusOr<pb::LeaseRevokeResponse> response =
+      context.client().lease().Revoke(lease, context.call_options());
+  if (!response.ok()) return FailedTo("revoke lease", response.status());
+  return context.Write(context.printer().LeaseRevoke(lease, *response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewLeaseRevokeCommand() { return std::make_unique<LeaseRevokeCommand>(); }
+constexpr CliCommand kLeaseRevokeCommand = {kLeaseRevokeUsage, WithoutFlags<RunLeaseRevoke>};
 
 }  // namespace cairn::ctl

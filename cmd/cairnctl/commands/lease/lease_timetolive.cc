@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/lease/lease_arguments.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -15,30 +16,28 @@ constexpr Usage kLeaseTimetoliveUsage = {
         "cairnctl lease timetolive 32695410dcc0ca06 --keys   and the keys that go away with it",
 };
 
-class LeaseTimeToLiveCommand final : public Command {
- public:
-  const Usage& usage() const override { return kLeaseTimetoliveUsage; }
-  void AddFlags(FlagSet& flags) override { flags.Add("keys", &keys_, "get keys attached to this lease"); }
+struct LeaseTimeToLiveFlags {
+  bool keys = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::int64_t> lease =
-        LeaseArgument(parsed.arguments, "lease timetolive command needs lease ID as argument");
-    if (!lease.ok()) return context.Fail(lease.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const auto keys = keys_ ? kv::client::AttachedKeys::kInclude : kv::client::AttachedKeys::kLeaveOut;
-    absl::StatusOr<pb::LeaseTimeToLiveResponse> response =
-        context.client().lease().TimeToLive(*lease, keys, context.call_options());
-    if (!response.ok()) return context.Fail(BadConnection(response.status()));
-    return context.Out(
-        context.printer().LeaseTimeToLive({.left = *std::move(response), .keys_requested = keys_}));
-  }
-
- private:
-  bool keys_ = false;
+  void AddTo(FlagSet& flags) { flags.Add("keys", &keys, "get keys attached to this lease"); }
 };
+
+absl::Status RunLeaseTimeToLive(CommandContext& context, const Arguments& arguments,
+                                const LeaseTimeToLiveFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease,
+                         LeaseArgument(arguments, "lease timetolive command needs lease ID as argument"));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const auto keys = flags.keys ? kv::client::AttachedKeys::kInclude : kv::client::AttachedKeys::kLeaveOut;
+  absl::StatusOr<pb::LeaseTimeToLiveResponse> response =
+      context.client().lease().TimeToLive(lease, keys, context.call_options());
+  if (!response.ok()) return BadConnection(response.status());
+  return context.Write(
+      context.printer().LeaseTimeToLive({.left = *std::move(response), .keys_requested = flags.keys}));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewLeaseTimeToLiveCommand() { return std::make_unique<LeaseTimeToLiveCommand>(); }
+constexpr CliCommand kLeaseTimeToLiveCommand = {kLeaseTimetoliveUsage,
+                                                WithFlags<LeaseTimeToLiveFlags, RunLeaseTimeToLive>};
 
 }  // namespace cairn::ctl

@@ -1,7 +1,5 @@
 #include <fmt/format.h>
 
-#include <memory>
-
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cairn/members.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
@@ -9,6 +7,7 @@
 #include "kv/model/cluster_version.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -45,37 +44,32 @@ absl::Status CheckThatQuotasFit(CommandContext& context) {
   return absl::OkStatus();
 }
 
-class ClusterFinishUpgradeCommand final : public Command {
- public:
-  const Usage& usage() const override { return kClusterFinishUpgradeUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("force", &force_, "finish although the prefix quotas then allow more than a store can hold");
-  }
+struct ClusterFinishUpgradeFlags {
+  bool force = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty())
-      return context.Fail(BadArguments("cluster finish-upgrade takes no arguments"));
-    const bool json = context.options().format == "json";
-    if (!json && context.options().format != "simple")
-      return context.Fail(BadFeature("cluster finish-upgrade supports the output formats simple and json"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    if (absl::Status status = force_ ? absl::OkStatus() : CheckThatQuotasFit(context); !status.ok())
-      return context.Fail(status);
-    const auto raised = CallForUsage(context, kv::client::CallKind::kRepeatable,
-                                     &v1::Members::Stub::RaiseVersion, v1::VersionRequest());
-    if (!raised.ok()) return context.Fail(raised.status());
-    if (json) return context.Out(fmt::format("{{\"cluster_version\":{}}}\n", raised->cluster_version()));
-    return context.Out(fmt::format("The cluster version is {}\n", raised->cluster_version()));
+  void AddTo(FlagSet& flags) {
+    flags.Add("force", &force, "finish although the prefix quotas then allow more than a store can hold");
   }
-
- private:
-  bool force_ = false;
 };
+
+absl::Status RunClusterFinishUpgrade(CommandContext& context, const Arguments& arguments,
+                                     const ClusterFinishUpgradeFlags& flags) {
+  if (!arguments.empty()) return BadArguments("cluster finish-upgrade takes no arguments");
+  const bool json = context.options().format == "json";
+  if (!json && context.options().format != "simple")
+    return BadFeature("cluster finish-upgrade supports the output formats simple and json");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_RETURN_IF_ERROR(flags.force ? absl::OkStatus() : CheckThatQuotasFit(context));
+  CAIRN_ASSIGN_OR_RETURN(const auto raised,
+                         CallForUsage(context, kv::client::CallKind::kRepeatable,
+                                      &v1::Members::Stub::RaiseVersion, v1::VersionRequest()));
+  if (json) return context.Write(fmt::format("{{\"cluster_version\":{}}}\n", raised.cluster_version()));
+  return context.Write(fmt::format("The cluster version is {}\n", raised.cluster_version()));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewClusterFinishUpgradeCommand() {
-  return std::make_unique<ClusterFinishUpgradeCommand>();
-}
+constexpr CliCommand kClusterFinishUpgradeCommand = {
+    kClusterFinishUpgradeUsage, WithFlags<ClusterFinishUpgradeFlags, RunClusterFinishUpgrade>};
 
 }  // namespace cairn::ctl

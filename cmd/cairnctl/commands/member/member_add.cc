@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -20,54 +21,46 @@ constexpr Usage kMemberAddUsage = {
         "cairnctl member promote 40b1a58b25ee520b",
 };
 
-class MemberAddCommand final : public Command {
- public:
-  const Usage& usage() const override { return kMemberAddUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("learner", &learner_, "add it as a learner, which replicates but does not vote")
-        .Add("peer-urls", &peer_urls_, "comma separated peer URLs for the new member");
-  }
+struct MemberAddFlags {
+  std::string peer_urls;
+  bool learner = false;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::string> name = NameOf(parsed.arguments);
-    if (!name.ok()) return context.Fail(name.status());
-    const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
-    if (!urls.ok()) return context.Fail(urls.status());
-    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return context.Fail(status);
-    if (absl::Status status = context.Prepare(); !status.ok()) {
-      return context.Fail(status);
-    }
-    const kv::client::MemberKind kind =
-        learner_ ? kv::client::MemberKind::kLearner : kv::client::MemberKind::kVoter;
-    const absl::StatusOr<pb::MemberAddResponse> response =
-        context.client().cluster().MemberAdd(*urls, kind, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    const std::uint64_t id = response->member().id();
-    std::string out =
-        context.printer().MemberChange(MemberMessage(id, "added to", response->header()), *response);
-    if (context.options().format == "simple") {
-      out += SettingsOf({.id = id, .name = *name, .peer_urls = peer_urls_}, response->members());
-    }
-    return context.Out(out);
+  void AddTo(FlagSet& flags) {
+    flags.Add("learner", &learner, "add it as a learner, which replicates but does not vote")
+        .Add("peer-urls", &peer_urls, "comma separated peer URLs for the new member");
   }
-
- private:
-  static absl::StatusOr<std::string> NameOf(const std::vector<std::string>& arguments) {
-    if (arguments.empty()) return BadArguments("member name not provided");
-    if (arguments.size() == 1) return arguments[0];
-    std::string message = "too many arguments";
-    for (const std::string& argument : arguments) {
-      if (argument.starts_with("http")) message += ", did you mean --peer-urls=" + argument;
-    }
-    return BadArguments(message);
-  }
-
-  std::string peer_urls_;
-  bool learner_ = false;
 };
+
+absl::StatusOr<std::string> NewMemberName(const std::vector<std::string>& arguments) {
+  if (arguments.empty()) return BadArguments("member name not provided");
+  if (arguments.size() == 1) return arguments[0];
+  std::string message = "too many arguments";
+  for (const std::string& argument : arguments) {
+    if (argument.starts_with("http")) message += ", did you mean --peer-urls=" + argument;
+  }
+  return BadArguments(message);
+}
+
+absl::Status RunMemberAdd(CommandContext& context, const Arguments& arguments, const MemberAddFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string name, NewMemberName(arguments));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> urls, PeerUrls(flags.peer_urls));
+  CAIRN_RETURN_IF_ERROR(CheckPeerUrls(urls));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  const kv::client::MemberKind kind =
+      flags.learner ? kv::client::MemberKind::kLearner : kv::client::MemberKind::kVoter;
+  CAIRN_ASSIGN_OR_RETURN(const pb::MemberAddResponse response,
+                         context.client().cluster().MemberAdd(urls, kind, context.call_options()));
+  const std::uint64_t id = response.member().id();
+  std::string out =
+      context.printer().MemberChange(MemberMessage(id, "added to", response.header()), response);
+  if (context.options().format == "simple") {
+    out += SettingsOf({.id = id, .name = name, .peer_urls = flags.peer_urls}, response.members());
+  }
+  return context.Write(out);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewMemberAddCommand() { return std::make_unique<MemberAddCommand>(); }
+constexpr CliCommand kMemberAddCommand = {kMemberAddUsage, WithFlags<MemberAddFlags, RunMemberAdd>};
 
 }  // namespace cairn::ctl

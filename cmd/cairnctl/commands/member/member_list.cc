@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -18,29 +19,19 @@ constexpr Usage kMemberListUsage = {
         "cairnctl member list -w table",
 };
 
-class MemberListCommand final : public Command {
- public:
-  const Usage& usage() const override { return kMemberListUsage; }
-  void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
-
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    const absl::StatusOr<pb::MemberListRequest> request = flags_.Request();
-    if (!request.ok()) return context.Fail(request.status());
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<pb::MemberListResponse> response =
-        kv::client::Caller(context.client().endpoints())
-            .Call(kv::client::CallKind::kRead, context.call_options(), std::nullopt, *request,
-                  &pb::Cluster::Stub::MemberList);
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(context.printer().MemberList(*response));
-  }
-
- private:
-  MemberListFlags flags_;
-};
+absl::Status RunMemberList(CommandContext& context, const Arguments& /*arguments*/,
+                           const MemberListFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const pb::MemberListRequest request, flags.Request());
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse response,
+                         kv::client::Caller(context.client().endpoints())
+                             .Call(kv::client::CallKind::kRead, context.call_options(), std::nullopt, request,
+                                   &pb::Cluster::Stub::MemberList));
+  return context.Write(context.printer().MemberList(response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewMemberListCommand() { return std::make_unique<MemberListCommand>(); }
+constexpr CliCommand kMemberListCommand = {kMemberListUsage, WithFlags<MemberListFlags, RunMemberList>};
 
 }  // namespace cairn::ctl

@@ -13,11 +13,12 @@ constexpr Usage kMemberPromoteUsage = {
         "cairnctl member promote 40b1a58b25ee520b",
 };
 
+absl::Status RunMemberPromote(CommandContext& context, const Arguments& arguments) {
+  return ChangeNamedMember(context, arguments, &kv::client::Cluster::MemberPromote, "promoted in");
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewMemberPromoteCommand() {
-  return std::make_unique<MemberIdCommand<pb::MemberPromoteResponse>>(
-      kMemberPromoteUsage, &kv::client::Cluster::MemberPromote, "promoted in");
-}
+constexpr CliCommand kMemberPromoteCommand = {kMemberPromoteUsage, WithoutFlags<RunMemberPromote>};
 
 }  // namespace cairn::ctl

@@ -15,11 +15,12 @@ constexpr Usage kMemberRemoveUsage = {
         "cairnctl member remove 8e9e05c52164694d",
 };
 
+absl::Status RunMemberRemove(CommandContext& context, const Arguments& arguments) {
+  return ChangeNamedMember(context, arguments, &kv::client::Cluster::MemberRemove, "removed from");
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewMemberRemoveCommand() {
-  return std::make_unique<MemberIdCommand<pb::MemberRemoveResponse>>(
-      kMemberRemoveUsage, &kv::client::Cluster::MemberRemove, "removed from");
-}
+constexpr CliCommand kMemberRemoveCommand = {kMemberRemoveUsage, WithoutFlags<RunMemberRemove>};
 
 }  // namespace cairn::ctl

@@ -36,7 +36,7 @@ constexpr Usage kMemberReplaceUsage = {
 
 // Each awaited step takes seconds at least.
 constexpr milliseconds kReplacePollInterval{500};
-constexpr milliseconds kProgressInterval{2000};
+constexpr milliseconds kReplaceProgressInterval{2000};
 // For auxiliary calls to members that may be down.
 constexpr milliseconds kMemberProbeTimeout{1000};
 
@@ -158,7 +158,7 @@ class Replacer {
   }
 
   void PrintProgress(const pb::Member& learner) {
-    if (steady_clock::now() - last_progress_ < kProgressInterval) return;
+    if (steady_clock::now() - last_progress_ < kReplaceProgressInterval) return;
     last_progress_ = steady_clock::now();
     std::uint64_t has = 0;
     if (const std::unique_ptr<kv::client::Client> client = ClientOf(learner); client != nullptr) {
@@ -227,35 +227,32 @@ class Replacer {
   std::string output_;  // Set by the final step.
 };
 
-class MemberReplaceCommand final : public Command {
- public:
-  const Usage& usage() const override { return kMemberReplaceUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("name", &name_, "name of the new member; empty: the old member's")
-        .Add("timeout", &timeout_, "how long to wait for the new member to start and to get the data");
-  }
+struct MemberReplaceFlags {
+  std::string name;
+  milliseconds timeout{std::chrono::minutes(10)};
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 2) {
-      return context.Fail(
-          BadArguments("member replace needs the old member and the peer URL of the new one"));
-    }
-    const std::string& url = parsed.arguments[1];
-    if (absl::Status status = CheckPeerUrls({url}); !status.ok()) return context.Fail(status);
-    if (absl::Status status = context.Prepare(); !status.ok()) {
-      return context.Fail(status);
-    }
-    const absl::StatusOr<std::string> end = Replacer(context, parsed.arguments[0], url, name_).Run(timeout_);
-    return end.ok() ? context.Out(*end) : context.Fail(end.status());
+  void AddTo(FlagSet& flags) {
+    flags.Add("name", &name, "name of the new member; empty: the old member's")
+        .Add("timeout", &timeout, "how long to wait for the new member to start and to get the data");
   }
-
- private:
-  std::string name_;
-  milliseconds timeout_{std::chrono::minutes(10)};
 };
+
+absl::Status RunMemberReplace(CommandContext& context, const Arguments& arguments,
+                              const MemberReplaceFlags& flags) {
+  if (arguments.size() != 2) {
+    return BadArguments("member replace needs the old member and the peer URL of the new one");
+  }
+  const std::string& url = arguments[1];
+  CAIRN_RETURN_IF_ERROR(CheckPeerUrls({url}));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const std::string end,
+                         Replacer(context, arguments[0], url, flags.name).Run(flags.timeout));
+  return context.Write(end);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewMemberReplaceCommand() { return std::make_unique<MemberReplaceCommand>(); }
+constexpr CliCommand kMemberReplaceCommand = {kMemberReplaceUsage,
+                                              WithFlags<MemberReplaceFlags, RunMemberReplace>};
 
 }  // namespace cairn::ctl

@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -14,38 +15,31 @@ constexpr Usage kMemberUpdateUsage = {
     .examples = "cairnctl member update 8e9e05c52164694d --peer-urls=http://n7.example:2380",
 };
 
-class MemberUpdateCommand final : public Command {
- public:
-  const Usage& usage() const override { return kMemberUpdateUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("peer-urls", &peer_urls_, "comma separated peer URLs for the updated member");
-  }
+struct MemberUpdateFlags {
+  std::string peer_urls;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);
-    if (!argument.ok()) return context.Fail(argument.status());
-    const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
-    if (!urls.ok()) return context.Fail(urls.status());
-    // etcd 3.4 crashes on an invalid URL.
-    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return context.Fail(status);
-    if (absl::Status status = context.Prepare(); !status.ok()) {
-      return context.Fail(status);
-    }
-    const absl::StatusOr<std::uint64_t> member = ResolveMember(context, *argument);
-    if (!member.ok()) return context.Fail(member.status());
-    const absl::StatusOr<pb::MemberUpdateResponse> response =
-        context.client().cluster().MemberUpdate(*member, *urls, context.call_options());
-    if (!response.ok()) return context.Fail(response.status());
-    return context.Out(
-        context.printer().MemberChange(MemberMessage(*member, "updated in", response->header()), *response));
+  void AddTo(FlagSet& flags) {
+    flags.Add("peer-urls", &peer_urls, "comma separated peer URLs for the updated member");
   }
-
- private:
-  std::string peer_urls_;
 };
+
+absl::Status RunMemberUpdate(CommandContext& context, const Arguments& arguments,
+                             const MemberUpdateFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string argument, MemberArgument(arguments));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> urls, PeerUrls(flags.peer_urls));
+  // etcd 3.4 crashes on an invalid URL.
+  CAIRN_RETURN_IF_ERROR(CheckPeerUrls(urls));
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t member, ResolveMember(context, argument));
+  CAIRN_ASSIGN_OR_RETURN(const pb::MemberUpdateResponse response,
+                         context.client().cluster().MemberUpdate(member, urls, context.call_options()));
+  return context.Write(
+      context.printer().MemberChange(MemberMessage(member, "updated in", response.header()), response));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewMemberUpdateCommand() { return std::make_unique<MemberUpdateCommand>(); }
+constexpr CliCommand kMemberUpdateCommand = {kMemberUpdateUsage,
+                                             WithFlags<MemberUpdateFlags, RunMemberUpdate>};
 
 }  // namespace cairn::ctl

@@ -6,9 +6,12 @@
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/archive_report.h"
 #include "kv/recovery/archive/catalog.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
+
+using kv::recovery::archive::VerifyDepth;
 
 constexpr Usage kArchiveStatusUsage = {
     .path = "archive status",
@@ -49,65 +52,53 @@ absl::StatusOr<std::string> ArchiveUrlOfCluster(CommandContext& context) {
   return url;
 }
 
-class ArchiveCommand final : public Command {
- public:
-  explicit ArchiveCommand(bool verify) : verify_(verify) {}
-
-  const Usage& usage() const override { return verify_ ? kArchiveVerifyUsage : kArchiveStatusUsage; }
-  void AddFlags(FlagSet& flags) override { archive_.AddTo(flags); }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty())
-      return context.Fail(BadArguments(fmt::format("{} takes no arguments; use --archive", usage().path)));
-    const std::string& format = context.options().format;
-    if (format != "simple" && format != "json")
-      return context.Fail(
-          BadFeature(fmt::format("{} supports the output formats simple and json", usage().path)));
-    if (archive_.url.empty()) {
-      const absl::StatusOr<std::string> url = ArchiveUrlOfCluster(context);
-      if (!url.ok()) return context.Fail(url.status());
-      archive_.url = *url;
-    }
-    const auto objects = archive_.Open();
-    if (!objects.ok()) return context.Fail(objects.status());
-    const absl::StatusOr<ArchiveReport> report = Examine(context, **objects);
-    if (!report.ok()) return context.Fail(Annotate(report.status(), archive_.url));
-    const ExitCode shown = context.Out(format == "json" ? ArchiveJson(*report) : ArchiveText(*report));
-    return shown != kSuccess || report->problems.empty() ? shown : kDamaged;
+absl::StatusOr<ArchiveReport> ExamineArchive(CommandContext& context, kv::recovery::ObjectStore& objects,
+                                             VerifyDepth depth, const ArchiveFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const kv::recovery::archive::Catalog catalog,
+                         kv::recovery::archive::ReadCatalog(objects));
+  CAIRN_ASSIGN_OR_RETURN(const auto histories, catalog.Find(flags.history));
+  ArchiveReport report{
+      .now = kv::WallTimeNow(), .verified = depth == VerifyDepth::kContents, .problems = catalog.problems};
+  for (const auto* history : histories) {
+    CAIRN_ASSIGN_OR_RETURN(
+        const kv::recovery::archive::Coverage coverage,
+        kv::recovery::archive::VerifyHistory(objects, *history, ProgressLines(context), depth));
+    report.histories.push_back({.id = catalog.IdOf(*history), .manifest = *history, .coverage = coverage});
+    report.problems.insert(report.problems.end(), coverage.problems.begin(), coverage.problems.end());
   }
-
- private:
-  absl::StatusOr<ArchiveReport> Examine(CommandContext& context, kv::recovery::ObjectStore& objects) const {
-    CAIRN_ASSIGN_OR_RETURN(const kv::recovery::archive::Catalog catalog,
-                           kv::recovery::archive::ReadCatalog(objects));
-    CAIRN_ASSIGN_OR_RETURN(const auto histories, catalog.Find(archive_.history));
-    ArchiveReport report{.now = kv::WallTimeNow(), .verified = verify_, .problems = catalog.problems};
-    const auto depth = verify_ ? kv::recovery::archive::VerifyDepth::kContents
-                               : kv::recovery::archive::VerifyDepth::kListing;
-    for (const auto* history : histories) {
-      CAIRN_ASSIGN_OR_RETURN(
-          const kv::recovery::archive::Coverage coverage,
-          kv::recovery::archive::VerifyHistory(objects, *history, ProgressLines(context), depth));
-      report.histories.push_back({.id = catalog.IdOf(*history), .manifest = *history, .coverage = coverage});
-      report.problems.insert(report.problems.end(), coverage.problems.begin(), coverage.problems.end());
-    }
-    // An older history may have ended in a gap for good.
-    if (const auto& newest = report.histories.front(); !newest.coverage.ReachesEndOf(newest.manifest)) {
-      report.problems.push_back(
-          absl::DataLossError(fmt::format("{} of history {} {} be restored until a base backup succeeds",
-                                          newest.coverage.intervals.empty() ? "no state" : "the newest state",
-                                          newest.id, newest.coverage.intervals.empty() ? "can" : "cannot")));
-    }
-    return report;
+  // An older history may have ended in a gap for good.
+  if (const auto& newest = report.histories.front(); !newest.coverage.ReachesEndOf(newest.manifest)) {
+    report.problems.push_back(
+        absl::DataLossError(fmt::format("{} of history {} {} be restored until a base backup succeeds",
+                                        newest.coverage.intervals.empty() ? "no state" : "the newest state",
+                                        newest.id, newest.coverage.intervals.empty() ? "can" : "cannot")));
   }
+  return report;
+}
 
-  const bool verify_;
-  ArchiveFlags archive_;
-};
+template <VerifyDepth kDepth>
+absl::Status RunArchive(CommandContext& context, const Arguments& arguments, ArchiveFlags& flags) {
+  const std::string_view path =
+      (kDepth == VerifyDepth::kContents ? kArchiveVerifyUsage : kArchiveStatusUsage).path;
+  if (!arguments.empty()) return BadArguments(fmt::format("{} takes no arguments; use --archive", path));
+  const std::string& format = context.options().format;
+  if (format != "simple" && format != "json")
+    return BadFeature(fmt::format("{} supports the output formats simple and json", path));
+  if (flags.url.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(flags.url, ArchiveUrlOfCluster(context));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const auto objects, flags.Open());
+  const absl::StatusOr<ArchiveReport> report = ExamineArchive(context, *objects, kDepth, flags);
+  if (!report.ok()) return Annotate(report.status(), flags.url);
+  CAIRN_RETURN_IF_ERROR(context.Write(format == "json" ? ArchiveJson(*report) : ArchiveText(*report)));
+  return report->problems.empty() ? absl::OkStatus() : ExitWith(kDamaged);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewArchiveStatusCommand() { return std::make_unique<ArchiveCommand>(false); }
-std::unique_ptr<Command> NewArchiveVerifyCommand() { return std::make_unique<ArchiveCommand>(true); }
+constexpr CliCommand kArchiveStatusCommand = {kArchiveStatusUsage,
+                                              WithFlags<ArchiveFlags, RunArchive<VerifyDepth::kListing>>};
+constexpr CliCommand kArchiveVerifyCommand = {kArchiveVerifyUsage,
+                                              WithFlags<ArchiveFlags, RunArchive<VerifyDepth::kContents>>};
 
 }  // namespace cairn::ctl

@@ -84,40 +84,35 @@ absl::StatusOr<std::string> FileHashText(const FileHash& result, std::string_vie
       {.header = {"hash", "hash revision", "compact revision"}, .rows = {{hash, revision, compacted}}});
 }
 
-class FileHashCommand final : public Command {
- public:
-  const Usage& usage() const override { return kFileHashUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("rev", &revision_, "the last revision to hash; 0: the file's last");
-  }
+struct FileHashFlags {
+  std::int64_t revision = 0;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1)
-      return context.Fail(absl::InvalidArgumentError("hashkv requires exactly one argument"));
-    if (revision_ < 0) return context.Fail(BadArguments("--rev must not be negative"));
-    const absl::StatusOr<std::string> text = Hash(context, parsed.arguments[0]);
-    return text.ok() ? context.Out(*text) : context.Fail(text.status());
-  }
-
- private:
-  absl::StatusOr<std::string> Hash(CommandContext& context, const std::string& path) const {
-    if (!kv::etcd::IsSource(path)) {
-      CAIRN_RETURN_IF_ERROR(kv::recovery::OpenBackupFile(path).status());
-      return absl::InvalidArgumentError(fmt::format(
-          "{} is not in etcd's format; convert a cairn backup with 'cairnctl snapshot export'", path));
-    }
-    CAIRN_ASSIGN_OR_RETURN(
-        kv::etcd::Snapshot source,
-        kv::etcd::OpenSource(path, kv::recovery::BackupDigest::kOptional, ProgressLines(context)));
-    CAIRN_ASSIGN_OR_RETURN(const FileHash hash, HashHistory(source, revision_));
-    return FileHashText(hash, context.options().format);
-  }
-
-  std::int64_t revision_ = 0;
+  void AddTo(FlagSet& flags) { flags.Add("rev", &revision, "the last revision to hash; 0: the file's last"); }
 };
+
+absl::StatusOr<std::string> HashSnapshotFile(CommandContext& context, const std::string& path,
+                                             const FileHashFlags& flags) {
+  if (!kv::etcd::IsSource(path)) {
+    CAIRN_RETURN_IF_ERROR(kv::recovery::OpenBackupFile(path).status());
+    return absl::InvalidArgumentError(fmt::format(
+        "{} is not in etcd's format; convert a cairn backup with 'cairnctl snapshot export'", path));
+  }
+  CAIRN_ASSIGN_OR_RETURN(
+      kv::etcd::Snapshot source,
+      kv::etcd::OpenSource(path, kv::recovery::BackupDigest::kOptional, ProgressLines(context)));
+  CAIRN_ASSIGN_OR_RETURN(const FileHash hash, HashHistory(source, flags.revision));
+  return FileHashText(hash, context.options().format);
+}
+
+absl::Status RunFileHash(CommandContext& context, const Arguments& arguments, const FileHashFlags& flags) {
+  if (arguments.size() != 1) return absl::InvalidArgumentError("hashkv requires exactly one argument");
+  if (flags.revision < 0) return BadArguments("--rev must not be negative");
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, HashSnapshotFile(context, arguments[0], flags));
+  return context.Write(text);
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewFileHashCommand() { return std::make_unique<FileHashCommand>(); }
+constexpr CliCommand kFileHashCommand = {kFileHashUsage, WithFlags<FileHashFlags, RunFileHash>};
 
 }  // namespace cairn::ctl

@@ -67,79 +67,63 @@ constexpr std::string_view kOutcomeUnknown =
     "The cluster continues by itself. Keep both clusters running, and repeat this command or run "
     "`cairnctl migrate status`.\n";
 
-// What the three commands share.
-class MigrationCommand : public Command {
- public:
-  void AddFlags(FlagSet& flags) final { flags_ = &flags; }
+bool WantsMigrationJson(const CommandContext& context) { return context.options().format == "json"; }
+bool HasCommandTimeout(const CommandContext& context) { return context.flags().IsSet("command-timeout"); }
 
- protected:
-  using Method = decltype(&v1::Migration::Stub::Status);
+using MigrationMethod = decltype(&v1::Migration::Stub::Status);
 
-  absl::Status Prepare(CommandContext& context, const FlagSet::Parsed& parsed) const {
-    if (!parsed.arguments.empty())
-      return BadArguments(
-          fmt::format("{} takes no arguments; name cairn's members with --endpoints", usage().path));
-    if (!IsJson(context) && context.options().format != "simple")
-      return BadFeature(fmt::format("{} supports the output formats simple and json", usage().path));
-    return context.PrepareClient();
+absl::Status PrepareMigrationCall(CommandContext& context, const Arguments& arguments, const Usage& usage) {
+  if (!arguments.empty())
+    return BadArguments(
+        fmt::format("{} takes no arguments; name cairn's members with --endpoints", usage.path));
+  if (!WantsMigrationJson(context) && context.options().format != "simple")
+    return BadFeature(fmt::format("{} supports the output formats simple and json", usage.path));
+  return context.PrepareClient();
+}
+
+absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, MigrationMethod method) {
+  kv::client::CallOptions options = context.call_options();
+  if (!HasCommandTimeout(context)) options.timeout = kMigrationCallTimeout;
+  MigrationStatus response;
+  const absl::Status status = context.client().caller().CallOnChannel(
+      method == &v1::Migration::Stub::Status ? kv::client::CallKind::kRead
+                                             : kv::client::CallKind::kRepeatable,
+      options, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
+        return kv::client::RejectEmpty((v1::Migration::NewStub(channel).get()->*method)(&call, {}, &response),
+                                       response);
+      });
+  if (absl::IsUnimplemented(status)) {
+    return absl::UnimplementedError(
+        "the server is etcd, a proxy or an older cairnd; give --endpoints the members that have "
+        "--follow-etcd");
   }
+  CAIRN_RETURN_IF_ERROR(status);
+  return response;
+}
 
-  absl::StatusOr<MigrationStatus> Call(CommandContext& context, Method method) const {
-    kv::client::CallOptions options = context.call_options();
-    if (!HasTimeout()) options.timeout = kMigrationCallTimeout;
-    MigrationStatus response;
-    const absl::Status status = context.client().caller().CallOnChannel(
-        method == &v1::Migration::Stub::Status ? kv::client::CallKind::kRead
-                                               : kv::client::CallKind::kRepeatable,
-        options, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
-          return kv::client::RejectEmpty(
-              (v1::Migration::NewStub(channel).get()->*method)(&call, {}, &response), response);
-        });
-    if (absl::IsUnimplemented(status)) {
-      return absl::UnimplementedError(
-          "the server is etcd, a proxy or an older cairnd; give --endpoints the members that have "
-          "--follow-etcd");
-    }
-    CAIRN_RETURN_IF_ERROR(status);
-    return response;
-  }
-
-  static bool IsJson(const CommandContext& context) { return context.options().format == "json"; }
-  [[nodiscard]] bool HasTimeout() const { return flags_->IsSet("command-timeout"); }
-
- private:
-  const FlagSet* flags_ = nullptr;
-};
-
-class MigrateStatusCommand final : public MigrationCommand {
- public:
-  const Usage& usage() const override { return kMigrateStatusUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (const absl::Status status = Prepare(context, parsed); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<MigrationStatus> status = Call(context, &v1::Migration::Stub::Status);
-    if (!status.ok()) return context.Fail(status.status());
-    return context.Out(IsJson(context) ? MigrationJson(*status) : MigrationText(*status));
-  }
-};
+absl::Status RunMigrateStatus(CommandContext& context, const Arguments& arguments) {
+  CAIRN_RETURN_IF_ERROR(PrepareMigrationCall(context, arguments, kMigrateStatusUsage));
+  CAIRN_ASSIGN_OR_RETURN(const MigrationStatus status, CallMigration(context, &v1::Migration::Stub::Status));
+  return context.Write(WantsMigrationJson(context) ? MigrationJson(status) : MigrationText(status));
+}
 
 // `migrate cutover` and `migrate abort` wait for the same end, and differ in which outcome is a success.
-class MigrateChangeCommand final : public MigrationCommand {
+class MigrationChange {
  public:
-  explicit MigrateChangeCommand(bool cutover) : cutover_(cutover) {}
-  const Usage& usage() const override { return cutover_ ? kMigrateCutoverUsage : kMigrateAbortUsage; }
+  explicit MigrationChange(bool cutover) : cutover_(cutover) {}
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+  absl::Status Run(CommandContext& context, const Arguments& arguments) {
     const InterruptHandler interrupt;
-    if (const absl::Status status = Prepare(context, parsed); !status.ok()) return context.Fail(status);
+    CAIRN_RETURN_IF_ERROR(
+        PrepareMigrationCall(context, arguments, cutover_ ? kMigrateCutoverUsage : kMigrateAbortUsage));
     const auto started =
-        Call(context, cutover_ ? &v1::Migration::Stub::Cutover : &v1::Migration::Stub::Abort);
+        CallMigration(context, cutover_ ? &v1::Migration::Stub::Cutover : &v1::Migration::Stub::Abort);
     if (!started.ok()) return FailToStart(context, started.status());
     const absl::StatusOr<MigrationStatus> last = AwaitEnd(context, *started, interrupt.token());
     if (last.ok()) return Conclude(context, *last);
-    const ExitCode code = context.Fail(last.status());
+    absl::Status reported = context.Report(last.status());
     context.Err(kOutcomeUnknown);
-    return code;
+    return reported;
   }
 
  private:
@@ -152,15 +136,15 @@ class MigrateChangeCommand final : public MigrationCommand {
            absl::IsInvalidArgument(error) || absl::IsUnimplemented(error);
   }
 
-  ExitCode FailToStart(CommandContext& context, const absl::Status& error) {
-    const ExitCode code = context.Fail(error);
+  absl::Status FailToStart(CommandContext& context, const absl::Status& error) {
+    absl::Status reported = context.Report(error);
     if (absl::IsFailedPrecondition(error)) {
-      if (const auto status = Call(context, &v1::Migration::Stub::Status); status.ok())
+      if (const auto status = CallMigration(context, &v1::Migration::Stub::Status); status.ok())
         Show(context, *status);
     } else if (!IsFinal(error)) {
       context.Err("Run `cairnctl migrate status` to see which cluster is the authority.\n");
     }
-    return code;
+    return reported;
   }
 
   absl::StatusOr<MigrationStatus> AwaitEnd(CommandContext& context, MigrationStatus status,
@@ -169,10 +153,10 @@ class MigrateChangeCommand final : public MigrationCommand {
     Show(context, status);
     while (IsRunning(status)) {
       if (interrupted.stop_requested()) return absl::CancelledError("interrupted");
-      if (HasTimeout() && std::chrono::steady_clock::now() >= deadline)
+      if (HasCommandTimeout(context) && std::chrono::steady_clock::now() >= deadline)
         return absl::DeadlineExceededError("--command-timeout has passed");
       std::this_thread::sleep_for(status.blockers().empty() ? kMigrationPollInterval : kBlockedPollInterval);
-      absl::StatusOr<MigrationStatus> next = Call(context, &v1::Migration::Stub::Status);
+      absl::StatusOr<MigrationStatus> next = CallMigration(context, &v1::Migration::Stub::Status);
       if (IsFinal(next.status())) return next;
       if (!next.ok()) {
         ShowOnce(context, fmt::format("Waiting for a member: {}\n", Printable(MessageOf(next.status()))));
@@ -196,38 +180,46 @@ class MigrateChangeCommand final : public MigrationCommand {
     if (std::exchange(shown_, text) != text) context.Err(text);
   }
 
-  ExitCode Conclude(CommandContext& context, const MigrationStatus& status) const {
+  absl::Status Conclude(CommandContext& context, const MigrationStatus& status) const {
     if (status.phase() == MigrationStatus::NONE)
-      return context.Fail(absl::FailedPreconditionError("the members were started without --follow-etcd"));
+      return absl::FailedPreconditionError("the members were started without --follow-etcd");
     const bool complete = status.phase() == MigrationStatus::COMPLETE;
     const std::string advice = complete
                                    ? fmt::format("cairn is the authority; etcd's last revision is {}.\n{}",
                                                  status.source_revision(), kAfterCutover)
                                    : std::string(kAfterAbort);
     if (complete != cutover_) {
-      const ExitCode code =
-          context.Fail(absl::AbortedError(complete ? "the cut-over is complete and cannot be aborted"
-                                                   : "the cut-over was cancelled: " + status.failure()));
+      absl::Status reported =
+          context.Report(absl::AbortedError(complete ? "the cut-over is complete and cannot be aborted"
+                                                     : "the cut-over was cancelled: " + status.failure()));
       context.Err(advice);
-      return code;
+      return reported;
     }
     if (complete && !status.failure().empty()) {
       context.Err(advice);
-      return context.Fail(absl::AbortedError(status.failure()));
+      return absl::AbortedError(status.failure());
     }
-    if (!IsJson(context)) return context.Out(advice);
+    if (!WantsMigrationJson(context)) return context.Write(advice);
     context.Err(advice);
-    return context.Out(MigrationJson(status));
+    return context.Write(MigrationJson(status));
   }
 
   const bool cutover_;
   std::string shown_;  // The last progress message.
 };
 
+absl::Status RunMigrateCutover(CommandContext& context, const Arguments& arguments) {
+  return MigrationChange(/*cutover=*/true).Run(context, arguments);
+}
+
+absl::Status RunMigrateAbort(CommandContext& context, const Arguments& arguments) {
+  return MigrationChange(/*cutover=*/false).Run(context, arguments);
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewMigrateStatusCommand() { return std::make_unique<MigrateStatusCommand>(); }
-std::unique_ptr<Command> NewMigrateCutoverCommand() { return std::make_unique<MigrateChangeCommand>(true); }
-std::unique_ptr<Command> NewMigrateAbortCommand() { return std::make_unique<MigrateChangeCommand>(false); }
+constexpr CliCommand kMigrateStatusCommand = {kMigrateStatusUsage, WithoutFlags<RunMigrateStatus>};
+constexpr CliCommand kMigrateCutoverCommand = {kMigrateCutoverUsage, WithoutFlags<RunMigrateCutover>};
+constexpr CliCommand kMigrateAbortCommand = {kMigrateAbortUsage, WithoutFlags<RunMigrateAbort>};
 
 }  // namespace cairn::ctl

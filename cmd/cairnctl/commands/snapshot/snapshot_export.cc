@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <memory>
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
@@ -9,6 +8,7 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/etcd/format/export_backup.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -24,33 +24,30 @@ constexpr Usage kSnapshotExportUsage = {
     .examples = "cairnctl snapshot export backup.db --output etcd.db",
 };
 
-class SnapshotExportCommand final : public Command {
- public:
-  const Usage& usage() const override { return kSnapshotExportUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("output", &output_, "the file to create; it must not exist");
-  }
+struct SnapshotExportFlags {
+  std::string output;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1 || output_.empty()) {
-      return context.Fail(BadArguments("snapshot export requires exactly one argument, and --output"));
-    }
-    const InterruptHandler interrupt;
-    const absl::StatusOr<kv::Revision> revision =
-        kv::etcd::ExportBackup(parsed.arguments[0], output_, ProgressLines(context, interrupt.token()));
-    if (!revision.ok()) return context.Fail(revision.status());
-    MaybePrintSnapshotWarning(context, parsed.arguments[0]);
-    WarnOfDroppedQuotas(context, output_);
-    return context.Out(
-        fmt::format("Exported revision {} to {}\n", revision->value(), PrintableName(output_)));
-  }
-
- private:
-  std::string output_;
+  void AddTo(FlagSet& flags) { flags.Add("output", &output, "the file to create; it must not exist"); }
 };
+
+absl::Status RunSnapshotExport(CommandContext& context, const Arguments& arguments,
+                               const SnapshotExportFlags& flags) {
+  if (arguments.size() != 1 || flags.output.empty()) {
+    return BadArguments("snapshot export requires exactly one argument, and --output");
+  }
+  const InterruptHandler interrupt;
+  CAIRN_ASSIGN_OR_RETURN(
+      const kv::Revision revision,
+      kv::etcd::ExportBackup(arguments[0], flags.output, ProgressLines(context, interrupt.token())));
+  MaybePrintSnapshotWarning(context, arguments[0]);
+  WarnOfDroppedQuotas(context, flags.output);
+  return context.Write(
+      fmt::format("Exported revision {} to {}\n", revision.value(), PrintableName(flags.output)));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewSnapshotExportCommand() { return std::make_unique<SnapshotExportCommand>(); }
+constexpr CliCommand kSnapshotExportCommand = {kSnapshotExportUsage,
+                                               WithFlags<SnapshotExportFlags, RunSnapshotExport>};
 
 }  // namespace cairn::ctl

@@ -40,138 +40,136 @@ constexpr Usage kSnapshotRestoreUsage = {
         "    --initial-advertise-peer-urls http://n1.example:2380",
 };
 
-class SnapshotRestoreCommand final : public Command {
- public:
-  const Usage& usage() const override { return kSnapshotRestoreUsage; }
+struct SnapshotRestoreFlags {
+  std::string name = "default";
+  std::string data_directory;
+  std::string log_directory;
+  std::string initial_cluster;
+  std::string token = "etcd-cluster";
+  std::string peer_urls;
+  ArchiveFlags archive;
+  std::string to;
+  bool skip_hash_check = false;
+  std::int64_t bump = kv::recovery::kRevisionBump;
+  bool mark_compacted = true;
 
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("name", &name_, "as cairnd's")
-        .Add("data-dir", &data_directory_, "as cairnd's: where to restore to; NAME.cairn if empty")
-        .Add("wal-dir", &log_directory_, "as cairnd's: the log's directory; one below --data-dir if empty")
-        .Add("initial-cluster", &initial_cluster_, "as cairnd's: all members as NAME=URL,...")
-        .Add("initial-cluster-token", &token_, "as cairnd's: tells this cluster from others")
-        .Add("initial-advertise-peer-urls", &peer_urls_,
+  void AddTo(FlagSet& flags) {
+    flags.Add("name", &name, "as cairnd's")
+        .Add("data-dir", &data_directory, "as cairnd's: where to restore to; NAME.cairn if empty")
+        .Add("wal-dir", &log_directory, "as cairnd's: the log's directory; one below --data-dir if empty")
+        .Add("initial-cluster", &initial_cluster, "as cairnd's: all members as NAME=URL,...")
+        .Add("initial-cluster-token", &token, "as cairnd's: tells this cluster from others")
+        .Add("initial-advertise-peer-urls", &peer_urls,
              "as cairnd's: this member's URLs in --initial-cluster")
-        .Add("skip-hash-check", &skip_hash_check_, "take a file that lacks the SHA-256 at its end")
-        .Add("bump-revision", &bump_,
-             "by how much to raise the revision; 0: watchers may see it go backwards")
-        .Add("mark-compacted", &mark_compacted_, "compact history before the raised revision; always on");
-    archive_.AddTo(flags);
-    flags.Add("to", &to_, "with --archive: a revision, an RFC 3339 time, or a duration before now");
-    flags_ = &flags;
+        .Add("skip-hash-check", &skip_hash_check, "take a file that lacks the SHA-256 at its end")
+        .Add("bump-revision", &bump, "by how much to raise the revision; 0: watchers may see it go backwards")
+        .Add("mark-compacted", &mark_compacted, "compact history before the raised revision; always on");
+    archive.AddTo(flags);
+    flags.Add("to", &to, "with --archive: a revision, an RFC 3339 time, or a duration before now");
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (const absl::Status valid = CheckSource(parsed.arguments.size()); !valid.ok())
-      return context.Fail(valid);
-    const absl::StatusOr<kv::recovery::RestoredMember> member =
-        archive_.url.empty() ? Restore(context, parsed.arguments[0]) : RestoreArchive(context);
-    if (!member.ok()) return context.Fail(member.status());
-    if (archive_.url.empty()) {
-      MaybePrintSnapshotWarning(context, parsed.arguments[0]);
-      WarnOfDroppedQuotas(context, parsed.arguments[0]);
-    }
-    context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
-                            member->store.revision.value(), member->identity.member.value(),
-                            member->identity.cluster.value()));
-    if (initial_cluster_.find(',') != std::string::npos && !flags_->IsSet("initial-cluster-token")) {
-      context.Err(
-          "restoring this backup again with the same flags creates the same cluster: if a member of "
-          "an earlier restore may still run, give an --initial-cluster-token that was never used\n");
-    }
-    return kSuccess;
-  }
-
- private:
-  absl::Status CheckSource(std::size_t files) const {
-    if (!archive_.url.empty())
-      return files == 0 ? absl::OkStatus() : BadArguments("give either a file or --archive");
-    for (const char* flag : {"to", "archive-key-file", "archive-history"}) {
-      if (flags_->IsSet(flag)) return BadArguments(fmt::format("--{} needs --archive", flag));
-    }
-    return files == 1 ? absl::OkStatus() : BadArguments("snapshot restore requires exactly one argument");
-  }
-
-  absl::StatusOr<kv::recovery::RestoredMember> RestoreArchive(CommandContext& context) {
-    if (context.options().has_etcd_name()) UseEtcdDefaults();
-    CAIRN_RETURN_IF_ERROR(CheckBump());
-    CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
-    return kv::recovery::archive::RestoreMember(
-        settings, {.url = archive_.url,
-                   .key_file = archive_.key_file,
-                   .history = archive_.history,
-                   .to = flags_->IsSet("to") ? std::optional(to_) : std::nullopt,
-                   .revision_bump = flags_->IsSet("bump-revision") ? std::optional(bump_) : std::nullopt,
-                   .progress = ProgressLines(context),
-                   .notice = [&context](const std::string& line) { context.Err(line + "\n"); },
-                   .reject_to = BadArguments});
-  }
-
-  absl::StatusOr<kv::recovery::RestoredMember> Restore(CommandContext& context, const std::string& path) {
-    const bool as_etcdutl = context.options().has_etcd_name();
-    if (as_etcdutl) UseEtcdDefaults();
-    const bool from_etcd = as_etcdutl ? kv::etcd::IsSource(path) : kv::etcd::WasWrittenByEtcd(path);
-    if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
-    CAIRN_RETURN_IF_ERROR(CheckBump());
-    CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, MakeSettings());
-    const auto digest =
-        skip_hash_check_ ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
-    return kv::etcd::RestoreFile(settings, path, digest, bump_, ProgressLines(context));
-  }
-
-  void UseEtcdDefaults() {
-    as_etcd_ = true;
-    if (data_directory_.empty()) data_directory_ = name_ + ".etcd";
-    if (peer_urls_.empty() && initial_cluster_.empty()) peer_urls_ = "http://localhost:2380";
-  }
-
-  // As in etcdutl, --bump-revision and --mark-compacted are valid only together.
-  absl::Status CheckBump() const {
-    if (bump_ < 0) return BadArguments("--bump-revision must not be negative");
-    if (flags_->IsSet("mark-compacted") && mark_compacted_ != (bump_ > 0)) {
-      return BadArguments(
-          "--mark-compacted goes with --bump-revision, and one without the other means nothing");
-    }
-    return absl::OkStatus();
-  }
-
-  // Applies cairnd's validation and defaults.
-  absl::StatusOr<kv::Settings> MakeSettings() const {
-    std::vector<std::string> arguments;
-    const auto add = [&arguments](const char* flag, const std::string& value) {
-      if (!value.empty()) arguments.insert(arguments.end(), {flag, value});
-    };
-    add("--name", name_);
-    add("--data-dir", data_directory_);
-    add("--wal-dir", log_directory_);
-    add("--initial-cluster", initial_cluster_);
-    add("--initial-cluster-token", token_);
-    add("--initial-advertise-peer-urls", peer_urls_);
-    const absl::StatusOr<kv::FlagValues> flags = kv::ParseFlags(arguments, {});
-    if (!flags.ok()) return BadArguments(std::string(MessageOf(flags.status())));
-    absl::StatusOr<kv::Settings> settings = kv::MakeSettings(*flags);
-    if (!settings.ok()) return BadArguments(std::string(MessageOf(settings.status())));
-    settings->as_etcd = as_etcd_;
-    return settings;
-  }
-
-  const FlagSet* flags_ = nullptr;
-  bool as_etcd_ = false;
-  std::string name_ = "default";
-  std::string data_directory_;
-  std::string log_directory_;
-  std::string initial_cluster_;
-  std::string token_ = "etcd-cluster";
-  std::string peer_urls_;
-  ArchiveFlags archive_;
-  std::string to_;
-  bool skip_hash_check_ = false;
-  std::int64_t bump_ = kv::recovery::kRevisionBump;
-  bool mark_compacted_ = true;
 };
+
+absl::Status CheckRestoreSource(const CommandContext& context, std::size_t files,
+                                const SnapshotRestoreFlags& flags) {
+  if (!flags.archive.url.empty())
+    return files == 0 ? absl::OkStatus() : BadArguments("give either a file or --archive");
+  for (const char* flag : {"to", "archive-key-file", "archive-history"}) {
+    if (context.flags().IsSet(flag)) return BadArguments(fmt::format("--{} needs --archive", flag));
+  }
+  return files == 1 ? absl::OkStatus() : BadArguments("snapshot restore requires exactly one argument");
+}
+
+void UseEtcdutlDefaults(SnapshotRestoreFlags& flags) {
+  if (flags.data_directory.empty()) flags.data_directory = flags.name + ".etcd";
+  if (flags.peer_urls.empty() && flags.initial_cluster.empty()) flags.peer_urls = "http://localhost:2380";
+}
+
+// As in etcdutl, --bump-revision and --mark-compacted are valid only together.
+absl::Status CheckBump(const CommandContext& context, const SnapshotRestoreFlags& flags) {
+  if (flags.bump < 0) return BadArguments("--bump-revision must not be negative");
+  if (context.flags().IsSet("mark-compacted") && flags.mark_compacted != (flags.bump > 0)) {
+    return BadArguments(
+        "--mark-compacted goes with --bump-revision, and one without the other means nothing");
+  }
+  return absl::OkStatus();
+}
+
+// Applies cairnd's validation and defaults.
+absl::StatusOr<kv::Settings> RestoreSettings(const CommandContext& context,
+                                             const SnapshotRestoreFlags& flags) {
+  std::vector<std::string> arguments;
+  const auto add = [&arguments](const char* flag, const std::string& value) {
+    if (!value.empty()) arguments.insert(arguments.end(), {flag, value});
+  };
+  add("--name", flags.name);
+  add("--data-dir", flags.data_directory);
+  add("--wal-dir", flags.log_directory);
+  add("--initial-cluster", flags.initial_cluster);
+  add("--initial-cluster-token", flags.token);
+  add("--initial-advertise-peer-urls", flags.peer_urls);
+  const absl::StatusOr<kv::FlagValues> values = kv::ParseFlags(arguments, {});
+  if (!values.ok()) return BadArguments(std::string(MessageOf(values.status())));
+  absl::StatusOr<kv::Settings> settings = kv::MakeSettings(*values);
+  if (!settings.ok()) return BadArguments(std::string(MessageOf(settings.status())));
+  settings->as_etcd = context.options().has_etcd_name();
+  return settings;
+}
+
+absl::StatusOr<kv::recovery::RestoredMember> RestoreFromArchive(CommandContext& context,
+                                                                SnapshotRestoreFlags& flags) {
+  if (context.options().has_etcd_name()) UseEtcdutlDefaults(flags);
+  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
+  CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, RestoreSettings(context, flags));
+  return kv::recovery::archive::RestoreMember(
+      settings,
+      {.url = flags.archive.url,
+       .key_file = flags.archive.key_file,
+       .history = flags.archive.history,
+       .to = context.flags().IsSet("to") ? std::optional(flags.to) : std::nullopt,
+       .revision_bump = context.flags().IsSet("bump-revision") ? std::optional(flags.bump) : std::nullopt,
+       .progress = ProgressLines(context),
+       .notice = [&context](const std::string& line) { context.Err(line + "\n"); },
+       .reject_to = BadArguments});
+}
+
+absl::StatusOr<kv::recovery::RestoredMember> RestoreFromFile(CommandContext& context, const std::string& path,
+                                                             SnapshotRestoreFlags& flags) {
+  const bool as_etcdutl = context.options().has_etcd_name();
+  if (as_etcdutl) UseEtcdutlDefaults(flags);
+  const bool from_etcd = as_etcdutl ? kv::etcd::IsSource(path) : kv::etcd::WasWrittenByEtcd(path);
+  if (from_etcd && !context.flags().IsSet("bump-revision")) flags.bump = 0;
+  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
+  CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, RestoreSettings(context, flags));
+  const auto digest =
+      flags.skip_hash_check ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
+  return kv::etcd::RestoreFile(settings, path, digest, flags.bump, ProgressLines(context));
+}
+
+absl::Status RunSnapshotRestore(CommandContext& context, const Arguments& arguments,
+                                SnapshotRestoreFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(CheckRestoreSource(context, arguments.size(), flags));
+  CAIRN_ASSIGN_OR_RETURN(const kv::recovery::RestoredMember member,
+                         flags.archive.url.empty() ? RestoreFromFile(context, arguments[0], flags)
+                                                   : RestoreFromArchive(context, flags));
+  if (flags.archive.url.empty()) {
+    MaybePrintSnapshotWarning(context, arguments[0]);
+    WarnOfDroppedQuotas(context, arguments[0]);
+  }
+  context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
+                          member.store.revision.value(), member.identity.member.value(),
+                          member.identity.cluster.value()));
+  if (flags.initial_cluster.find(',') != std::string::npos &&
+      !context.flags().IsSet("initial-cluster-token")) {
+    context.Err(
+        "restoring this backup again with the same flags creates the same cluster: if a member of "
+        "an earlier restore may still run, give an --initial-cluster-token that was never used\n");
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewSnapshotRestoreCommand() { return std::make_unique<SnapshotRestoreCommand>(); }
+constexpr CliCommand kSnapshotRestoreCommand = {kSnapshotRestoreUsage,
+                                                WithFlags<SnapshotRestoreFlags, RunSnapshotRestore>};
 
 }  // namespace cairn::ctl

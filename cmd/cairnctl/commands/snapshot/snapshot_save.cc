@@ -36,65 +36,53 @@ constexpr std::chrono::milliseconds kSnapshotChunkTimeout{30'000};
 // Before the first byte of etcd's format, it scans its whole store.
 constexpr std::chrono::milliseconds kSnapshotScanTimeout{600'000};
 
-class SnapshotSaveCommand final : public Command {
- public:
-  const Usage& usage() const override { return kSnapshotSaveUsage; }
+// A member without a leader may be far behind, but after the loss of a quorum there is no other.
+absl::StatusOr<RespondingEndpoint> ChooseEndpoint(CommandContext& context) {
+  const EndpointSearch search = FindEndpoint(
+      context, [](const pb::StatusResponse& status) { return status.leader() != 0 && !status.islearner(); });
+  if (search.found.has_value()) return *search.found;
+  if (search.other.has_value()) return *search.other;
+  return search.failure;
+}
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) {
-      return context.Fail(BadArguments("snapshot save expects one argument"));
-    }
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<RespondingEndpoint> endpoint = ChooseEndpoint(context);
-    if (!endpoint.ok()) return context.Fail(endpoint.status());
-    const std::string& path = parsed.arguments[0];
-    if (absl::Status status = Save(context, endpoint->endpoint, path); !status.ok())
-      return context.Fail(status);
-    // Neither etcd's format nor an earlier release's backup has a warning of its own.
-    if (!MaybePrintSnapshotWarning(context, path) && endpoint->status.leader() == 0)
-      context.Err("Warning: the snapshot may lack acknowledged writes, because the member had no leader\n");
-    return context.Out(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
-  }
+// ChooseEndpoint() has just made a call, so the token needs no refresh.
+absl::Status ReceiveEtcdFormat(kv::client::Endpoints& endpoints, std::size_t endpoint,
+                               std::chrono::milliseconds timeout, kv::client::TakeSnapshotPart take) {
+  grpc::ClientContext call;
+  call.AddMetadata("cairn-snapshot-format", "etcd");
+  kv::client::CallToken token(endpoints.login());
+  CAIRN_RETURN_IF_ERROR(
+      kv::client::ToStatus(token.Attach(endpoint, timeout, call), endpoints.name(endpoint)));
+  return kv::client::ReceiveSnapshot(endpoints.channel(endpoint), call, endpoints.name(endpoint),
+                                     std::max(timeout, kSnapshotScanTimeout), take);
+}
 
- private:
-  // A member without a leader may be far behind, but after the loss of a quorum there is no other.
-  static absl::StatusOr<RespondingEndpoint> ChooseEndpoint(CommandContext& context) {
-    const EndpointSearch search = FindEndpoint(context, [](const pb::StatusResponse& status) {
-      return status.leader() != 0 && !status.islearner();
-    });
-    if (search.found.has_value()) return *search.found;
-    if (search.other.has_value()) return *search.other;
-    return search.failure;
-  }
+absl::Status SaveSnapshot(CommandContext& context, std::size_t endpoint, const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
+  kv::client::CallOptions options = context.call_options();
+  options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
+  const auto append = [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); };
+  CAIRN_RETURN_IF_ERROR(
+      context.options().has_etcd_name()
+          ? ReceiveEtcdFormat(context.client().endpoints(), endpoint, options.timeout, append)
+          : context.client().maintenance().Snapshot(endpoint, options, append));
+  return file->Finish();
+}
 
-  // ChooseEndpoint() has just made a call, so the token needs no refresh.
-  static absl::Status ReceiveEtcdFormat(kv::client::Endpoints& endpoints, std::size_t endpoint,
-                                        std::chrono::milliseconds timeout,
-                                        kv::client::TakeSnapshotPart take) {
-    grpc::ClientContext call;
-    call.AddMetadata("cairn-snapshot-format", "etcd");
-    kv::client::CallToken token(endpoints.login());
-    CAIRN_RETURN_IF_ERROR(
-        kv::client::ToStatus(token.Attach(endpoint, timeout, call), endpoints.name(endpoint)));
-    return kv::client::ReceiveSnapshot(endpoints.channel(endpoint), call, endpoints.name(endpoint),
-                                       std::max(timeout, kSnapshotScanTimeout), take);
-  }
-
-  static absl::Status Save(CommandContext& context, std::size_t endpoint, const std::string& path) {
-    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
-    kv::client::CallOptions options = context.call_options();
-    options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
-    const auto append = [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); };
-    CAIRN_RETURN_IF_ERROR(
-        context.options().has_etcd_name()
-            ? ReceiveEtcdFormat(context.client().endpoints(), endpoint, options.timeout, append)
-            : context.client().maintenance().Snapshot(endpoint, options, append));
-    return file->Finish();
-  }
-};
+absl::Status RunSnapshotSave(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("snapshot save expects one argument");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(const RespondingEndpoint endpoint, ChooseEndpoint(context));
+  const std::string& path = arguments[0];
+  CAIRN_RETURN_IF_ERROR(SaveSnapshot(context, endpoint.endpoint, path));
+  // Neither etcd's format nor an earlier release's backup has a warning of its own.
+  if (!MaybePrintSnapshotWarning(context, path) && endpoint.status.leader() == 0)
+    context.Err("Warning: the snapshot may lack acknowledged writes, because the member had no leader\n");
+  return context.Write(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewSnapshotSaveCommand() { return std::make_unique<SnapshotSaveCommand>(); }
+constexpr CliCommand kSnapshotSaveCommand = {kSnapshotSaveUsage, WithoutFlags<RunSnapshotSave>};
 
 }  // namespace cairn::ctl

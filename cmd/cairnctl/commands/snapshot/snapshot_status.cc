@@ -57,7 +57,7 @@ absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const 
   return status;
 }
 
-absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::string& path) {
+absl::StatusOr<SnapshotStatus> ExamineSnapshot(CommandContext& context, const std::string& path) {
   if (kv::etcd::IsSource(path)) return ExamineEtcdFormat(context, path);
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::recovery::BackupBytesInput> input,
                          kv::recovery::OpenBackupFile(path));
@@ -71,24 +71,16 @@ absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::strin
                         .bytes = backup->size()};
 }
 
-class SnapshotStatusCommand final : public Command {
- public:
-  const Usage& usage() const override { return kSnapshotStatusUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) {
-      return context.Fail(BadArguments("snapshot status requires exactly one argument"));
-    }
-    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
-    const absl::StatusOr<SnapshotStatus> status = Examine(context, parsed.arguments[0]);
-    if (!status.ok()) return context.Fail(status.status());
-    MaybePrintSnapshotWarning(context, parsed.arguments[0]);
-    return context.Out(context.printer().Snapshot(*status));
-  }
-};
+absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("snapshot status requires exactly one argument");
+  CAIRN_RETURN_IF_ERROR(context.Prepare());
+  CAIRN_ASSIGN_OR_RETURN(const SnapshotStatus status, ExamineSnapshot(context, arguments[0]));
+  MaybePrintSnapshotWarning(context, arguments[0]);
+  return context.Write(context.printer().Snapshot(status));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewSnapshotStatusCommand() { return std::make_unique<SnapshotStatusCommand>(); }
+constexpr CliCommand kSnapshotStatusCommand = {kSnapshotStatusUsage, WithoutFlags<RunSnapshotStatus>};
 
 }  // namespace cairn::ctl

@@ -57,49 +57,57 @@ absl::Status ReadWholeRange(CommandContext& context, const pb::RangeRequest& req
   }
 }
 
-class ExportCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kExportUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags_ = &flags;
-    flags.Add("rev", &revision_, "the revision to export; 0: the current one")
-        .Add("prefix", &prefix_flag_, "accepted as by get; the argument is always a prefix")
-        .Add("dest-prefix", &destination_, "replace the prefix by this one")
-        .Add("dry-run", &dry_run_, "print only the number of keys and the size of the export");
-  }
+struct ExportFlags {
+  std::string destination;
+  std::int64_t revision = 0;
+  bool prefix_flag = true;
+  bool dry_run = false;
 
- private:
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+  void AddTo(FlagSet& flags) {
+    flags.Add("rev", &revision, "the revision to export; 0: the current one")
+        .Add("prefix", &prefix_flag, "accepted as by get; the argument is always a prefix")
+        .Add("dest-prefix", &destination, "replace the prefix by this one")
+        .Add("dry-run", &dry_run, "print only the number of keys and the size of the export");
+  }
+};
+
+// Prints the keys of one export, and counts them for the summary.
+class KeyExporter {
+ public:
+  explicit KeyExporter(ExportFlags flags) : flags_(std::move(flags)) {}
+
+  absl::Status Run(CommandContext& context, const Arguments& arguments) {
     if (arguments.size() != 1)
       return BadArguments("export needs one prefix, or \"\" for all keys, and prints to standard output");
-    if (revision_ < 0) return BadArguments("--rev must not be negative");
+    if (flags_.revision < 0) return BadArguments("--rev must not be negative");
     prefix_ = arguments[0];
-    if (!flags_->IsSet("dest-prefix")) destination_ = prefix_;
+    if (!context.flags().IsSet("dest-prefix")) flags_.destination = prefix_;
     if (absl::Status status = Export(context); !status.ok()) {
       // Without this line, `import` would take the lines so far for a whole export.
-      if (!dry_run_ && isatty(STDOUT_FILENO) == 0)
+      if (!flags_.dry_run && isatty(STDOUT_FILENO) == 0)
         context.Write(JsonLine().Bytes("error", "the export is incomplete").Line()).IgnoreError();
       return status;
     }
     const std::string summary =
-        fmt::format("{} ({}) of revision {}{}.\n", KeyCount(keys_), HumanBytes(bytes_), revision_,
+        fmt::format("{} ({}) of revision {}{}.\n", KeyCount(keys_), HumanBytes(bytes_), flags_.revision,
                     leased_ == 0 ? "" : fmt::format(", {} with a lease", leased_));
-    if (dry_run_) return context.Write("Would export " + summary);
+    if (flags_.dry_run) return context.Write("Would export " + summary);
     context.Err("Exported " + summary);
     return absl::OkStatus();
   }
 
+ private:
   absl::Status Export(CommandContext& context) {
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
     const GetFlags count{
-        .order = "", .sort_by = "", .revision = revision_, .prefix = true, .count_only = true};
+        .order = "", .sort_by = "", .revision = flags_.revision, .prefix = true, .count_only = true};
     CAIRN_ASSIGN_OR_RETURN(pb::RangeRequest request, count.Request({prefix_}));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse total,
                            context.client().kv().Get(request, context.call_options()));
-    if (revision_ == 0) revision_ = total.header().revision();
-    request.set_revision(revision_);
+    if (flags_.revision == 0) flags_.revision = total.header().revision();
+    request.set_revision(flags_.revision);
     request.set_count_only(false);
-    const bool prints_to_terminal = !dry_run_ && isatty(STDOUT_FILENO) != 0;
+    const bool prints_to_terminal = !flags_.dry_run && isatty(STDOUT_FILENO) != 0;
     ProgressBar bar("Exporting", prints_to_terminal ? 0 : static_cast<std::uint64_t>(total.count()));
     CAIRN_RETURN_IF_ERROR(ReadWholeRange(context, request, [&](const pb::RangeResponse& piece) {
       bar.Show(static_cast<std::uint64_t>(keys_));
@@ -115,7 +123,7 @@ class ExportCommand final : public StatusCommand {
     for (const mvccpb::KeyValue& kv : piece.kvs()) {
       if (!kv.key().starts_with(prefix_))
         return absl::DataLossError("the server sent a key outside the prefix");
-      const std::string key = destination_ + kv.key().substr(prefix_.size());
+      const std::string key = flags_.destination + kv.key().substr(prefix_.size());
       if (key.empty())
         return BadArguments(fmt::format("the key {} is empty without its prefix", Quoted(kv.key())));
       JsonLine line;
@@ -129,7 +137,7 @@ class ExportCommand final : public StatusCommand {
     }
     keys_ += piece.kvs_size();
     bytes_ += lines.size();
-    return dry_run_ ? absl::OkStatus() : context.Write(lines);
+    return flags_.dry_run ? absl::OkStatus() : context.Write(lines);
   }
 
   absl::StatusOr<std::int64_t> SecondsLeft(CommandContext& context, std::int64_t lease) {
@@ -142,20 +150,20 @@ class ExportCommand final : public StatusCommand {
     return seconds_left_[lease] = left.ttl() < 0 ? 0 : std::max<std::int64_t>(left.ttl(), 1);
   }
 
-  const FlagSet* flags_ = nullptr;
+  ExportFlags flags_;
   std::string prefix_;
-  std::string destination_;
-  std::int64_t revision_ = 0;
-  bool prefix_flag_ = true;
-  bool dry_run_ = false;
   std::int64_t keys_ = 0;
   std::int64_t leased_ = 0;
   std::uint64_t bytes_ = 0;
   absl::flat_hash_map<std::int64_t, std::int64_t> seconds_left_;
 };
 
+absl::Status RunExport(CommandContext& context, const Arguments& arguments, const ExportFlags& flags) {
+  return KeyExporter(flags).Run(context, arguments);
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewExportCommand() { return std::make_unique<ExportCommand>(); }
+constexpr CliCommand kExportCommand = {kExportUsage, WithFlags<ExportFlags, RunExport>};
 
 }  // namespace cairn::ctl

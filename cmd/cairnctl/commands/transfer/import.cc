@@ -38,38 +38,33 @@ constexpr Usage kImportUsage = {
         "cairnctl import",
 };
 
-class ImportCommand final : public StatusCommand {
- public:
-  const Usage& usage() const override { return kImportUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags_ = &flags;
-    flags.Add("dry-run", &dry_run_, "list the keys to create (+) and change (~), and write nothing")
-        .Add("pretty", &pretty_, "with --dry-run: show the changed lines")
-        .Add("prefix", &prefix_, "import only the keys with this prefix")
-        .Add("dest-prefix", &destination_,
+struct ImportFlags {
+  bool dry_run = false;
+  bool pretty = false;
+  std::string prefix;
+  std::string destination;
+  std::string leases = "keep";
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("dry-run", &dry_run, "list the keys to create (+) and change (~), and write nothing")
+        .Add("pretty", &pretty, "with --dry-run: show the changed lines")
+        .Add("prefix", &prefix, "import only the keys with this prefix")
+        .Add("dest-prefix", &destination,
              "replace --prefix by this one; without --prefix, put it before each key")
-        .Add("leases", &leases_,
+        .Add("leases", &leases,
              "keep: leased keys expire; drop: they become permanent; skip: they are left out",
              {"keep", "drop", "skip"});
   }
+};
 
- private:
-  absl::Status CheckUsage(const std::string& format, const std::vector<std::string>& arguments) const {
-    if (arguments.size() > 1 || (arguments.empty() && isatty(STDIN_FILENO) != 0))
-      return BadArguments("import needs one file, or its input from a pipe");
-    if (leases_ != "keep" && leases_ != "drop" && leases_ != "skip")
-      return BadFeature("--leases takes keep, drop or skip");
-    if (pretty_ && !dry_run_) return BadArguments("--pretty needs --dry-run");
-    // Elsewhere --prefix is a switch, so `--prefix --dry-run` is an easy mistake.
-    if (prefix_ == "--dry-run" || destination_ == "--dry-run")
-      return BadArguments("--prefix and --dest-prefix need a value");
-    if (format == "simple" || (!dry_run_ && format.starts_with("json"))) return absl::OkStatus();
-    return BadFeature("import supports the output formats simple, json and jsonl, and a dry run only simple");
-  }
+// Reads the file twice: first to validate every record, and then to write them.
+class KeyImporter {
+ public:
+  explicit KeyImporter(ImportFlags flags) : flags_(std::move(flags)) {}
 
-  absl::Status Execute(CommandContext& context, const std::vector<std::string>& arguments) override {
+  absl::Status Run(CommandContext& context, const Arguments& arguments) {
     CAIRN_RETURN_IF_ERROR(CheckUsage(context.options().format, arguments));
-    if (!flags_->IsSet("dest-prefix")) destination_ = prefix_;
+    if (!context.flags().IsSet("dest-prefix")) flags_.destination = flags_.prefix;
     CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(arguments.empty() ? "-" : arguments[0]));
     KeyRecord largest;
     const absl::Status checked = ForEachRecord(file, "Checking", [&largest](KeyRecord& record) {
@@ -81,12 +76,12 @@ class ImportCommand final : public StatusCommand {
 
     context.ReserveStdin();
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
-    ChangeReport report(context, {.pretty = pretty_});
-    ImportWriter writer(context, dry_run_ ? &report : nullptr);
+    ChangeReport report(context, {.pretty = flags_.pretty});
+    ImportWriter writer(context, flags_.dry_run ? &report : nullptr);
     if (!largest.key.empty()) CAIRN_RETURN_IF_ERROR(writer.CheckSize(largest));
-    absl::Status status = ForEachRecord(file, dry_run_ ? "" : "Importing", [&writer](KeyRecord& record) {
-      return writer.Add(std::move(record));
-    });
+    absl::Status status =
+        ForEachRecord(file, flags_.dry_run ? "" : "Importing",
+                      [&writer](KeyRecord& record) { return writer.Add(std::move(record)); });
     if (status.ok()) status = writer.Flush();
     if (!status.ok())
       context.Err(fmt::format("The import stopped at line {}. It can be repeated.\n", writer.pending_line()));
@@ -94,6 +89,20 @@ class ImportCommand final : public StatusCommand {
     status.Update(context.Write(context.options().format == "simple" ? Summary(writer.totals())
                                                                      : JsonSummary(writer.totals())));
     return status;
+  }
+
+ private:
+  absl::Status CheckUsage(const std::string& format, const std::vector<std::string>& arguments) const {
+    if (arguments.size() > 1 || (arguments.empty() && isatty(STDIN_FILENO) != 0))
+      return BadArguments("import needs one file, or its input from a pipe");
+    if (flags_.leases != "keep" && flags_.leases != "drop" && flags_.leases != "skip")
+      return BadFeature("--leases takes keep, drop or skip");
+    if (flags_.pretty && !flags_.dry_run) return BadArguments("--pretty needs --dry-run");
+    // Elsewhere --prefix is a switch, so `--prefix --dry-run` is an easy mistake.
+    if (flags_.prefix == "--dry-run" || flags_.destination == "--dry-run")
+      return BadArguments("--prefix and --dest-prefix need a value");
+    if (format == "simple" || (!flags_.dry_run && format.starts_with("json"))) return absl::OkStatus();
+    return BadFeature("import supports the output formats simple, json and jsonl, and a dry run only simple");
   }
 
   // Visits the records that the flags select, as they are to be written. An empty `step` shows no progress.
@@ -107,13 +116,14 @@ class ImportCommand final : public StatusCommand {
       CAIRN_ASSIGN_OR_RETURN(std::optional<KeyRecord> record, reader.Next());
       if (!record) return absl::OkStatus();
       bar.Show(reader.bytes_read());
-      if (!record->key.starts_with(prefix_) || (leases_ == "skip" && (record->lease != 0 || record->ttl))) {
+      if (!record->key.starts_with(flags_.prefix) ||
+          (flags_.leases == "skip" && (record->lease != 0 || record->ttl))) {
         ++unselected_;
         continue;
       }
-      if (record->key.replace(0, prefix_.size(), destination_).empty())
+      if (record->key.replace(0, flags_.prefix.size(), flags_.destination).empty())
         return BadInput(fmt::format("line {}: the key is empty without its prefix", record->line));
-      if (leases_ == "drop") {
+      if (flags_.leases == "drop") {
         record->lease = 0;
         record->ttl.reset();
       }
@@ -122,8 +132,9 @@ class ImportCommand final : public StatusCommand {
   }
 
   [[nodiscard]] std::string Summary(const ImportWriter::Totals& totals) const {
-    std::string text = fmt::format("{} {}", dry_run_ ? "Would import" : "Imported", KeyCount(totals.written));
-    if (dry_run_) {
+    std::string text =
+        fmt::format("{} {}", flags_.dry_run ? "Would import" : "Imported", KeyCount(totals.written));
+    if (flags_.dry_run) {
       text += fmt::format(": {} new, {} changed, {} unchanged", totals.created, totals.changed,
                           totals.written - totals.created - totals.changed);
     } else if (totals.first_revision != totals.last_revision) {
@@ -150,17 +161,16 @@ class ImportCommand final : public StatusCommand {
         .Line();
   }
 
-  const FlagSet* flags_ = nullptr;
-  bool dry_run_ = false;
-  bool pretty_ = false;
-  std::string prefix_;
-  std::string destination_;
-  std::string leases_ = "keep";
+  ImportFlags flags_;
   std::int64_t unselected_ = 0;
 };
 
+absl::Status RunImport(CommandContext& context, const Arguments& arguments, const ImportFlags& flags) {
+  return KeyImporter(flags).Run(context, arguments);
+}
+
 }  // namespace
 
-std::unique_ptr<Command> NewImportCommand() { return std::make_unique<ImportCommand>(); }
+constexpr CliCommand kImportCommand = {kImportUsage, WithFlags<ImportFlags, RunImport>};
 
 }  // namespace cairn::ctl

@@ -88,51 +88,46 @@ absl::StatusOr<v1::PrefixSizesResponse> ScanSizes(CommandContext& context, v1::P
   }
 }
 
-class DuCommand final : public Command {
- public:
-  const Usage& usage() const override { return kDuUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("depth", &depth_, "levels below the prefix; 0 means 1, or 2 without a prefix");
-    flags.Add("limit", &limit_, "maximum number of prefixes listed; 0 for all");
+struct DuFlags {
+  std::int64_t depth = 0;
+  std::int64_t limit = 30;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("depth", &depth, "levels below the prefix; 0 means 1, or 2 without a prefix");
+    flags.Add("limit", &limit, "maximum number of prefixes listed; 0 for all");
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() > 1) return context.Fail(BadArguments("du takes at most one prefix"));
-    if (depth_ < 0 || depth_ > kMaxDuDepth)
-      return context.Fail(BadArguments(fmt::format("--depth must be from 0 to {}", kMaxDuDepth)));
-    if (limit_ < 0) return context.Fail(BadArguments("--limit cannot be negative"));
-    const bool json = context.options().format == "json";
-    if (!json && context.options().format != "simple")
-      return context.Fail(BadFeature("du supports the output formats simple and json"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-
-    v1::PrefixSizesRequest request;
-    if (!parsed.arguments.empty()) request.set_prefix(parsed.arguments.front());
-    request.set_depth(static_cast<std::uint32_t>(depth_));
-    kv::usage::SizeTable table(kMaxDuPrefixes);
-    const absl::StatusOr<v1::PrefixSizesResponse> last_page = ScanSizes(context, request, table);
-    if (!last_page.ok()) return context.Fail(last_page.status());
-    const v1::SizeReport report =
-        table.Largest(limit_ == 0 ? kMaxDuPrefixes : static_cast<std::size_t>(limit_));
-    if (report.approximate())
-      context.Err(
-          fmt::format("Over {} prefixes: only the total is exact. Lower --depth or give a longer prefix.\n",
-                      kMaxDuPrefixes));
-    if (json) return context.Out(DuJson(report, *last_page));
-    const int code = context.Out(DuText(report));
-    // On stderr, so that the table still ends with the total.
-    context.Err(
-        DeadBytesText(fmt::format("member {:x}", last_page->header().member_id()), last_page->store()));
-    return code;
-  }
-
- private:
-  std::int64_t depth_ = 0;
-  std::int64_t limit_ = 30;
 };
+
+absl::Status RunDu(CommandContext& context, const Arguments& arguments, const DuFlags& flags) {
+  if (arguments.size() > 1) return BadArguments("du takes at most one prefix");
+  if (flags.depth < 0 || flags.depth > kMaxDuDepth)
+    return BadArguments(fmt::format("--depth must be from 0 to {}", kMaxDuDepth));
+  if (flags.limit < 0) return BadArguments("--limit cannot be negative");
+  const bool json = context.options().format == "json";
+  if (!json && context.options().format != "simple")
+    return BadFeature("du supports the output formats simple and json");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+
+  v1::PrefixSizesRequest request;
+  if (!arguments.empty()) request.set_prefix(arguments.front());
+  request.set_depth(static_cast<std::uint32_t>(flags.depth));
+  kv::usage::SizeTable table(kMaxDuPrefixes);
+  CAIRN_ASSIGN_OR_RETURN(const v1::PrefixSizesResponse last_page, ScanSizes(context, request, table));
+  const v1::SizeReport report =
+      table.Largest(flags.limit == 0 ? kMaxDuPrefixes : static_cast<std::size_t>(flags.limit));
+  if (report.approximate())
+    context.Err(
+        fmt::format("Over {} prefixes: only the total is exact. Lower --depth or give a longer prefix.\n",
+                    kMaxDuPrefixes));
+  if (json) return context.Write(DuJson(report, last_page));
+  absl::Status shown = context.Out(DuText(report));
+  // On stderr, so that the table still ends with the total.
+  context.Err(DeadBytesText(fmt::format("member {:x}", last_page.header().member_id()), last_page.store()));
+  return shown;
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewDuCommand() { return std::make_unique<DuCommand>(); }
+constexpr CliCommand kDuCommand = {kDuUsage, WithFlags<DuFlags, RunDu>};
 
 }  // namespace cairn::ctl

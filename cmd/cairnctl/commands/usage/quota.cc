@@ -90,107 +90,89 @@ void WarnOfQuotaSetup(CommandContext& context, const v1::DiagnoseResponse& clust
         "\n");
 }
 
-int PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& response, const std::string& simple) {
+absl::Status PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& response,
+                         const std::string& simple) {
   const std::string& format = context.options().format;
-  if (format == "protobuf") return context.Out(response.SerializeAsString());
-  if (format == "table") return context.Out(DrawTable(QuotaRows(response.quotas())));
-  if (format == "fields") return context.Out(QuotaFields(response.quotas()));
-  if (!format.starts_with("json")) return context.Out(simple);
-  return context.Out(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}.dump() + "\n");
+  if (format == "protobuf") return context.Write(response.SerializeAsString());
+  if (format == "table") return context.Write(DrawTable(QuotaRows(response.quotas())));
+  if (format == "fields") return context.Write(QuotaFields(response.quotas()));
+  if (!format.starts_with("json")) return context.Write(simple);
+  return context.Write(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}.dump() + "\n");
 }
 
-class QuotaSetCommand final : public Command {
- public:
-  const Usage& usage() const override { return kQuotaSetUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("bytes", &bytes_, "a size such as 500MB or 2GiB; G, Gi and GiB are powers of 1024")
-        .Add("keys", &keys_, "the most keys, or 0 for no limit; without the flag, an existing limit stays");
-    flags_ = &flags;
-  }
+struct QuotaSetFlags {
+  std::string bytes;
+  std::int64_t keys = 0;
 
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) return context.Fail(BadArguments("quota set takes one prefix"));
-    const std::uint64_t bytes = kv::ParseByteSize(bytes_).value_or(0);
-    if (bytes == 0 || bytes > INT64_MAX)
-      return context.Fail(BadArguments("--bytes needs a size above 0, such as 500MB or 2GiB"));
-    if (keys_ < 0) return context.Fail(BadArguments("--keys cannot be negative"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    v1::SetQuotaRequest request;
-    request.set_prefix(parsed.arguments[0]);
-    request.set_limit_bytes(static_cast<std::int64_t>(bytes));
-    request.set_limit_keys(keys_);
-    request.set_keep_key_limit(!flags_->IsSet("keys"));
-    const auto set = CallForUsage(context, kv::client::CallKind::kWrite, &v1::Space::Stub::SetQuota, request);
-    if (!set.ok()) return context.Fail(set.status());
-    absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
-    if (!counted.ok())
-      return context.Fail(Annotate(counted.status(), "the quota was set, but its usage is unknown"));
-    WarnOfQuotaSetup(context, AddRequestsOfAllMembers(context, *counted->mutable_quotas()), request.prefix());
-    if (kv::diagnosis::UsageOf(counted->quotas(0)).UsedRatio() > 1)
-      context.Err("Warning: the prefix is already above this quota, so puts are rejected\n");
-    return PrintQuotas(context, *counted, QuotaText(counted->quotas()));
-  }
-
- private:
-  // Returns that quota alone, after a few seconds also if it is still being counted.
-  static absl::StatusOr<v1::ListQuotasResponse> AwaitCount(CommandContext& context,
-                                                           const std::string& prefix) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
-    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
-      CAIRN_ASSIGN_OR_RETURN(const v1::ListQuotasResponse all, ListQuotas(context));
-      const auto own = std::ranges::find(all.quotas(), prefix, &v1::QuotaUsage::prefix);
-      if (own == all.quotas().end()) return absl::AbortedError("it has been removed meanwhile");
-      if (own->counting() && std::chrono::steady_clock::now() < deadline) continue;
-      v1::ListQuotasResponse one;
-      *one.mutable_header() = all.header();
-      *one.add_quotas() = *own;
-      return one;
-    }
-  }
-
-  const FlagSet* flags_ = nullptr;
-  std::string bytes_;
-  std::int64_t keys_ = 0;
-};
-
-class QuotaListCommand final : public Command {
- public:
-  const Usage& usage() const override { return kQuotaListUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return context.Fail(BadArguments("quota list takes no arguments"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    absl::StatusOr<v1::ListQuotasResponse> response = ListQuotas(context);
-    if (!response.ok()) return context.Fail(response.status());
-    if (!response->quotas().empty()) AddRequestsOfAllMembers(context, *response->mutable_quotas());
-    return PrintQuotas(context, *response, QuotaText(response->quotas()));
+  void AddTo(FlagSet& flags) {
+    flags.Add("bytes", &bytes, "a size such as 500MB or 2GiB; G, Gi and GiB are powers of 1024")
+        .Add("keys", &keys, "the most keys, or 0 for no limit; without the flag, an existing limit stays");
   }
 };
 
-class QuotaRemoveCommand final : public Command {
- public:
-  const Usage& usage() const override { return kQuotaRemoveUsage; }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (parsed.arguments.size() != 1) return context.Fail(BadArguments("quota remove takes one prefix"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-    v1::RemoveQuotaRequest request;
-    request.set_prefix(parsed.arguments[0]);
-    const auto response =
-        CallForUsage(context, kv::client::CallKind::kWrite, &v1::Space::Stub::RemoveQuota, request);
-    if (!response.ok()) return context.Fail(response.status());
-    const std::string prefix = kv::PrefixText(request.prefix());
-    if (context.options().format == "protobuf") return context.Out(response->SerializeAsString());
-    if (context.options().format.starts_with("json"))
-      return context.Out(nlohmann::ordered_json{{"removed", prefix}}.dump() + "\n");
-    return context.Out(fmt::format("Quota of {} removed\n", prefix));
+// Returns that quota alone, after a few seconds also if it is still being counted.
+absl::StatusOr<v1::ListQuotasResponse> AwaitCount(CommandContext& context, const std::string& prefix) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+    CAIRN_ASSIGN_OR_RETURN(const v1::ListQuotasResponse all, ListQuotas(context));
+    const auto own = std::ranges::find(all.quotas(), prefix, &v1::QuotaUsage::prefix);
+    if (own == all.quotas().end()) return absl::AbortedError("it has been removed meanwhile");
+    if (own->counting() && std::chrono::steady_clock::now() < deadline) continue;
+    v1::ListQuotasResponse one;
+    *one.mutable_header() = all.header();
+    *one.add_quotas() = *own;
+    return one;
   }
-};
+}
+
+absl::Status RunQuotaSet(CommandContext& context, const Arguments& arguments, const QuotaSetFlags& flags) {
+  if (arguments.size() != 1) return BadArguments("quota set takes one prefix");
+  const std::uint64_t bytes = kv::ParseByteSize(flags.bytes).value_or(0);
+  if (bytes == 0 || bytes > INT64_MAX)
+    return BadArguments("--bytes needs a size above 0, such as 500MB or 2GiB");
+  if (flags.keys < 0) return BadArguments("--keys cannot be negative");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  v1::SetQuotaRequest request;
+  request.set_prefix(arguments[0]);
+  request.set_limit_bytes(static_cast<std::int64_t>(bytes));
+  request.set_limit_keys(flags.keys);
+  request.set_keep_key_limit(!context.flags().IsSet("keys"));
+  CAIRN_ASSIGN_OR_RETURN(const auto set, CallForUsage(context, kv::client::CallKind::kWrite,
+                                                      &v1::Space::Stub::SetQuota, request));
+  absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
+  if (!counted.ok()) return Annotate(counted.status(), "the quota was set, but its usage is unknown");
+  WarnOfQuotaSetup(context, AddRequestsOfAllMembers(context, *counted->mutable_quotas()), request.prefix());
+  if (kv::diagnosis::UsageOf(counted->quotas(0)).UsedRatio() > 1)
+    context.Err("Warning: the prefix is already above this quota, so puts are rejected\n");
+  return PrintQuotas(context, *counted, QuotaText(counted->quotas()));
+}
+
+absl::Status RunQuotaList(CommandContext& context, const Arguments& arguments) {
+  if (!arguments.empty()) return BadArguments("quota list takes no arguments");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  CAIRN_ASSIGN_OR_RETURN(v1::ListQuotasResponse response, ListQuotas(context));
+  if (!response.quotas().empty()) AddRequestsOfAllMembers(context, *response.mutable_quotas());
+  return PrintQuotas(context, response, QuotaText(response.quotas()));
+}
+
+absl::Status RunQuotaRemove(CommandContext& context, const Arguments& arguments) {
+  if (arguments.size() != 1) return BadArguments("quota remove takes one prefix");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  v1::RemoveQuotaRequest request;
+  request.set_prefix(arguments[0]);
+  CAIRN_ASSIGN_OR_RETURN(const auto response, CallForUsage(context, kv::client::CallKind::kWrite,
+                                                           &v1::Space::Stub::RemoveQuota, request));
+  const std::string prefix = kv::PrefixText(request.prefix());
+  if (context.options().format == "protobuf") return context.Write(response.SerializeAsString());
+  if (context.options().format.starts_with("json"))
+    return context.Write(nlohmann::ordered_json{{"removed", prefix}}.dump() + "\n");
+  return context.Write(fmt::format("Quota of {} removed\n", prefix));
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewQuotaSetCommand() { return std::make_unique<QuotaSetCommand>(); }
-std::unique_ptr<Command> NewQuotaListCommand() { return std::make_unique<QuotaListCommand>(); }
-std::unique_ptr<Command> NewQuotaRemoveCommand() { return std::make_unique<QuotaRemoveCommand>(); }
+constexpr CliCommand kQuotaSetCommand = {kQuotaSetUsage, WithFlags<QuotaSetFlags, RunQuotaSet>};
+constexpr CliCommand kQuotaListCommand = {kQuotaListUsage, WithoutFlags<RunQuotaList>};
+constexpr CliCommand kQuotaRemoveCommand = {kQuotaRemoveUsage, WithoutFlags<RunQuotaRemove>};
 
 }  // namespace cairn::ctl

@@ -53,47 +53,43 @@ std::string TopScreen(const absl::StatusOr<v1::DiagnoseResponse>& cluster, int l
   return text;
 }
 
-class TopCommand final : public Command {
- public:
-  const Usage& usage() const override { return kTopUsage; }
-  void AddFlags(FlagSet& flags) override {
-    flags.Add("once", &once_, "print once, also in a terminal");
-    flags.Add("interval", &interval_, "pause between refreshes");
-    flags.Add("limit", &limit_, "maximum number of rows in each list, up to 64");
+struct TopFlags {
+  bool once = false;
+  std::chrono::milliseconds interval{2000};
+  std::int64_t limit = 10;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("once", &once, "print once, also in a terminal");
+    flags.Add("interval", &interval, "pause between refreshes");
+    flags.Add("limit", &limit, "maximum number of rows in each list, up to 64");
   }
-
-  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return context.Fail(BadArguments("top takes no arguments"));
-    if (limit_ < 1 || limit_ > kv::usage::kMaxLoadRows)
-      return context.Fail(BadArguments(fmt::format("--limit must be from 1 to {}", kv::usage::kMaxLoadRows)));
-    if (interval_ < std::chrono::milliseconds(100))
-      return context.Fail(BadArguments("--interval must be at least 100ms"));
-    const bool json = context.options().format == "json";
-    if (!json && context.options().format != "simple")
-      return context.Fail(BadFeature("top supports the output formats simple and json"));
-    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
-
-    absl::StatusOr<v1::DiagnoseResponse> cluster = FetchClusterLoad(context);
-    if (!cluster.ok()) return context.Fail(cluster.status());
-    const int limit = static_cast<int>(limit_);
-    if (json) return context.Out(TopJson(*cluster, limit));
-    if (once_ || ::isatty(STDOUT_FILENO) == 0) return context.Out(TopText(*cluster, limit));
-    for (;; cluster = FetchClusterLoad(context)) {
-      // Clears the screen. Line wrapping is off only within the write, so a signal needs no cleanup.
-      const ExitCode shown = context.Out("\x1b[H\x1b[J\x1b[?7l" + TopScreen(cluster, limit) + "\x1b[?7h");
-      if (shown != kSuccess) return shown;
-      std::this_thread::sleep_for(interval_);
-    }
-  }
-
- private:
-  bool once_ = false;
-  std::chrono::milliseconds interval_{2000};
-  std::int64_t limit_ = 10;
 };
+
+absl::Status RunTop(CommandContext& context, const Arguments& arguments, const TopFlags& flags) {
+  if (!arguments.empty()) return BadArguments("top takes no arguments");
+  if (flags.limit < 1 || flags.limit > kv::usage::kMaxLoadRows)
+    return BadArguments(fmt::format("--limit must be from 1 to {}", kv::usage::kMaxLoadRows));
+  if (flags.interval < std::chrono::milliseconds(100))
+    return BadArguments("--interval must be at least 100ms");
+  const bool json = context.options().format == "json";
+  if (!json && context.options().format != "simple")
+    return BadFeature("top supports the output formats simple and json");
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+
+  absl::StatusOr<v1::DiagnoseResponse> cluster = FetchClusterLoad(context);
+  CAIRN_RETURN_IF_ERROR(cluster.status());
+  const int limit = static_cast<int>(flags.limit);
+  if (json) return context.Write(TopJson(*cluster, limit));
+  if (flags.once || ::isatty(STDOUT_FILENO) == 0) return context.Write(TopText(*cluster, limit));
+  for (;; cluster = FetchClusterLoad(context)) {
+    // Clears the screen. Line wrapping is off only within the write, so a signal needs no cleanup.
+    CAIRN_RETURN_IF_ERROR(context.Write("\x1b[H\x1b[J\x1b[?7l" + TopScreen(cluster, limit) + "\x1b[?7h"));
+    std::this_thread::sleep_for(flags.interval);
+  }
+}
 
 }  // namespace
 
-std::unique_ptr<Command> NewTopCommand() { return std::make_unique<TopCommand>(); }
+constexpr CliCommand kTopCommand = {kTopUsage, WithFlags<TopFlags, RunTop>};
 
 }  // namespace cairn::ctl

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <memory>
 #include <set>
 
 #include "cmd/cairnctl/cli/command.h"
@@ -181,6 +180,15 @@ TEST(GlobalOptions, IncludeAllFlagsOfEtcdctl) {
                                           "write-out"}));
 }
 
+TEST(ExitCodes, FailureIsPrintedOnceAndKeepsItsCode) {
+  CommandContext context{GlobalOptions()};
+  ::testing::internal::CaptureStderr();
+  EXPECT_EQ(ExitCodeOf(context.Report(absl::OkStatus())), kSuccess);
+  EXPECT_EQ(ExitCodeOf(context.Report(context.Report(BadArguments("no key")))), kBadArguments);
+  EXPECT_EQ(ExitCodeOf(context.Report(ExitWith(42))), 42);
+  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "Error: no key\n");
+}
+
 struct CommandFlags {
   const char* path;
   std::set<std::string> names;
@@ -236,13 +244,13 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
                  "name", "skip-hash-check", "to", "wal-dir"}},
       {.path = "version", .names = {}},
   };
-  const std::vector<std::unique_ptr<Command>> commands = AllCommands();
+  const CliCommands commands = AllCommands();
   for (const CommandFlags& expected : of_etcdctl) {
     const auto command = std::find_if(commands.begin(), commands.end(),
-                                      [&](const auto& each) { return each->usage().path == expected.path; });
+                                      [&](const auto& each) { return each->usage.path == expected.path; });
     ASSERT_NE(command, commands.end()) << expected.path;
     FlagSet set;
-    (*command)->AddFlags(set);
+    (*command)->bind(set);
     std::set<std::string> names;
     for (const FlagSet::Flag& flag : set.flags()) names.insert(flag.name);
     EXPECT_EQ(names, expected.names) << expected.path;
