@@ -87,8 +87,8 @@ kv::client::ChannelOptions CommandContext::channel_options() const {
 }
 
 absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
-    const Credentials& flags) const {
-  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials,
+    const UserPassword& flags) const {
+  CAIRN_ASSIGN_OR_RETURN(const UserPassword credentials,
                          ResolveCredentials(flags, password_source_, "Password for the destination: "));
   kv::client::ChannelOptions options = channel_options();
   options.user = credentials.user;

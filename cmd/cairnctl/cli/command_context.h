@@ -29,7 +29,7 @@ struct KeyDisplay {
 // calls do not interleave.
 class CommandContext {
  public:
-  // Returns the options with the cluster filled in. It runs when the client is first prepared, so that a
+  // Returns the options with the cluster filled in. Called when the client is first prepared, so that a
   // broken context file does not affect commands without a cluster.
   using CompleteOptions = std::function<absl::StatusOr<GlobalOptions>(CommandContext&)>;
 
@@ -56,7 +56,7 @@ class CommandContext {
   kv::client::CallOptions call_options() const;
   kv::client::ChannelOptions channel_options() const;  // Includes the login; use only for this cluster.
   // The options for a command's second cluster, with the login from its --dest-* flags.
-  absl::StatusOr<kv::client::ChannelOptions> DestinationOptions(const Credentials& flags) const;
+  absl::StatusOr<kv::client::ChannelOptions> DestinationOptions(const UserPassword& flags) const;
   // Appended to that cluster's endpoint names, so that Report() suggests the --dest-* flags.
   static constexpr std::string_view kDestinationSuffix = " (the destination)";
 
@@ -89,7 +89,7 @@ class CommandContext {
   std::unique_ptr<Printer> printer_;
   kv::client::TlsCredentials tls_;
   PasswordSource password_source_ = PasswordSource::kStdin;
-  Credentials credentials_;
+  UserPassword credentials_;
   std::unique_ptr<kv::client::Client> client_;
 };
 

@@ -10,7 +10,7 @@
 
 namespace cairn::ctl {
 
-std::optional<std::string> LineReader::Next() {
+std::optional<std::string> InputLineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.
   if (!status_.ok()) return std::nullopt;
   ++number_;
@@ -36,13 +36,13 @@ std::optional<std::string> LineReader::Next() {
   return std::string(text);
 }
 
-std::optional<std::string> LineReader::NextComplete() {
+std::optional<std::string> InputLineReader::NextComplete() {
   std::optional<std::string> line = Next();
   if (std::feof(file_) != 0) return std::nullopt;
   return line;
 }
 
-std::nullopt_t LineReader::Fail(std::string_view cause) {
+std::nullopt_t InputLineReader::Fail(std::string_view cause) {
   status_ = BadInput(fmt::format("line {} {}", number_, cause));
   return std::nullopt;
 }

@@ -12,12 +12,12 @@ namespace cairn::ctl {
 
 // Reads text lines: drops byte order marks and the CR of CRLF, and rejects UTF-16 and a CR within a line.
 // Errors name the line but never quote it, because it may be a password.
-class LineReader {
+class InputLineReader {
  public:
   enum class Mode { kText, kRaw };  // kRaw: every byte but LF is data.
 
   // `file` must outlive it.
-  explicit LineReader(std::FILE* file, Mode mode = Mode::kText) : file_(file), mode_(mode) {}
+  explicit InputLineReader(std::FILE* file, Mode mode = Mode::kText) : file_(file), mode_(mode) {}
 
   // Returns a line without its line break, or nullopt at the end or after an error; see status().
   std::optional<std::string> Next();

@@ -65,16 +65,16 @@ absl::StatusOr<std::string> ReadPassword(std::string_view prompt, PasswordSource
     echo_off.emplace(fileno(file));
     std::fputs(Printable(prompt).c_str(), stderr);
   }
-  LineReader reader(file);
+  InputLineReader reader(file);
   std::optional<std::string> line = reader.Next();
   if (line.has_value()) return *std::move(line);
   return BadArguments(
       fmt::format("failed to ask password: {}", reader.status().ok() ? "EOF" : MessageOf(reader.status())));
 }
 
-absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source,
-                                               std::string_view prompt) {
-  if (flags.user.empty()) return Credentials{};
+absl::StatusOr<UserPassword> ResolveCredentials(UserPassword flags, PasswordSource source,
+                                                std::string_view prompt) {
+  if (flags.user.empty()) return UserPassword{};
   const std::size_t colon = flags.user.find(':');
   if (flags.password.empty() && colon != std::string::npos) {
     flags.password = flags.user.substr(colon + 1);

@@ -14,13 +14,13 @@ enum class PasswordSource { kStdin, kTerminal, kNone };
 absl::StatusOr<std::string> ReadPassword(std::string_view prompt,
                                          PasswordSource source = PasswordSource::kStdin);
 
-struct Credentials {
+struct UserPassword {
   std::string user = {};  // Empty: no login.
   std::string password = {};
 };
 
 // Combines --user and --password. Without a password, splits `user` at its first colon, or else prompts.
-absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source,
-                                               std::string_view prompt = "Password: ");
+absl::StatusOr<UserPassword> ResolveCredentials(UserPassword flags, PasswordSource source,
+                                                std::string_view prompt = "Password: ");
 
 }  // namespace cairn::ctl

@@ -67,14 +67,14 @@ absl::Status TakeOverFrom(ClusterLauncher& launcher, const ClusterLayout& previo
   flags.layout.port = launcher.PortOr(previous.port);
   CAIRN_RETURN_IF_ERROR(flags.layout.Validate());
   if (flags.layout == previous) return absl::OkStatus();
-  const LocalCluster cluster = launcher.ClusterOf(previous);
+  const LaunchedCluster cluster = launcher.ClusterOf(previous);
   if (!cluster.RunningNodes().empty()) {
     return absl::FailedPreconditionError(
         fmt::format("a cluster of {} nodes with data in {} is up; '{}' stops it first", previous.nodes,
                     previous.data.string(), launcher.Hint("down")));
   }
   CAIRN_RETURN_IF_ERROR(flags.layout.CheckChangeFrom(previous));
-  return cluster.Down();  // Its proxy may still run.
+  return cluster.Down();  // The previous proxy may still run.
 }
 
 absl::Status ClusterUp(ClusterLauncher& launcher, ClusterUpFlags& flags) {
@@ -95,7 +95,7 @@ absl::Status ClusterUp(ClusterLauncher& launcher, ClusterUpFlags& flags) {
         fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
   }
 
-  const LocalCluster cluster = launcher.ClusterOf(flags.layout);
+  const LaunchedCluster cluster = launcher.ClusterOf(flags.layout);
   CAIRN_RETURN_IF_ERROR(cluster.Up());
   cluster.ReportVersions();
   if (cluster.NeedsPassword()) {
@@ -127,7 +127,7 @@ constexpr Usage kClusterStatusUsage = {
 };
 
 absl::Status ClusterStatus(ClusterLauncher& launcher) {
-  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   const ClusterLayout& layout = cluster.layout();
   int stopped = 0;
   for (int node = 1; node <= layout.nodes; ++node) {
@@ -179,7 +179,7 @@ constexpr Usage kClusterEnvUsage = {
 };
 
 absl::Status ClusterEnv(ClusterLauncher& launcher) {
-  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   for (const char* prefix : {"CAIRNCTL", "ETCDCTL"}) {
     launcher.Print(
         fmt::format("unset {0}_ENDPOINTS {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
@@ -203,7 +203,7 @@ constexpr Usage kClusterKillUsage = {
 
 absl::Status ClusterKill(ClusterLauncher& launcher) {
   CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
-  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
   CAIRN_RETURN_IF_ERROR(cluster.Kill(node));
   launcher.PrintMessage(fmt::format("node {} killed (SIGKILL); '{}' brings it back", node,
@@ -221,7 +221,7 @@ constexpr Usage kClusterRestartUsage = {
 
 absl::Status ClusterRestart(ClusterLauncher& launcher) {
   CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
-  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
   return cluster.Restart(node);
 }
@@ -235,7 +235,7 @@ constexpr Usage kClusterLogsUsage = {
 };
 
 absl::Status ClusterLogs(ClusterLauncher& launcher) {
-  CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, launcher.StoredCluster());
+  CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   CAIRN_ASSIGN_OR_RETURN(const int node, launcher.NodeArgument(cluster));
   const std::string path = cluster.layout().Node(node).log.string();
   std::ifstream log(path);

@@ -78,7 +78,7 @@ ContextSettings LocalClusterSettings(std::string_view command) {
   const std::optional<ClusterLayout> layout =
       ClusterLayout::Load(*directory, default_port).value_or(std::nullopt);
   if (!layout || layout->port != default_port) return {};
-  const LocalCluster cluster(*layout, [](const std::string&) {});
+  const LaunchedCluster cluster(*layout, [](const std::string&) {});
   std::vector<int> nodes = cluster.RunningNodes();
   if (nodes.empty()) return {};
   const bool has_default = nodes.front() == 1;

@@ -87,18 +87,18 @@ absl::StatusOr<std::optional<ClusterLayout>> ClusterLauncher::StoredLayout() con
   return ClusterLayout::Load(directory_, PortOr(ClusterLayout().port));
 }
 
-absl::StatusOr<LocalCluster> ClusterLauncher::StoredCluster() {
+absl::StatusOr<LaunchedCluster> ClusterLauncher::StoredCluster() {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, StoredLayout());
   if (layout) return ClusterOf(*layout);
   return absl::NotFoundError(
       fmt::format("no cluster has been started in {}; '{}' starts one", directory_.string(), Hint("up")));
 }
 
-LocalCluster ClusterLauncher::ClusterOf(const ClusterLayout& layout) {
+LaunchedCluster ClusterLauncher::ClusterOf(const ClusterLayout& layout) {
   return {layout, [this](const std::string& line) { PrintMessage(line); }};
 }
 
-absl::StatusOr<int> ClusterLauncher::NodeArgument(const LocalCluster& cluster) const {
+absl::StatusOr<int> ClusterLauncher::NodeArgument(const LaunchedCluster& cluster) const {
   const std::int64_t nodes = cluster.layout().nodes;
   int node = 0;
   if (arguments_.size() == 1 && absl::SimpleAtoi(arguments_[0], &node) && node >= 1 && node <= nodes)
@@ -119,7 +119,7 @@ void ClusterLauncher::PrintMessage(const std::string& line) {
   context_.Err(line + "\n");
 }
 
-void ClusterLauncher::ShowEndpointStatus(const LocalCluster& cluster) {
+void ClusterLauncher::ShowEndpointStatus(const LaunchedCluster& cluster) {
   const std::vector<int> running = cluster.RunningNodes();
   if (running.empty() || !printed_.ok()) return;
   GlobalOptions options = cluster.ClientOptions(running);

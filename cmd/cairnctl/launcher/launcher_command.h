@@ -40,15 +40,15 @@ class ClusterLauncher {
   // Waits for other commands that change this cluster. Held until the command ends.
   absl::Status LockDirectory();
   absl::StatusOr<std::optional<ClusterLayout>> StoredLayout() const;
-  absl::StatusOr<LocalCluster> StoredCluster();  // NotFound if none was started.
-  LocalCluster ClusterOf(const ClusterLayout& layout);
-  absl::StatusOr<int> NodeArgument(const LocalCluster& cluster) const;
+  absl::StatusOr<LaunchedCluster> StoredCluster();  // NotFound if none was started.
+  LaunchedCluster ClusterOf(const ClusterLayout& layout);
+  absl::StatusOr<int> NodeArgument(const LaunchedCluster& cluster) const;
 
   // A failed write sets the exit code, but does not leave a cluster half started.
   void Print(const std::string& line);
   // Like Print(), but to standard error if the output format is machine-readable.
   void PrintMessage(const std::string& line);
-  void ShowEndpointStatus(const LocalCluster& cluster);
+  void ShowEndpointStatus(const LaunchedCluster& cluster);
   // The command line that applies `verb` to this cluster.
   std::string Hint(std::string_view verb) const;
 

@@ -72,7 +72,7 @@ absl::Status CheckLocalPort(int port) {
       port));
 }
 
-std::vector<int> LocalCluster::RunningNodes() const {
+std::vector<int> LaunchedCluster::RunningNodes() const {
   std::vector<int> running;
   for (int node = 1; node <= layout_.nodes; ++node) {
     if (layout_.Node(node).RunningPid()) running.push_back(node);
@@ -80,7 +80,7 @@ std::vector<int> LocalCluster::RunningNodes() const {
   return running;
 }
 
-GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
+GlobalOptions LaunchedCluster::ClientOptions(const std::vector<int>& nodes) const {
   GlobalOptions options;
   options.endpoints.clear();
   for (const int node : nodes)
@@ -96,7 +96,7 @@ GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
   return options;
 }
 
-void LocalCluster::ReportVersions() const {
+void LaunchedCluster::ReportVersions() const {
   for (const int node : RunningNodes()) {
     CommandContext context(ClientOptions({node}));
     if (!context.PrepareClient().ok()) continue;
@@ -107,7 +107,7 @@ void LocalCluster::ReportVersions() const {
   }
 }
 
-bool LocalCluster::NeedsPassword() const {
+bool LaunchedCluster::NeedsPassword() const {
   for (const int node : RunningNodes()) {
     CommandContext context(ClientOptions({node}));
     if (!context.PrepareClient().ok()) return false;
@@ -117,7 +117,7 @@ bool LocalCluster::NeedsPassword() const {
   return false;
 }
 
-absl::Status LocalCluster::Up() const {
+absl::Status LaunchedCluster::Up() const {
   // All ports first, so that a conflict leaves nothing running.
   for (int node = 1; node <= layout_.nodes; ++node) {
     if (!layout_.Node(node).RunningPid()) CAIRN_RETURN_IF_ERROR(CheckPortsOf(node));
@@ -135,7 +135,7 @@ absl::Status LocalCluster::Up() const {
   return WaitUntilServing();
 }
 
-absl::Status LocalCluster::Down() const {
+absl::Status LaunchedCluster::Down() const {
   for (int node = 1; node <= layout_.nodes; ++node) CAIRN_RETURN_IF_ERROR(layout_.Node(node).Signal(SIGTERM));
   for (int node = 1; node <= layout_.nodes; ++node) {
     if (layout_.Node(node).WaitForExit(kLocalStopTimeout)) continue;
@@ -145,13 +145,13 @@ absl::Status LocalCluster::Down() const {
   return KillDaemon(layout_.Proxy());
 }
 
-absl::Status LocalCluster::Kill(int node) const {
+absl::Status LaunchedCluster::Kill(int node) const {
   if (!layout_.Node(node).RunningPid())
     return absl::FailedPreconditionError(fmt::format("node {} is not running", node));
   return KillDaemon(layout_.Node(node));
 }
 
-absl::Status LocalCluster::Restart(int node) const {
+absl::Status LaunchedCluster::Restart(int node) const {
   CAIRN_RETURN_IF_ERROR(layout_.Node(node).Signal(SIGTERM));
   if (!layout_.Node(node).WaitForExit(kLocalStopTimeout)) {
     return absl::DeadlineExceededError(fmt::format("node {} does not stop; kill it first", node));
@@ -161,24 +161,24 @@ absl::Status LocalCluster::Restart(int node) const {
   return StartNode(node);
 }
 
-absl::Status LocalCluster::CheckPortsOf(int node) const {
+absl::Status LaunchedCluster::CheckPortsOf(int node) const {
   CAIRN_RETURN_IF_ERROR(CheckLocalPort(layout_.client_port(node)));
   return CheckLocalPort(layout_.peer_listen_port(node));
 }
 
-absl::Status LocalCluster::EnsureProxy() const {
+absl::Status LaunchedCluster::EnsureProxy() const {
   if (!layout_.regions || layout_.Proxy().RunningPid()) return absl::OkStatus();
   std::vector<std::string> routes;
   for (int node = 1; node <= layout_.nodes; ++node) {
     CAIRN_RETURN_IF_ERROR(CheckLocalPort(layout_.peer_port(node)));
-    if (node == 1) continue;  // Its route is part of the proxy's identity.
+    if (node == 1) continue;  // The first route is part of the proxy's identity.
     routes.insert(routes.end(), {"--route", std::to_string(layout_.peer_port(node)),
                                  std::to_string(layout_.peer_listen_port(node))});
   }
   return layout_.Proxy().Start("cairn-torture", routes).status();
 }
 
-absl::Status LocalCluster::StartNode(int node) const {
+absl::Status LaunchedCluster::StartNode(int node) const {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> flags, LocalNodeFlags(layout_, node));
   CAIRN_ASSIGN_OR_RETURN(const pid_t pid, layout_.Node(node).Start("cairnd", flags));
   report_(fmt::format("node {}: pid {}, clients {}, peers 127.0.0.1:{}", node, pid, layout_.Endpoint(node),
@@ -186,7 +186,7 @@ absl::Status LocalCluster::StartNode(int node) const {
   return absl::OkStatus();
 }
 
-bool LocalCluster::IsSurplus(int node) const {
+bool LaunchedCluster::IsSurplus(int node) const {
   CommandContext context(ClientOptions({1}));
   if (!context.PrepareClient().ok()) return false;
   const auto state = context.client().cluster().Resize(0, context.call_options());
@@ -196,7 +196,7 @@ bool LocalCluster::IsSurplus(int node) const {
   return true;
 }
 
-absl::Status LocalCluster::WaitUntilServing() const {
+absl::Status LaunchedCluster::WaitUntilServing() const {
   for (int node = 1; node <= layout_.nodes; ++node) {
     CommandContext context(ClientOptions({node}));
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
@@ -221,8 +221,8 @@ absl::Status LocalCluster::WaitUntilServing() const {
   return absl::OkStatus();
 }
 
-absl::Status LocalCluster::Retry(const std::string& goal,
-                                 const std::function<absl::Status()>& attempt) const {
+absl::Status LaunchedCluster::Retry(const std::string& goal,
+                                    const std::function<absl::Status()>& attempt) const {
   const auto deadline = std::chrono::steady_clock::now() + kLocalStartTimeout;
   for (absl::Status status = attempt(); !status.ok(); status = attempt()) {
     for (int node = 1; node <= layout_.nodes; ++node) {

@@ -14,11 +14,11 @@
 namespace cairn::ctl {
 
 // Starts and stops the processes of one layout. The caller holds the lock on the layout's directory.
-class LocalCluster {
+class LaunchedCluster {
  public:
   using Report = std::function<void(const std::string& line)>;
 
-  LocalCluster(ClusterLayout layout, Report report)
+  LaunchedCluster(ClusterLayout layout, Report report)
       : layout_(std::move(layout)), report_(std::move(report)) {}
 
   const ClusterLayout& layout() const { return layout_; }

@@ -8,7 +8,7 @@
 
 namespace cairn::ctl {
 
-// Builds one object of the jsonl format. It is printable, whatever bytes it is given.
+// Builds one object of the jsonl format. The line is printable, whatever bytes it holds.
 class JsonLine {
  public:
   // Adds `name` with the text if `bytes` is UTF-8, and otherwise `name`_base64.

@@ -13,8 +13,8 @@ enum class JsonLayout : std::uint8_t { kCompact, kIndented };
 // as they are stored. Returns nullopt for any other text, and for JSON that is nested too deeply to indent.
 std::optional<std::string> LayOutJson(std::string_view text, JsonLayout layout);
 
-// A value for --pretty: indented JSON, a decoded Kubernetes object, text, or quoted bytes. It is safe for a
-// terminal. Each line starts with `margin` and ends with a line break.
+// A value for --pretty: indented JSON, a decoded Kubernetes object, text, or quoted bytes. The result is safe
+// for a terminal. Each line starts with `margin` and ends with a line break.
 std::string PrettyValue(std::string_view value, std::string_view margin = "");
 
 // The lines that differ between the pretty forms of two values, indented to stand below their key.

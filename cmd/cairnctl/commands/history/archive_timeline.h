@@ -11,7 +11,7 @@
 namespace cairn::ctl {
 
 // The history in an archive.
-class ArchiveTimeline final : public Timeline {
+class ArchiveTimeline final : public KeyTimeline {
  public:
   // With a `cluster`, it takes that one's history unless another is named, and counts durations by its clock.
   static absl::StatusOr<std::unique_ptr<ArchiveTimeline>> Open(CommandContext& context,

@@ -37,7 +37,7 @@ absl::StatusOr<Response> CallHistory(CommandContext& context, const Request& req
 }
 
 absl::Status VisitChangesPage(const v1::ChangesResponse& page, const KeySelection& keys,
-                              Timeline::ChangeVisitor visit) {
+                              KeyTimeline::ChangeVisitor visit) {
   for (const v1::ChangesResponse::Change& change : page.changes()) {
     if (!keys.Includes(change.kv().key())) continue;
     const kv::Stamp stamp{

@@ -11,7 +11,7 @@
 namespace cairn::ctl {
 
 // A cluster's uncompacted history, read with the caller's permissions.
-class ClusterTimeline final : public Timeline {
+class ClusterTimeline final : public KeyTimeline {
  public:
   // Prepares the client of `context`, which must outlive the timeline.
   static absl::StatusOr<std::unique_ptr<ClusterTimeline>> Open(CommandContext& context);

@@ -9,7 +9,7 @@
 namespace cairn::ctl {
 namespace {
 
-using SpooledSizes = std::array<int, 2>;  // They precede an entry's two messages.
+using SpooledSizes = std::array<int, 2>;  // The sizes precede an entry's two messages.
 
 constexpr std::uint64_t kSpoolKeepFree = 64 << 20;  // The disk may be a member's.
 

@@ -27,7 +27,7 @@ constexpr Usage kHistoryUsage = {
 // Finds the version that each change replaced, for --pretty.
 class PreviousVersions {
  public:
-  // `cluster` is asked for what has not been listed. It is null for an archive, where that would unpack a
+  // `cluster` is asked for what has not been listed, and is null for an archive, where that would unpack a
   // backup.
   explicit PreviousVersions(CommandContext* cluster) : cluster_(cluster) {}
 
@@ -64,14 +64,14 @@ class PreviousVersions {
 // Lists all changes that are kept. A single key starts, also after a gap, with the version that it had.
 class KeptChanges {
  public:
-  KeptChanges(CommandContext& context, Timeline& past, const KeySelection& keys, ChangeReport& report,
-              Timeline::ChangeVisitor list)
+  KeptChanges(CommandContext& context, KeyTimeline& past, const KeySelection& keys, ChangeReport& report,
+              KeyTimeline::ChangeVisitor list)
       : context_(context), past_(past), keys_(keys), report_(report), list_(list) {}
 
   absl::Status List(kv::Revision to) {
-    std::vector<Timeline::Gap> missing;
+    std::vector<KeyTimeline::Gap> missing;
     kv::Revision after{0};
-    for (const Timeline::Gap& gap : past_.Gaps()) {
+    for (const KeyTimeline::Gap& gap : past_.Gaps()) {
       if (gap.after >= to) break;
       CAIRN_RETURN_IF_ERROR(ListSpan(after, gap.after));
       after = gap.through;
@@ -84,7 +84,7 @@ class KeptChanges {
     }
     CAIRN_RETURN_IF_ERROR(ListSpan(after, to));
     if (!missing.empty()) report_.BeginList("gaps");
-    for (const Timeline::Gap& gap : missing) report_.Gap(gap.after, gap.through);
+    for (const KeyTimeline::Gap& gap : missing) report_.Gap(gap.after, gap.through);
     return absl::OkStatus();
   }
 
@@ -118,10 +118,10 @@ class KeptChanges {
   }
 
   CommandContext& context_;
-  Timeline& past_;
+  KeyTimeline& past_;
   const KeySelection& keys_;
   ChangeReport& report_;
-  const Timeline::ChangeVisitor list_;
+  const KeyTimeline::ChangeVisitor list_;
   std::int64_t listed_ = 0;  // The last revision in the report.
 };
 
@@ -143,7 +143,7 @@ absl::Status ListHistory(CommandContext& context, const TimelineQuery& query, Ch
                          const HistoryFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
                          OpenTimelines(context, flags.timeline, /*needs_cluster=*/false));
-  Timeline& past = timelines.past();
+  KeyTimeline& past = timelines.past();
   CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
                          query.from ? ResolveStart(timelines, *query.from) : past.oldest());
   CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? past.Resolve(*query.to) : past.newest());

@@ -16,13 +16,13 @@ namespace cairn::ctl {
 inline bool IsLive(const mvccpb::KeyValue& kv) { return kv.version() != 0; }
 
 // The past of a key space. An error of a visitor ends the call and is returned.
-class Timeline {
+class KeyTimeline {
  public:
   using Gap = kv::recovery::archive::ArchiveReader::Gap;
   using KeyVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&)>;
   using ChangeVisitor = absl::FunctionRef<absl::Status(const mvccpb::KeyValue&, const kv::Stamp&)>;
 
-  virtual ~Timeline() = default;
+  virtual ~KeyTimeline() = default;
 
   // The span that could be read when the timeline was opened.
   [[nodiscard]] virtual kv::Revision oldest() const = 0;
@@ -39,7 +39,7 @@ class Timeline {
 
 // One revision of a timeline.
 struct TimelinePoint {
-  Timeline* timeline;
+  KeyTimeline* timeline;
   kv::Revision revision;
   bool foreign = false;  // In another cluster's history, whose revisions mean nothing to this one.
 };

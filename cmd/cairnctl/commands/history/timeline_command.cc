@@ -17,7 +17,7 @@ bool SaysClusterWasEmpty(const absl::Status& status) {
 }
 
 // The error for a moment outside the span ends with that span.
-void ShowKeptSpan(CommandContext& context, Timeline& timeline) {
+void ShowKeptSpan(CommandContext& context, KeyTimeline& timeline) {
   const absl::Status outside = timeline.Resolve(kv::Revision{INT64_MAX}).status();
   const std::size_t cause_end = MessageOf(outside).find("; ");
   if (absl::IsOutOfRange(outside) && cause_end != std::string_view::npos)

@@ -32,10 +32,10 @@ struct TimelineQuery {
 };
 struct Timelines {
   std::unique_ptr<ClusterTimeline> cluster;  // Null if the archive suffices.
-  std::unique_ptr<Timeline> archive;         // Null without --archive.
+  std::unique_ptr<KeyTimeline> archive;      // Null without --archive.
   bool foreign = false;                      // The archive is not the cluster's own.
 
-  [[nodiscard]] Timeline& past() const { return archive != nullptr ? *archive : *cluster; }
+  [[nodiscard]] KeyTimeline& past() const { return archive != nullptr ? *archive : *cluster; }
   [[nodiscard]] TimelinePoint now() const { return {cluster.get(), cluster->newest()}; }
   // Asks the archive only for what the cluster lacks, so that --archive changes no other result.
   [[nodiscard]] absl::StatusOr<TimelinePoint> InClusterOrArchive(const kv::Moment& moment) const;

@@ -91,7 +91,7 @@ bool IsLeftWrong(const UndoPlan::Step& step) {
 
 absl::Status ConfirmUndo(CommandContext& context) {
   context.Err("Write these changes? [y/N] ");
-  const std::optional<std::string> line = LineReader(stdin).Next();
+  const std::optional<std::string> line = InputLineReader(stdin).Next();
   if (!line) {
     context.Err("\n");
     return absl::CancelledError(

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kForeignKeysNamed = 10;
 
-std::string WarningAboutOtherWriters(Timeline& cluster, const KeySelection& keys,
+std::string WarningAboutOtherWriters(KeyTimeline& cluster, const KeySelection& keys,
                                      const UndoWriter::Written& written) {
   if (written.last_revision - written.first_revision + 1 == std::ssize(written.revisions)) return "";
   std::set<std::string> named;

@@ -124,7 +124,7 @@ absl::StatusOr<std::vector<LevelEntry>> KeyLevels::TakePage(kv::KeyRange& rest, 
 }
 
 absl::Status KeyLevels::List(const std::string& prefix, std::string_view separator, Visitor visit) {
-  std::optional<LevelEntry> pending;  // It may continue in the next readable range.
+  std::optional<LevelEntry> pending;  // An entry may continue in the next readable range.
   for (const kv::KeyRange& readable : readable_) {
     kv::KeyRange rest = CommonRange(readable, kv::KeyRange::FromPrefix(prefix));
     for (std::int64_t limit = kLevelKeysPerEntry; !rest.IsEmpty();) {

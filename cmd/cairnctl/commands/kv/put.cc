@@ -120,7 +120,7 @@ absl::Status RunPut(CommandContext& context, const Arguments& arguments, const P
   if (!flags.file.empty()) {
     if (arguments.empty())
       return PutFile(context, flags.file, flags.request,
-                     flags.raw ? LineReader::Mode::kRaw : LineReader::Mode::kText);
+                     flags.raw ? InputLineReader::Mode::kRaw : InputLineReader::Mode::kText);
     return BadArguments("with --from-file, keys and values are in the file");
   }
   std::vector<std::string> words = arguments;

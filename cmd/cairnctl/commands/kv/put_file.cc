@@ -17,15 +17,15 @@ namespace {
 using kv::client::Pipeline;
 namespace v1 = kv::client::v1;
 
-struct Progress {
+struct PutFileProgress {
   std::deque<std::uint64_t> in_flight;  // Line numbers; bounded by the pipeline's window.
   std::uint64_t written = 0;
   absl::Status rejected;  // The first rejected line; later lines may have been written.
 };
 
-absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,
+absl::Status ForEachPut(std::FILE* file, InputLineReader::Mode mode,
                         absl::FunctionRef<absl::Status(std::uint64_t number, const PutLine& put)> take) {
-  LineReader reader(file, mode);
+  InputLineReader reader(file, mode);
   while (const std::optional<std::string> line = reader.Next()) {
     const absl::StatusOr<std::optional<PutLine>> put = ParsePutLine(*line, mode);
     if (!put.ok()) return BadArguments(fmt::format("line {} {}", reader.number(), MessageOf(put.status())));
@@ -34,8 +34,8 @@ absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,
   return reader.status().ok() ? absl::OkStatus() : BadArguments(std::string(MessageOf(reader.status())));
 }
 
-absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mode mode) {
-  if (mode == LineReader::Mode::kRaw) return InputFile::Open(path);
+absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader::Mode mode) {
+  if (mode == InputLineReader::Mode::kRaw) return InputFile::Open(path);
   CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(path));
   const absl::Status status =
       ForEachPut(file.get(), mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
@@ -48,11 +48,11 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mod
 }  // namespace
 
 absl::Status PutFile(CommandContext& context, const std::string& path, const PutFlags& flags,
-                     LineReader::Mode mode) {
+                     InputLineReader::Mode mode) {
   CAIRN_ASSIGN_OR_RETURN(const InputFile file, OpenValidated(path, mode));
   context.ReserveStdin();  // The path may be /dev/stdin.
   CAIRN_RETURN_IF_ERROR(context.Prepare());
-  Progress progress;
+  PutFileProgress progress;
   const auto on_response = [&progress](std::uint64_t /*number*/, const v1::PipelineAnswer& response) {
     if (response.code() == 0) {
       ++progress.written;

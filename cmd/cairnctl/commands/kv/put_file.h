@@ -11,6 +11,6 @@ namespace cairn::ctl {
 // Implements `put --from-file`: puts each line's tab-separated key and value, in order. "-" is standard
 // input. Text is fully validated before the first write.
 absl::Status PutFile(CommandContext& context, const std::string& path, const PutFlags& flags,
-                     LineReader::Mode mode);
+                     InputLineReader::Mode mode);
 
 }  // namespace cairn::ctl

@@ -16,8 +16,8 @@ bool HasDoubledQuotes(std::string_view cell) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, LineReader::Mode mode) {
-  const bool text = mode == LineReader::Mode::kText;
+absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, InputLineReader::Mode mode) {
+  const bool text = mode == InputLineReader::Mode::kText;
   // 0x1A is the end-of-file mark of DOS tools.
   if (line.empty() || (text && line.find_first_not_of(" \t\x1A") == std::string_view::npos))
     return std::nullopt;

@@ -16,6 +16,6 @@ struct PutLine {
 
 // Parses one line of `put --from-file`; nullopt if it is blank. Error messages are worded to follow "line N
 // ".
-absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, LineReader::Mode mode);
+absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, InputLineReader::Mode mode);
 
 }  // namespace cairn::ctl

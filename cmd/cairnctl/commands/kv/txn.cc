@@ -42,7 +42,7 @@ absl::Status RunTxn(CommandContext& context, const Arguments& arguments, const T
   if (!arguments.empty()) return BadArguments("txn command does not accept argument");
   context.ReserveStdin();
   CAIRN_RETURN_IF_ERROR(context.Prepare());
-  LineReader input(stdin);
+  InputLineReader input(stdin);
   const absl::StatusOr<pb::TxnRequest> request =
       ReadTxn([&] { return input.NextComplete(); },
               [&](std::string_view title) {

@@ -104,7 +104,7 @@ class InteractiveWatch {
   }
 
   absl::Status Run() {
-    LineReader input(stdin);
+    InputLineReader input(stdin);
     while (const std::optional<std::string> next = input.NextComplete()) {
       const std::string& line = *next;
       CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> words, SplitArguments(line));

@@ -14,7 +14,7 @@ namespace cairn::ctl {
 namespace {
 
 // Returns "n1=http://n1.example:2380,n2=…". `name_of` names the other members.
-std::string InitialCluster(const NewMember& member, const MemberViews& members,
+std::string InitialCluster(const AddedMember& member, const MemberViews& members,
                            const std::function<std::string(const pb::Member&)>& name_of) {
   std::string list;
   for (const pb::Member& each : members) {
@@ -43,7 +43,7 @@ std::string ShellValue(const std::string& text) {
 
 }  // namespace
 
-std::string SettingsOf(const NewMember& member, const MemberViews& members) {
+std::string SettingsOf(const AddedMember& member, const MemberViews& members) {
   return fmt::format(
       "\nETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\n"
       "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
@@ -52,7 +52,7 @@ std::string SettingsOf(const NewMember& member, const MemberViews& members) {
       ShellValue(member.peer_urls));
 }
 
-std::string StartCommandOf(const NewMember& member, const MemberViews& members,
+std::string StartCommandOf(const AddedMember& member, const MemberViews& members,
                            std::string_view old_client_url) {
   // Names in --initial-cluster must be unique, but a replacement often reuses one and an unstarted member has
   // none. Such members are listed by ID.

@@ -17,7 +17,7 @@ struct MigrationFinding {
   std::string way = "both";  // Or "swap", or "live".
   std::string cause;
   std::string advice;
-  bool skipped = false;  // It reports a check that could not be made.
+  bool skipped = false;  // The finding is about a check that could not be made.
 };
 using MigrationFindings = std::vector<MigrationFinding>;
 

@@ -23,8 +23,8 @@ std::string DirectoryOf(const std::string& path) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SnapshotFile>> SnapshotFile::Create(const std::string& path) {
-  std::unique_ptr<SnapshotFile> file(new SnapshotFile(path));
+absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> SnapshotFileWriter::Create(const std::string& path) {
+  std::unique_ptr<SnapshotFileWriter> file(new SnapshotFileWriter(path));
   files::RemoveTree(file->part_);  // Left by a killed run.
   CAIRN_RETURN_IF_ERROR(files::Append(file->part_, {}));
   std::error_code error;
@@ -36,17 +36,17 @@ absl::StatusOr<std::unique_ptr<SnapshotFile>> SnapshotFile::Create(const std::st
   return file;
 }
 
-SnapshotFile::~SnapshotFile() {
+SnapshotFileWriter::~SnapshotFileWriter() {
   if (!finished_) files::RemoveTree(part_);
 }
 
-absl::Status SnapshotFile::Append(std::string_view bytes) {
+absl::Status SnapshotFileWriter::Append(std::string_view bytes) {
   buffer_.append(bytes);
   return buffer_.size() < kWriteBytes + kv::recovery::Sha256::kBytes ? absl::OkStatus()
                                                                      : Write(kv::recovery::Sha256::kBytes);
 }
 
-absl::Status SnapshotFile::Write(std::size_t keep) {
+absl::Status SnapshotFileWriter::Write(std::size_t keep) {
   const std::string_view bytes = std::string_view(buffer_).substr(0, buffer_.size() - keep);
   CAIRN_RETURN_IF_ERROR(files::Append(part_, bytes));
   digest_.Add(bytes);
@@ -57,7 +57,7 @@ absl::Status SnapshotFile::Write(std::size_t keep) {
   return files::Sync(part_);
 }
 
-absl::Status SnapshotFile::Finish() {
+absl::Status SnapshotFileWriter::Finish() {
   if (buffer_.size() >= kv::recovery::Sha256::kBytes)
     CAIRN_RETURN_IF_ERROR(Write(kv::recovery::Sha256::kBytes));
   if (buffer_.size() != kv::recovery::Sha256::kBytes || written_ % kPageBytes != 0) {

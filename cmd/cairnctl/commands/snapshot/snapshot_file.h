@@ -14,20 +14,20 @@ namespace cairn::ctl {
 
 // Writes a downloaded cairn or etcd backup: whole blocks followed by their SHA-256. Data goes to FILE.part,
 // which replaces FILE only once Finish() has verified it. The destructor removes an unfinished file.
-class SnapshotFile {
+class SnapshotFileWriter {
  public:
   // The file has mode 0600, because it holds the whole store.
-  static absl::StatusOr<std::unique_ptr<SnapshotFile>> Create(const std::string& path);
-  ~SnapshotFile();
-  SnapshotFile(const SnapshotFile&) = delete;
-  SnapshotFile& operator=(const SnapshotFile&) = delete;
+  static absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> Create(const std::string& path);
+  ~SnapshotFileWriter();
+  SnapshotFileWriter(const SnapshotFileWriter&) = delete;
+  SnapshotFileWriter& operator=(const SnapshotFileWriter&) = delete;
 
   absl::Status Append(std::string_view bytes);
   // Verifies, syncs and renames the file. Returns DataLoss if it is truncated or fails its checksum.
   absl::Status Finish();
 
  private:
-  explicit SnapshotFile(std::string path) : path_(std::move(path)), part_(path_ + ".part") {}
+  explicit SnapshotFileWriter(std::string path) : path_(std::move(path)), part_(path_ + ".part") {}
 
   // Writes all but the last `keep` buffered bytes.
   absl::Status Write(std::size_t keep);

@@ -58,7 +58,7 @@ absl::Status ReceiveEtcdFormat(kv::client::Endpoints& endpoints, std::size_t end
 }
 
 absl::Status SaveSnapshot(CommandContext& context, std::size_t endpoint, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFileWriter> file, SnapshotFileWriter::Create(path));
   kv::client::CallOptions options = context.call_options();
   options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
   const auto append = [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); };

@@ -132,7 +132,7 @@ TEST(GlobalOptions, AnEmptyVariableCountsAsAbsent) {
 }
 
 TEST(GlobalOptions, UserIsSplitAtItsFirstColonUnlessThereIsAPassword) {
-  const Credentials split = ResolveCredentials({.user = "a:b:c"}, PasswordSource::kStdin).value();
+  const UserPassword split = ResolveCredentials({.user = "a:b:c"}, PasswordSource::kStdin).value();
   EXPECT_EQ(split.user, "a");
   EXPECT_EQ(split.password, "b:c");
   EXPECT_EQ(ResolveCredentials({.user = "a:b", .password = "c"}, PasswordSource::kStdin).value().user, "a:b");

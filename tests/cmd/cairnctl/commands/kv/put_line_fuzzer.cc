@@ -4,12 +4,12 @@
 #include "raft/base/assert.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using cairn::ctl::LineReader;
+  using cairn::ctl::InputLineReader;
   std::string bytes(data, data + size);
   bytes += '\n';
-  for (const LineReader::Mode mode : {LineReader::Mode::kText, LineReader::Mode::kRaw}) {
+  for (const InputLineReader::Mode mode : {InputLineReader::Mode::kText, InputLineReader::Mode::kRaw}) {
     std::FILE* const file = fmemopen(bytes.data(), bytes.size(), "r");
-    LineReader reader(file, mode);
+    InputLineReader reader(file, mode);
     std::string seen;
     while (const std::optional<std::string> line = reader.Next()) {
       seen += *line + '\n';
@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     std::fclose(file);
     const bool clean = seen.find('\r') == std::string::npos && seen.find('\0') == std::string::npos;
-    CAIRN_ASSERT(mode == LineReader::Mode::kRaw ? seen == bytes : clean, "the lines were misread");
+    CAIRN_ASSERT(mode == InputLineReader::Mode::kRaw ? seen == bytes : clean, "the lines were misread");
   }
   return 0;
 }

@@ -26,7 +26,7 @@ class SnapshotFileTest : public testing::Test {
 
   // In pieces that do not end where anything else does.
   absl::Status Save(const std::string& bytes) const {
-    const auto file = SnapshotFile::Create(path_);
+    const auto file = SnapshotFileWriter::Create(path_);
     if (!file.ok()) return file.status();
     for (std::size_t at = 0; at < bytes.size(); at += 33'333) {
       if (absl::Status status = (*file)->Append(bytes.substr(at, 33'333)); !status.ok()) return status;
