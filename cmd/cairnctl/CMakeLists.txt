@@ -1,43 +1,45 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
-  SOURCES cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt_handler.cc
-          cli/command_context.cc cli/tls_flags.cc commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/auth/cert.cc
-          commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/kv/compaction.cc
-          commands/diagnose/defrag.cc commands/kv/del.cc commands/lease/elect.cc commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc
-          commands/diagnose/endpoint_status.cc commands/kv/get.cc commands/lease/lease_grant.cc commands/lease/lease_keep_alive.cc
+  SOURCES cli/child_process.cc cli/command_context.cc cli/destination.cc cli/endpoint_set.cc cli/etcd_names.cc cli/exit_code.cc
+          cli/flags.cc cli/global_options.cc cli/help.cc cli/input_file.cc cli/invocation.cc cli/line_reader.cc cli/password.cc
+          cli/signals.cc
+          commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
+          commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc
+          commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc
+          commands/diagnose/collect_reports.cc commands/diagnose/defrag.cc commands/diagnose/doctor.cc
+          commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc commands/diagnose/endpoint_status.cc
+          commands/diagnose/slow_requests.cc commands/diagnose/state_verdict.cc
           commands/history/archive_timeline.cc commands/history/change_report.cc commands/history/cluster_timeline.cc
-          commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc
-          commands/history/history.cc commands/history/key_selection.cc commands/history/known_leases.cc
-          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_warnings.cc
-          commands/history/undo_prefix_quotas.cc commands/history/undo_writer.cc
-          commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
-          commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc
-          commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc commands/member/move_leader.cc
-          commands/kv/put.cc commands/registry.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
-          commands/snapshot/snapshot_status.cc commands/snapshot/snapshot_warning.cc commands/kv/txn.cc commands/version.cc commands/kv/watch.cc output/go_json.cc
-          output/go_text.cc output/perf_report.cc output/printer.cc output/printer_fields.cc output/printer_json.cc
-          output/printer_protobuf.cc output/printer_simple.cc output/printer_table.cc output/rows.cc output/table.cc
-          cli/child_process.cc cli/endpoint_set.cc commands/kv/exec_hook.cc commands/lease/held_key.cc
-          commands/lease/lease_arguments.cc commands/member/member_arguments.cc commands/kv/mirror.cc commands/member/new_member.cc commands/kv/put_file.cc
-          commands/member/replace_planner.cc commands/kv/requests.cc commands/snapshot/snapshot_file.cc commands/diagnose/state_verdict.cc
-          commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/line_reader.cc commands/auth/auth.cc
-          commands/auth/role.cc commands/auth/user.cc output/auth_text.cc commands/kv/put_line.cc commands/snapshot/migrate_verify.cc
-          commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc cli/deferred_signals.cc
-          commands/snapshot/archive.cc output/archive_report.cc
-          commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
-          commands/usage/du.cc commands/usage/top.cc commands/usage/top_report.cc commands/usage/quota.cc output/prefix_quota_report.cc output/store_space.cc
-          commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
-          launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
-          cli/etcd_names.cc commands/snapshot/hashkv.cc commands/member/cluster_resize.cc commands/member/cluster_finish_upgrade.cc
-          commands/migrate_check/cluster_checks.cc commands/migrate_check/migrate_check.cc commands/migrate_check/readiness.cc
+          commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc commands/history/history.cc
+          commands/history/key_selection.cc commands/history/known_leases.cc commands/history/timeline_command.cc
+          commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_prefix_quotas.cc
+          commands/history/undo_warnings.cc commands/history/undo_writer.cc
+          commands/kv/compaction.cc commands/kv/conditional_put.cc commands/kv/del.cc commands/kv/edit.cc commands/kv/exec_hook.cc
+          commands/kv/get.cc commands/kv/key_levels.cc commands/kv/ls.cc commands/kv/make_mirror.cc commands/kv/mirror.cc
+          commands/kv/put.cc commands/kv/put_file.cc commands/kv/put_line.cc commands/kv/requests.cc commands/kv/txn.cc
+          commands/kv/txn_grammar.cc commands/kv/watch.cc commands/kv/watch_arguments.cc
+          commands/lease/elect.cc commands/lease/held_key.cc commands/lease/lease_arguments.cc commands/lease/lease_grant.cc
+          commands/lease/lease_keep_alive.cc commands/lease/lease_list.cc commands/lease/lease_revoke.cc
+          commands/lease/lease_timetolive.cc commands/lease/lock.cc
+          commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member_add.cc
+          commands/member/member_arguments.cc commands/member/member_list.cc commands/member/member_promote.cc
+          commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc
+          commands/member/move_leader.cc commands/member/new_member.cc commands/member/replace_planner.cc
+          commands/migrate_check/clients_check.cc commands/migrate_check/cluster_checks.cc commands/migrate_check/host_settings.cc
+          commands/migrate_check/migrate_check.cc commands/migrate_check/peer_path_check.cc commands/migrate_check/readiness.cc
           commands/migrate_check/settings_check.cc commands/migrate_check/v2_check.cc
-          commands/migrate_check/clients_check.cc commands/migrate_check/host_settings.cc
-          commands/migrate_check/peer_path_check.cc
-          cli/input_file.cc cli/invocation.cc cli/suggestions.cc commands/completion.cc commands/context.cc
-          commands/kv/conditional_put.cc commands/kv/edit.cc commands/kv/key_levels.cc commands/kv/ls.cc
+          commands/snapshot/archive.cc commands/snapshot/cluster_comparison.cc commands/snapshot/hashkv.cc
+          commands/snapshot/migrate_live.cc commands/snapshot/migrate_verify.cc commands/snapshot/snapshot_export.cc
+          commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
+          commands/snapshot/snapshot_status.cc commands/snapshot/snapshot_warning.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc commands/transfer/record_reader.cc
+          commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc commands/usage/top_report.cc
           contexts/context_file.cc contexts/select_cluster.cc
-          output/json_line.cc output/kubernetes_value.cc output/line_diff.cc output/pretty_value.cc
+          launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc launcher/small_file.cc
+          output/archive_report.cc output/auth_text.cc output/doctor_report.cc output/go_json.cc output/go_text.cc output/json_line.cc
+          output/kubernetes_value.cc output/line_diff.cc output/migration_report.cc output/perf_report.cc output/prefix_quota_report.cc
+          output/pretty_value.cc output/printer.cc output/printer_fields.cc output/printer_json.cc output/printer_protobuf.cc
+          output/printer_simple.cc output/printer_table.cc output/rows.cc output/store_space.cc output/table.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_config cairn_proto_admin_stubs cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
   PCH client)

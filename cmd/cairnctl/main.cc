@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 #include <openssl/crypto.h>
 
+#include <atomic>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,17 +14,32 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/etcd_names.h"
-#include "cmd/cairnctl/cli/grpc_log.h"
 #include "cmd/cairnctl/cli/help.h"
 #include "cmd/cairnctl/cli/invocation.h"
-#include "cmd/cairnctl/cli/suggestions.h"
 #include "cmd/cairnctl/contexts/select_cluster.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/environment.h"
 #include "raft/base/status.h"
+#include "raft/transport/grpc/grpc_log.h"
 
 namespace cairn::ctl {
 namespace {
+
+// Sends gRPC's log to standard error without immediate repetitions, which every connection attempt causes.
+void DeduplicateGrpcLog() {
+  raft::RedirectGrpcLog([](std::string_view message) {
+    // A hash needs no destructor, and gRPC's threads may log during exit.
+    static std::atomic<std::size_t> last = 0;
+    // Drops messages about failed TLS connections, because the command's error names the cause.
+    for (const char* start : {"Handshake failed with fatal", "SSL_write failed", "error:0A",
+                              "TlsChannelSecurityConnector::cancel"}) {
+      if (message.starts_with(start)) return;
+    }
+    const std::size_t hash = std::hash<std::string_view>()(message);
+    if (last.exchange(hash) != hash)
+      std::fprintf(stderr, "gRPC: %.*s\n", static_cast<int>(message.size()), message.data());
+  });
+}
 
 int Fail(std::string_view message, std::string_view advice) {
   fmt::print(stderr, "Error: {}\n{}\n", Printable(message), advice);

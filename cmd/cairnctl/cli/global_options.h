@@ -1,6 +1,7 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <absl/status/statusor.h>
 
 #include <chrono>
 #include <cstdint>
@@ -9,10 +10,22 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/flags.h"
-#include "cmd/cairnctl/cli/tls_flags.h"
+#include "kv/client/tls.h"
 #include "kv/config/program_name.h"
 
 namespace cairn::ctl {
+
+// The TLS flags for one cluster.
+struct TlsFlags {
+  kv::client::TlsOptions options;
+  bool insecure_transport = true;
+
+  // Null if no flag asks for TLS.
+  absl::StatusOr<kv::client::TlsCredentials> Load() const;
+};
+
+// Rejects `--cacert ""` and the like, as etcdctl does: an unset shell variable must not turn TLS off.
+absl::Status CheckTlsPaths(const FlagSet& flags);
 
 // The flags that every command accepts.
 struct GlobalOptions {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <thread>
 
+#include "cmd/cairnctl/cli/auth_calls.h"
 #include "cmd/cairnctl/cli/command_context.h"
-#include "cmd/cairnctl/cli/enable_auth.h"
 #include "cmd/cairnctl/launcher/small_file.h"
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"

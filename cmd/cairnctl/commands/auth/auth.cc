@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
-#include "cmd/cairnctl/cli/enable_auth.h"
-#include "cmd/cairnctl/commands/auth/auth_command.h"
+#include "cmd/cairnctl/cli/auth_calls.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

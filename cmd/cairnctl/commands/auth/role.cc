@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "cmd/cairnctl/commands/auth/auth_command.h"
+#include "cmd/cairnctl/cli/auth_calls.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"

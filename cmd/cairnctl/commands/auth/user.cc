@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "cmd/cairnctl/commands/auth/auth_command.h"
+#include "cmd/cairnctl/cli/auth_calls.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"

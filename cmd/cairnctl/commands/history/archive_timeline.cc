@@ -1,7 +1,7 @@
 #include "cmd/cairnctl/commands/history/archive_timeline.h"
 
-#include "cmd/cairnctl/cli/deferred_signals.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/cli/progress.h"
+#include "cmd/cairnctl/cli/signals.h"
 #include "kv/store/stamps/step_filter.h"
 
 namespace cairn::ctl {

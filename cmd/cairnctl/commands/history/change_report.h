@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/cairnctl/cli/buffered_output.h"
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/history/difference_spool.h"
 #include "kv/model/stamp.h"

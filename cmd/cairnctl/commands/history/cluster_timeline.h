@@ -5,8 +5,8 @@
 
 #include "cairn/history.pb.h"
 #include "cmd/cairnctl/cli/command_context.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/history/timeline.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 
 namespace cairn::ctl {
 

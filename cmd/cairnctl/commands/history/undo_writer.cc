@@ -2,9 +2,9 @@
 
 #include <google/protobuf/unknown_field_set.h>
 
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/errors.h"
 #include "kv/model/prefix_quota.h"

@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
-#include "cmd/cairnctl/cli/buffered_output.h"
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/kv/key_levels.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"

@@ -1,5 +1,5 @@
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/interrupt_handler.h"
+#include "cmd/cairnctl/cli/signals.h"
 #include "cmd/cairnctl/commands/lease/held_key.h"
 #include "kv/client/election.h"
 #include "kv/client/election_view.h"

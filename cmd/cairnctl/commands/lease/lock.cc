@@ -4,7 +4,7 @@
 
 #include "cmd/cairnctl/cli/child_process.h"
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/interrupt_handler.h"
+#include "cmd/cairnctl/cli/signals.h"
 #include "cmd/cairnctl/commands/lease/held_key.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"

@@ -1,9 +1,9 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/destination.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/migrate_check/checks.h"
-#include "cmd/cairnctl/commands/snapshot/etcd_access.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "kv/etcd/compare/rows.h"
 #include "raft/base/status.h"
 

@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/archive_report.h"
 #include "kv/recovery/archive/catalog.h"
 #include "raft/base/status.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/output/table.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/store/crc32c.h"

@@ -7,7 +7,7 @@
 
 #include "cairn/follow.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/interrupt_handler.h"
+#include "cmd/cairnctl/cli/signals.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/migration_report.h"
 #include "kv/client/response_check.h"

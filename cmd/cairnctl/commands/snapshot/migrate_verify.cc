@@ -6,9 +6,8 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/destination.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/cluster_comparison.h"
-#include "cmd/cairnctl/commands/snapshot/etcd_access.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/interrupt_handler.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/cli/progress.h"
+#include "cmd/cairnctl/cli/signals.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/etcd/format/export_backup.h"

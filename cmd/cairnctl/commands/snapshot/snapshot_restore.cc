@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"

@@ -1,7 +1,7 @@
 #include <unordered_set>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/etcd/format/etcd_source.h"

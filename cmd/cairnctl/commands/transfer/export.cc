@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
-#include "cmd/cairnctl/commands/transfer/progress_bar.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/status.h"

@@ -6,8 +6,8 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/input_file.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/transfer/import_writer.h"
-#include "cmd/cairnctl/commands/transfer/progress_bar.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/status.h"

@@ -1,9 +1,11 @@
-#include "cmd/cairnctl/cli/interrupt_handler.h"
+#include "cmd/cairnctl/cli/signals.h"
 
 #include <absl/synchronization/mutex.h>
 #include <pthread.h>
 
+#include <atomic>
 #include <csignal>
+#include <tuple>
 
 #include "raft/base/assert.h"
 
@@ -17,6 +19,8 @@ sigset_t Signals() {
   sigaddset(&set, SIGTERM);
   return set;
 }
+
+std::atomic<int> deferred_signal = 0;
 
 }  // namespace
 
@@ -56,5 +60,22 @@ void InterruptHandler::WaitOr(const std::stop_token& other) const {
   const absl::MutexLock lock(&mu);
   mu.Await(absl::Condition(&over));
 }
+
+DeferredSignals::DeferredSignals() {
+  struct sigaction defer{};
+  defer.sa_handler = [](int number) { deferred_signal = number; };
+  defer.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
+  for (std::size_t i = 0; i < kSignals.size(); ++i) {
+    sigaction(kSignals[i], nullptr, &previous_[i]);
+    if (previous_[i].sa_handler == SIG_DFL) sigaction(kSignals[i], &defer, nullptr);
+  }
+}
+
+DeferredSignals::~DeferredSignals() {
+  for (std::size_t i = 0; i < kSignals.size(); ++i) sigaction(kSignals[i], &previous_[i], nullptr);
+  if (pending()) std::ignore = std::raise(deferred_signal);
+}
+
+bool DeferredSignals::pending() { return deferred_signal != 0; }
 
 }  // namespace cairn::ctl

@@ -2,6 +2,9 @@
 
 #include <absl/status/status.h>
 
+#include <string_view>
+
+#include "cmd/cairnctl/cli/command.h"
 #include "kv/client/auth.h"
 #include "raft/base/status.h"
 
@@ -15,6 +18,12 @@ inline absl::Status EnableAuthWithRootRole(kv::client::Auth& auth, const kv::cli
   if (!added.ok() && !MessageOf(added).ends_with("role name already exists")) return added;
   CAIRN_RETURN_IF_ERROR(auth.UserGrantRole("root", "root", options).status());
   return auth.Enable(options).status();
+}
+
+// Prints the response of an `auth`, `user` or `role` command. `simple` is its text in the simple format.
+template <typename Response>
+absl::Status PrintAuth(CommandContext& context, std::string_view simple, const Response& response) {
+  return context.Write(context.printer().Auth(simple, response.header(), response));
 }
 
 }  // namespace cairn::ctl
