@@ -33,13 +33,12 @@ cairn_library(cairnctl_parts
           commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
           commands/snapshot/snapshot_status.cc commands/snapshot/snapshot_warning.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc commands/transfer/record_reader.cc
-          commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc commands/usage/top_report.cc
+          commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
           launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc launcher/small_file.cc
-          output/archive_report.cc output/auth_text.cc output/doctor_report.cc output/go_json.cc output/go_text.cc output/json_line.cc
-          output/kubernetes_value.cc output/line_diff.cc output/migration_report.cc output/perf_report.cc output/prefix_quota_report.cc
+          output/auth_text.cc output/go_json.cc output/go_text.cc output/json_line.cc output/kubernetes_value.cc output/perf_report.cc
           output/pretty_value.cc output/printer.cc output/printer_fields.cc output/printer_json.cc output/printer_protobuf.cc
-          output/printer_simple.cc output/printer_table.cc output/rows.cc output/store_space.cc output/table.cc
+          output/printer_simple.cc output/printer_table.cc output/rows.cc output/space_report.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_config cairn_proto_admin_stubs cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
   PCH client)

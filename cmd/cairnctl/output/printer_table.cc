@@ -3,7 +3,6 @@
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
-#include "cmd/cairnctl/output/table.h"
 
 namespace cairn::ctl {
 namespace {

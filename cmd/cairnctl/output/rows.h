@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cmd/cairnctl/output/printer.h"
@@ -25,5 +26,12 @@ Rows SnapshotRows(const SnapshotStatus& snapshot, Dialect dialect);
 
 // Extracts the member list from a membership response. REQUIRES: it has the fields `header` and `members`.
 pb::MemberListResponse MembersOf(const google::protobuf::Message& response);
+
+// Draws an ASCII table with centred upper-case headings and right-aligned cells. Cells wider than 30 columns
+// wrap at spaces, as evenly as possible.
+std::string DrawTable(const Rows& rows);
+
+// Wraps one cell. Exposed for testing.
+std::vector<std::string> BreakLines(std::string_view text, std::size_t width);
 
 }  // namespace cairn::ctl

@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "cmd/cairnctl/output/store_space.h"
+#include "cmd/cairnctl/output/space_report.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/usage/size_table.h"
 #include "raft/base/status.h"

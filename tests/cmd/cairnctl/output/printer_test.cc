@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cairn/ctl.pb.h"
-#include "cmd/cairnctl/output/table.h"
+#include "cmd/cairnctl/output/rows.h"
 #include "tests/cmd/cairnctl/output/printing.h"
 
 // Golden strings: what etcdctl 3.4.23 printed for the same responses.

@@ -1,4 +1,4 @@
-#include "cmd/cairnctl/output/prefix_quota_report.h"
+#include "cmd/cairnctl/output/space_report.h"
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
@@ -11,6 +11,23 @@
 #include "kv/telemetry/diagnosis/reports.h"
 
 namespace cairn::ctl {
+
+std::string DeadBytesText(std::string_view member, const v1::StoreSpace& space) {
+  if (space.dead_bytes() < 1'000'000) return "";
+  const std::string pinned =
+      fmt::format("; {} pins {}", space.pinned_by_archive() ? "the archive" : "a long read",
+                  HumanBytes(space.pinned_bytes()));
+  return fmt::format("The store of {} has {} on disk, of which {} are dead{}.\n", member,
+                     HumanBytes(space.bytes()), HumanBytes(space.dead_bytes()),
+                     space.pinned_bytes() > 0 ? pinned : "");
+}
+
+nlohmann::ordered_json StoreSpaceJson(const v1::StoreSpace& space) {
+  nlohmann::ordered_json json = {
+      {"bytes", space.bytes()}, {"dead_bytes", space.dead_bytes()}, {"pinned_bytes", space.pinned_bytes()}};
+  if (space.pinned_bytes() > 0) json["pinned_by"] = space.pinned_by_archive() ? "archive" : "read";
+  return json;
+}
 
 Rows QuotaRows(const PrefixQuotaList& quotas) {
   Rows rows{
