@@ -9,18 +9,14 @@ cairn_library(cairnctl_parts
           commands/diagnose/collect_reports.cc commands/diagnose/defrag.cc commands/diagnose/doctor.cc
           commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc commands/diagnose/endpoint_status.cc
           commands/diagnose/slow_requests.cc commands/diagnose/state_verdict.cc
-          commands/history/archive_timeline.cc commands/history/change_report.cc commands/history/cluster_timeline.cc
-          commands/history/diff.cc commands/history/difference_spool.cc commands/history/differences.cc commands/history/history.cc
-          commands/history/key_selection.cc commands/history/known_leases.cc commands/history/timeline_command.cc
-          commands/history/undo.cc commands/history/undo_plan.cc commands/history/undo_prefix_quotas.cc
-          commands/history/undo_warnings.cc commands/history/undo_writer.cc
-          commands/kv/compaction.cc commands/kv/conditional_put.cc commands/kv/del.cc commands/kv/edit.cc commands/kv/exec_hook.cc
-          commands/kv/get.cc commands/kv/key_levels.cc commands/kv/ls.cc commands/kv/make_mirror.cc commands/kv/mirror.cc
-          commands/kv/put.cc commands/kv/put_file.cc commands/kv/put_line.cc commands/kv/requests.cc commands/kv/txn.cc
-          commands/kv/txn_grammar.cc commands/kv/watch.cc commands/kv/watch_arguments.cc
-          commands/lease/elect.cc commands/lease/held_key.cc commands/lease/lease_arguments.cc commands/lease/lease_grant.cc
-          commands/lease/lease_keep_alive.cc commands/lease/lease_list.cc commands/lease/lease_revoke.cc
-          commands/lease/lease_timetolive.cc commands/lease/lock.cc
+          commands/history/change_report.cc commands/history/diff.cc commands/history/differences.cc commands/history/history.cc
+          commands/history/key_selection.cc commands/history/known_leases.cc commands/history/timeline.cc
+          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_checks.cc commands/history/undo_plan.cc
+          commands/history/undo_writer.cc
+          commands/kv/compaction.cc commands/kv/del.cc commands/kv/edit.cc commands/kv/get.cc commands/kv/key_levels.cc
+          commands/kv/ls.cc commands/kv/mirror.cc commands/kv/put.cc commands/kv/put_line.cc commands/kv/requests.cc commands/kv/txn.cc
+          commands/kv/watch.cc
+          commands/lease/lease.cc commands/lease/lock.cc
           commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member_add.cc
           commands/member/member_arguments.cc commands/member/member_list.cc commands/member/member_promote.cc
           commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc
@@ -32,7 +28,7 @@ cairn_library(cairnctl_parts
           commands/snapshot/migrate_live.cc commands/snapshot/migrate_verify.cc commands/snapshot/snapshot_export.cc
           commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
           commands/snapshot/snapshot_status.cc commands/snapshot/snapshot_warning.cc
-          commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc commands/transfer/record_reader.cc
+          commands/transfer/export.cc commands/transfer/import.cc commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
           launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc launcher/small_file.cc

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "cmd/cairnctl/cli/command_context.h"
-#include "cmd/cairnctl/commands/history/difference_spool.h"
+#include "cmd/cairnctl/commands/history/differences.h"
 #include "kv/model/stamp.h"
 
 namespace cairn::ctl {

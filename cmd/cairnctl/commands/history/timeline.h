@@ -3,9 +3,16 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
+#include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
+#include "cairn/history.pb.h"
+#include "cmd/cairnctl/cli/command_context.h"
+#include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/history/key_selection.h"
+#include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "etcd/kv.pb.h"
 #include "kv/model/moment.h"
 #include "kv/recovery/archive/archive_reader.h"
@@ -42,6 +49,56 @@ struct TimelinePoint {
   KeyTimeline* timeline;
   kv::Revision revision;
   bool foreign = false;  // In another cluster's history, whose revisions mean nothing to this one.
+};
+
+// A cluster's uncompacted history, read with the caller's permissions.
+class ClusterTimeline final : public KeyTimeline {
+ public:
+  // Prepares the client of `context`, which must outlive the timeline.
+  static absl::StatusOr<std::unique_ptr<ClusterTimeline>> Open(CommandContext& context);
+  ClusterTimeline(CommandContext& context, v1::ResolveResponse present)
+      : context_(context), present_(std::move(present)) {}
+
+  [[nodiscard]] const v1::ResolveResponse& present() const { return present_; }
+  // See ArchiveReader::Options.
+  absl::StatusOr<std::optional<kv::WallTime>> TimeOf(kv::Revision revision);
+
+  [[nodiscard]] kv::Revision oldest() const override { return kv::Revision{present_.oldest_revision()}; }
+  [[nodiscard]] kv::Revision newest() const override { return kv::Revision{present_.revision()}; }
+  absl::StatusOr<kv::Revision> Resolve(const kv::Moment& moment) override;
+  absl::Status ForEachKey(const KeySelection& keys, kv::Revision at, KeyVisitor visit) override;
+  absl::Status ForEachChange(const KeySelection& keys, kv::Revision after, kv::Revision through,
+                             ChangeVisitor visit) override;
+
+ private:
+  CommandContext& context_;
+  const v1::ResolveResponse present_;
+  kv::Progress progress_ = ProgressLines(context_);
+};
+
+// The history in an archive.
+class ArchiveTimeline final : public KeyTimeline {
+ public:
+  // With a `cluster`, it takes that one's history unless another is named, and counts durations by its clock.
+  static absl::StatusOr<std::unique_ptr<ArchiveTimeline>> Open(CommandContext& context,
+                                                               const ArchiveFlags& flags,
+                                                               ClusterTimeline* cluster);
+  ArchiveTimeline(std::unique_ptr<kv::recovery::archive::ArchiveReader> reader, kv::WallTime now)
+      : reader_(std::move(reader)), now_(now) {}
+
+  [[nodiscard]] bool is_own() const { return reader_->is_own(); }
+
+  [[nodiscard]] kv::Revision oldest() const override { return reader_->first_revision(); }
+  [[nodiscard]] kv::Revision newest() const override { return reader_->last_revision(); }
+  [[nodiscard]] std::vector<Gap> Gaps() const override { return reader_->Gaps(); }
+  absl::StatusOr<kv::Revision> Resolve(const kv::Moment& moment) override;
+  absl::Status ForEachKey(const KeySelection& keys, kv::Revision at, KeyVisitor visit) override;
+  absl::Status ForEachChange(const KeySelection& keys, kv::Revision after, kv::Revision through,
+                             ChangeVisitor visit) override;
+
+ private:
+  const std::unique_ptr<kv::recovery::archive::ArchiveReader> reader_;
+  const kv::WallTime now_;
 };
 
 }  // namespace cairn::ctl

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "cmd/cairnctl/commands/history/archive_timeline.h"
+#include "cmd/cairnctl/commands/history/timeline.h"
 #include "kv/store/stamps/resolve_time.h"
 #include "raft/base/status.h"
 

@@ -8,7 +8,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/history/change_report.h"
-#include "cmd/cairnctl/commands/history/cluster_timeline.h"
+#include "cmd/cairnctl/commands/history/timeline.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 
 namespace cairn::ctl {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/kv/conditional_put.h"
+#include "cmd/cairnctl/commands/kv/put.h"
 #include "cmd/cairnctl/output/pretty_value.h"
 #include "kv/config/environment.h"
 #include "kv/model/text.h"

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/commands/kv/watch_arguments.h"
+#include "cmd/cairnctl/commands/kv/requests.h"
 
 namespace cairn::ctl {
 namespace {

@@ -1,8 +1,7 @@
-#include "cmd/cairnctl/commands/kv/txn_grammar.h"
-
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/commands/kv/txn.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -1,8 +1,7 @@
-#include "cmd/cairnctl/commands/lease/lease_arguments.h"
-
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/commands/lease/lease.h"
 #include "kv/client/failure.h"
 #include "raft/base/status.h"
 

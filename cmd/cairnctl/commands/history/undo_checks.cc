@@ -1,19 +1,47 @@
-#include "cmd/cairnctl/commands/history/undo_prefix_quotas.h"
+#include "cmd/cairnctl/commands/history/undo_checks.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
+
+constexpr std::size_t kForeignKeysNamed = 10;
+
+std::string WarningAboutOtherWriters(KeyTimeline& cluster, const KeySelection& keys,
+                                     const UndoWriter::Written& written) {
+  if (written.last_revision - written.first_revision + 1 == std::ssize(written.revisions)) return "";
+  std::set<std::string> named;
+  std::int64_t changes = 0;
+  const auto take = [&](const mvccpb::KeyValue& kv, const kv::Stamp& /*stamp*/) {
+    if (!std::ranges::binary_search(written.revisions, kv.mod_revision())) {
+      ++changes;
+      if (named.size() < kForeignKeysNamed) named.insert(Quoted(kv.key()));
+    }
+    return absl::OkStatus();
+  };
+  if (!cluster
+           .ForEachChange(keys, kv::Revision{written.first_revision}, kv::Revision{written.last_revision},
+                          take)
+           .ok())
+    return "Warning: undoing this would also undo what others wrote to these keys meanwhile.\n";
+  if (changes == 0) return "";
+  return fmt::format(
+      "Warning: undoing this would also undo changes that others made meanwhile ({}), to keys such as {}\n",
+      changes, fmt::join(named, " "));
+}
 
 struct UndoneUsage {
   kv::PrefixUsage usage;  // After the plan.
@@ -67,6 +95,49 @@ absl::StatusOr<bool> IsExemptFromQuotas(CommandContext& context) {
 }
 
 }  // namespace
+
+std::string WarningsAboutPlan(const UndoPlan& plan) {
+  std::string text;
+  const auto held = std::ranges::count_if(plan.steps, [](const UndoPlan::Step& step) {
+    return step.state == UndoPlan::State::kPending && step.leaves_lease;
+  });
+  if (held > 0) {
+    text += fmt::format(
+        "Warning: this takes keys from live leases ({}). Running clients may lose locks or registrations.\n",
+        held);
+  }
+  const auto revived = std::ranges::count_if(plan.steps, [](const UndoPlan::Step& step) {
+    return step.state == UndoPlan::State::kPending && step.joins_lease;
+  });
+  if (revived > 0) {
+    text += fmt::format(
+        "Warning: this returns keys to live leases ({}). A claim that its client has released then stays "
+        "until the lease ends.\n",
+        revived);
+  }
+  if (const std::int64_t locks = plan.Count(UndoPlan::State::kLock); locks > 0) {
+    text += fmt::format(
+        "Warning: keys of locks and elections stay as they are ({}). If the mistake deleted one, restart its "
+        "client. If they are registrations instead, add --include-locks.\n",
+        locks);
+  }
+  if (plan.Count(UndoPlan::State::kChanged) > 0)
+    text += "Without --from, keys that have changed since are taken back too.\n";
+  return text;
+}
+
+std::string WarningsAboutReversal(const UndoPlan& plan, const KeySelection& keys, const UndoPoints& points,
+                                  const UndoWriter::Written& written) {
+  if (written.revisions.empty()) return "";
+  std::string text = WarningAboutOtherWriters(*points.now.timeline, keys, written);
+  if (plan.already_back > 0) {
+    text += fmt::format(
+        "Warning: undoing this leaves out the keys that were back already ({}). To include them, use --to "
+        "{}.\n",
+        plan.already_back, points.from.revision);
+  }
+  return text;
+}
 
 absl::Status CheckUndoFitsQuotas(CommandContext& context, const UndoPlan& plan) {
   const absl::StatusOr<v1::ListQuotasResponse> list = ListQuotas(context);

@@ -1,3 +1,10 @@
+// The language of `txn`: three parts, each ended by an empty line.
+//
+//   comparisons   value("key") = "text", or version, create, mod, lease with a number; short: val, ver, c, m.
+//                 Operators: = != < >
+//   requests      put, get, del with the flags of the commands; run if all comparisons hold
+//   requests      run otherwise
+
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -10,12 +17,6 @@
 
 #include "cmd/cairnctl/output/printer.h"
 
-// The language of `txn`: three parts, each ended by an empty line.
-//
-//   comparisons   value("key") = "text", or version, create, mod, lease with a number; short: val, ver, c, m.
-//                 Operators: = != < >
-//   requests      put, get, del with the flags of the commands; run if all comparisons hold
-//   requests      run otherwise
 namespace cairn::ctl {
 
 // Splits like a shell: at spaces, with "double" quotes (escapes as in Go) and 'single' ones.
