@@ -5,10 +5,9 @@ cairn_library(cairnctl_parts
           cli/signals.cc
           commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
           commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc
-          commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc
-          commands/diagnose/collect_reports.cc commands/diagnose/defrag.cc commands/diagnose/doctor.cc
-          commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc commands/diagnose/endpoint_status.cc
-          commands/diagnose/slow_requests.cc commands/diagnose/state_verdict.cc
+          commands/diagnose/alarm.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/diagnose/collect_reports.cc
+          commands/diagnose/defrag.cc commands/diagnose/doctor.cc commands/diagnose/endpoint.cc commands/diagnose/slow_requests.cc
+          commands/diagnose/state_verdict.cc
           commands/history/change_report.cc commands/history/diff.cc commands/history/differences.cc commands/history/history.cc
           commands/history/key_selection.cc commands/history/known_leases.cc commands/history/timeline.cc
           commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_checks.cc commands/history/undo_plan.cc
@@ -17,17 +16,14 @@ cairn_library(cairnctl_parts
           commands/kv/ls.cc commands/kv/mirror.cc commands/kv/put.cc commands/kv/put_line.cc commands/kv/requests.cc commands/kv/txn.cc
           commands/kv/watch.cc
           commands/lease/lease.cc commands/lease/lock.cc
-          commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member_add.cc
-          commands/member/member_arguments.cc commands/member/member_list.cc commands/member/member_promote.cc
-          commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc
-          commands/member/move_leader.cc commands/member/new_member.cc commands/member/replace_planner.cc
-          commands/migrate_check/clients_check.cc commands/migrate_check/cluster_checks.cc commands/migrate_check/host_settings.cc
-          commands/migrate_check/migrate_check.cc commands/migrate_check/peer_path_check.cc commands/migrate_check/readiness.cc
-          commands/migrate_check/settings_check.cc commands/migrate_check/v2_check.cc
-          commands/snapshot/archive.cc commands/snapshot/cluster_comparison.cc commands/snapshot/hashkv.cc
-          commands/snapshot/migrate_live.cc commands/snapshot/migrate_verify.cc commands/snapshot/snapshot_export.cc
-          commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
-          commands/snapshot/snapshot_status.cc commands/snapshot/snapshot_warning.cc
+          commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member.cc
+          commands/member/member_arguments.cc commands/member/member_replace.cc commands/member/new_member.cc
+          commands/member/replace_planner.cc
+          commands/migrate_check/cluster_checks.cc commands/migrate_check/migrate_check.cc commands/migrate_check/peer_path_check.cc
+          commands/migrate_check/readiness.cc commands/migrate_check/settings_check.cc
+          commands/snapshot/archive.cc commands/snapshot/hashkv.cc commands/snapshot/migrate_live.cc
+          commands/snapshot/migrate_verify.cc commands/snapshot/snapshot_export.cc commands/snapshot/snapshot_file.cc
+          commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc commands/snapshot/snapshot_status.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc

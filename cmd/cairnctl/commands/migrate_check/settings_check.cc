@@ -1,19 +1,58 @@
+#include <absl/status/statusor.h>
 #include <fmt/format.h>
 
 #include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
 
-#include "cmd/cairnctl/commands/migrate_check/checks.h"
-#include "cmd/cairnctl/commands/migrate_check/host_settings.h"
+#include "cmd/cairnctl/commands/migrate_check/readiness.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/environment.h"
 #include "kv/config/etcd_defaults.h"
 #include "kv/config/make_settings.h"
+#include "kv/config/pod_manifest.h"
+#include "kv/config/settings.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/node/preflight/preflight.h"
 #include "raft/base/files.h"
 
 namespace cairn::ctl {
 namespace {
+
+std::vector<std::string*> InputPathsOf(kv::Settings& settings) {
+  std::vector<std::string*> paths = {&settings.data_directory, &settings.etcd_directory,
+                                     &settings.log_directory, &settings.join_secret_file};
+  for (std::optional<kv::tls::Policy>* const port : {&settings.client_tls, &settings.peer_tls}) {
+    if (!port->has_value()) continue;
+    kv::tls::Policy& tls = **port;
+    paths.insert(paths.end(), {&tls.certificate_file, &tls.key_file, &tls.outbound_certificate_file,
+                               &tls.outbound_key_file, &tls.ca_file, &tls.crl_file});
+  }
+  if (auto& jwt = settings.auth.jwt)
+    paths.insert(paths.end(), {&jwt->private_key_file, &jwt->public_key_file});
+  if (settings.archive) paths.push_back(&settings.archive->key_file);
+  return paths;
+}
+
+// Translates the paths in a pod's settings to those of its host. Omits the outputs and listeners that exist
+// only inside the pod. NotFound if a directory or an input is on no hostPath volume.
+absl::StatusOr<kv::Settings> SettingsOnHost(const kv::EtcdPod& pod, kv::Settings settings) {
+  for (std::string* const path : InputPathsOf(settings)) {
+    if (path->empty()) continue;
+    const std::optional<std::string> on_host = pod.HostPath(*path);
+    if (!on_host) return absl::NotFoundError(*path + " is on no hostPath volume");
+    *path = *on_host;
+  }
+  if (std::string& audit = settings.auth.audit_log_file; !audit.empty())
+    audit = pod.HostPath(audit).value_or("");
+  for (std::string& output : settings.log.outputs)
+    output = output.starts_with('/') ? pod.HostPath(output).value_or("stderr") : "stderr";
+  for (std::vector<kv::Url>* const urls : {&settings.listen_client_urls, &settings.listen_client_http_urls,
+                                           &settings.listen_metrics_urls, &settings.listen_peer_urls})
+    std::erase_if(*urls, [&](const kv::Url& url) { return !pod.host_network || !url.path.empty(); });
+  return settings;
+}
 
 void AddSettingsNotes(const std::vector<std::string>& notes, Readiness& report) {
   for (const std::string& note : notes) {

@@ -5,7 +5,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/cli/signals.h"
-#include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
+#include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/etcd/format/export_backup.h"
 #include "raft/base/status.h"

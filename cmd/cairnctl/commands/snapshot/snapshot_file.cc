@@ -5,6 +5,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/etcd/format/dropped_prefix_quotas.h"
+#include "kv/recovery/backup/backup_reader.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
@@ -74,6 +77,18 @@ absl::Status SnapshotFileWriter::Finish() {
   CAIRN_RETURN_IF_ERROR(files::Rename(part_, path_));
   finished_ = true;
   return files::Sync(DirectoryOf(path_));
+}
+
+bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path) {
+  const std::string warning = kv::recovery::WarningOfBackup(path);
+  if (warning.empty()) return false;
+  context.Err(fmt::format("Warning: {}\n", Printable(warning)));
+  return true;
+}
+
+void WarnOfDroppedQuotas(CommandContext& context, const std::string& path) {
+  if (const std::string dropped = kv::etcd::WarningOfDroppedQuotas(path); !dropped.empty())
+    context.Err(fmt::format("Warning: {}\n", dropped));
 }
 
 }  // namespace cairn::ctl

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "cmd/cairnctl/cli/command.h"
 #include "kv/recovery/backup/sha256.h"
 
 namespace cairn::ctl {
@@ -40,5 +41,11 @@ class SnapshotFileWriter {
   kv::recovery::Sha256 digest_;  // Covers the written bytes.
   bool finished_ = false;
 };
+
+// Prints what the backup at `path` may lack, if its header says so. Returns whether it did.
+bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path);
+
+// Names the prefix quotas that a restore of `path` leaves out, if there are any.
+void WarnOfDroppedQuotas(CommandContext& context, const std::string& path);
 
 }  // namespace cairn::ctl

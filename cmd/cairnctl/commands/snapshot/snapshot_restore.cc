@@ -5,7 +5,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
-#include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
+#include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
 #include "kv/etcd/format/etcd_source.h"

@@ -6,7 +6,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
-#include "cmd/cairnctl/commands/snapshot/snapshot_warning.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/failure.h"
 #include "kv/client/login.h"
