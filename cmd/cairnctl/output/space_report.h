@@ -1,4 +1,4 @@
-// The dead bytes of a member's store, for `du` and `doctor`.
+// The dead bytes of a member's store and the usage of prefix quotas, for `du`, `quota` and `doctor`.
 
 #pragma once
 

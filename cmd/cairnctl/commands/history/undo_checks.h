@@ -1,4 +1,5 @@
-// Lines for standard error about effects that the plan does not make obvious.
+// Checks of an undo: whether it fits the quotas, and warnings for standard error about effects that the plan
+// does not make obvious.
 
 #pragma once
 

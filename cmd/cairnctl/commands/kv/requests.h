@@ -1,4 +1,4 @@
-// Builds requests from the flags and arguments of get, put, del and member list. `txn` uses them too.
+// Builds requests from the flags and arguments of get, put, del, watch and member list. `txn` uses them too.
 
 #pragma once
 

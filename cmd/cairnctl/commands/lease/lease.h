@@ -1,5 +1,4 @@
-// Helpers for `lock` and `elect`, which hold a key for the lifetime of a lease.// Argument parsing and
-// etcdctl's error messages for the `lease` commands.
+// Sessions, arguments and etcdctl's error messages for `lease`, `lock` and `elect`.
 
 #pragma once
 

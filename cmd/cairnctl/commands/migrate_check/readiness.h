@@ -1,4 +1,5 @@
-// Each adds findings to `report`, and changes nothing else.
+// The report of `migrate check`, and the checks. Each check adds findings to `report`, and changes nothing
+// else.
 
 #pragma once
 
