@@ -1,7 +1,6 @@
 #include "cmd/cairnd/run_member.h"
 
 #include <absl/synchronization/mutex.h>
-#include <absl/synchronization/notification.h>
 #include <fmt/format.h>
 #include <systemd/sd-daemon.h>
 
@@ -29,6 +28,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -64,20 +64,18 @@ class StartTimeoutExtension {
       : state_("EXTEND_TIMEOUT_USEC=90000000\nSTATUS=" + activity) {}
 
   ~StartTimeoutExtension() {
-    done_.Notify();
-    thread_.join();
+    thread_.Stop();
     NotifySystemd("STATUS=");
   }
 
  private:
-  void Run() {
-    for (absl::Duration wait; !done_.WaitForNotificationWithTimeout(wait); wait = absl::Seconds(5))
+  void Run(const std::stop_token& stop) {
+    for (; !stop.stop_requested(); SleepUnlessStopped(stop, std::chrono::seconds(5)))
       NotifySystemd(state_.c_str());
   }
 
   const std::string state_;
-  absl::Notification done_;
-  std::thread thread_{[this] { Run(); }};
+  Thread thread_{Thread::kInheritedName, [this](const std::stop_token& stop) { Run(stop); }};
 };
 
 class MemberRunner {

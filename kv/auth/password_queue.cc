@@ -120,14 +120,13 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
     --FreeSlotsFor(job);
     account.lower_priority_at = std::chrono::steady_clock::now() + kIdlePriorityAfter;
     try {
-      std::thread thread([self = shared_from_this(), &account, run = std::move(job.run)]() mutable {
-        pthread_setname_np(pthread_self(), "cairn-bcrypt");
-        absl::StatusOr<std::string> result = run();
-        const absl::MutexLock lock(&self->mu_);
-        self->Finish(account, std::move(result));
-      });
-      account.thread = thread.native_handle();
-      thread.detach();
+      Thread thread("cairn-bcrypt",
+                    [self = shared_from_this(), &account, run = std::move(job.run)]() mutable {
+                      absl::StatusOr<std::string> result = run();
+                      const absl::MutexLock lock(&self->mu_);
+                      self->Finish(account, std::move(result));
+                    });
+      account.thread = thread.Detach();
     } catch (const std::system_error&) {  // The process is at its limit of threads.
       Finish(account, errors::TooManyRequests());
     }
@@ -155,13 +154,11 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
 
 PasswordQueue::PasswordQueue(std::size_t concurrency, int usual_cost)
     : scheduler_(std::make_shared<Scheduler>(concurrency, usual_cost)),
-      dispatcher_([this] { scheduler_->Dispatch(); }) {
-  pthread_setname_np(dispatcher_.native_handle(), "cairn-login");
-}
+      dispatcher_("cairn-login", [this] { scheduler_->Dispatch(); }) {}
 
 PasswordQueue::~PasswordQueue() {
   scheduler_->Stop();
-  dispatcher_.join();
+  dispatcher_.Stop();
 }
 
 void PasswordQueue::Submit(Job job) { scheduler_->Add(std::move(job)); }

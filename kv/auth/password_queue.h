@@ -6,7 +6,8 @@
 #include <cstddef>
 #include <memory>
 #include <string>
-#include <thread>
+
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::auth {
 
@@ -41,7 +42,7 @@ class PasswordQueue {
   class Scheduler;
 
   const std::shared_ptr<Scheduler> scheduler_;  // Shared with the detached threads.
-  std::thread dispatcher_;
+  Thread dispatcher_;
 };
 
 }  // namespace cairn::kv::auth

@@ -4,7 +4,6 @@
 #include <absl/synchronization/mutex.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <sys/eventfd.h>
 
 #include <algorithm>
@@ -76,13 +75,12 @@ StorageGuard::StorageGuard(PinnedPaths paths, std::function<void(const absl::Sta
       stop_(eventfd(0, EFD_CLOEXEC)) {
   CAIRN_ASSERT(stop_.valid(), "no descriptor is left at the start");
   FileObserver::SetChecker(checker_);
-  thread_ = std::thread([this] { Run(); });
-  pthread_setname_np(thread_.native_handle(), "cairn-storage");
+  thread_ = Thread("cairn-storage", [this] { Run(); });
 }
 
 StorageGuard::~StorageGuard() {
   eventfd_write(stop_.get(), 1);
-  thread_.join();
+  thread_.Stop();
   checker_->Check();  // Files that were missing because of a replacement must not be repaired.
   FileObserver::SetChecker(nullptr);
 }

@@ -4,10 +4,10 @@
 
 #include <functional>
 #include <memory>
-#include <thread>
 
 #include "kv/datadir/pinned_paths.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv {
 
@@ -31,7 +31,7 @@ class StorageGuard {
   const std::shared_ptr<Checker> checker_;  // Shared with the threads that are changing a file.
   const UniqueFd mounts_;                   // Invalid without /proc.
   const UniqueFd stop_;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv

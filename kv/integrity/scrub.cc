@@ -2,7 +2,6 @@
 
 #include <absl/time/time.h>
 #include <fcntl.h>
-#include <pthread.h>
 
 #include <filesystem>
 #include <system_error>
@@ -27,25 +26,15 @@ Scrub::Scrub(std::vector<ScrubbedFiles> files, const ScrubOptions& options,
     : files_(std::move(files)),
       options_(options),
       on_damage_(std::move(on_damage)),
-      thread_([this] { Run(); }) {
-  pthread_setname_np(thread_.native_handle(), "cairn-scrub");
-}
+      thread_("cairn-scrub", [this](const std::stop_token& stop) { Run(stop); }) {}
 
-Scrub::~Scrub() {
-  {
-    absl::MutexLock lock(&mu_);
-    stop_ = true;
-  }
-  thread_.join();
-}
-
-void Scrub::Run() {
+void Scrub::Run(const std::stop_token& stop) {
   do {
-    for (const ScrubbedFiles& files : files_) CheckAll(files);
-  } while (!SleepOrStop(options_.round_interval));
+    for (const ScrubbedFiles& files : files_) CheckAll(files, stop);
+  } while (SleepUnlessStopped(stop, options_.round_interval));
 }
 
-void Scrub::CheckAll(const ScrubbedFiles& files) {
+void Scrub::CheckAll(const ScrubbedFiles& files, const std::stop_token& stop) {
   for (const std::string& path : files.list()) {
     std::error_code gone;
     const std::uintmax_t bytes = std::filesystem::file_size(path, gone);
@@ -54,13 +43,9 @@ void Scrub::CheckAll(const ScrubbedFiles& files) {
     const absl::Status status = files.check(path);
     // Other errors are transient, or are reported by the file's next reader.
     if (absl::IsDataLoss(status)) on_damage_(status);
-    if (SleepOrStop(std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second))) return;
+    if (!SleepUnlessStopped(stop, std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second)))
+      return;
   }
-}
-
-bool Scrub::SleepOrStop(std::chrono::milliseconds time) {
-  absl::MutexLock lock(&mu_);
-  return mu_.AwaitWithTimeout(absl::Condition(&stop_), absl::FromChrono(time));
 }
 
 }  // namespace cairn::kv

@@ -1,15 +1,14 @@
 #pragma once
 
-#include <absl/base/thread_annotations.h>
 #include <absl/status/status.h>
-#include <absl/synchronization/mutex.h>
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <thread>
 #include <vector>
+
+#include "raft/thread/thread.h"
 
 namespace cairn::kv {
 
@@ -34,22 +33,17 @@ class Scrub {
   // `on_damage` is called on the scrub's thread, once per damaged file and round.
   Scrub(std::vector<ScrubbedFiles> files, const ScrubOptions& options,
         std::function<void(const absl::Status& damage)> on_damage);
-  ~Scrub();
   Scrub(const Scrub&) = delete;
   Scrub& operator=(const Scrub&) = delete;
 
  private:
-  void Run();
-  void CheckAll(const ScrubbedFiles& files);
-  // Returns true if the scrub must stop.
-  [[nodiscard]] bool SleepOrStop(std::chrono::milliseconds time);
+  void Run(const std::stop_token& stop);
+  void CheckAll(const ScrubbedFiles& files, const std::stop_token& stop);
 
   const std::vector<ScrubbedFiles> files_;
   const ScrubOptions options_;
   const std::function<void(const absl::Status&)> on_damage_;
-  absl::Mutex mu_;
-  bool stop_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;  // Declared last, because it uses the other fields.
+  Thread thread_;  // Declared last, because it uses the other fields.
 };
 
 }  // namespace cairn::kv

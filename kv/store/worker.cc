@@ -1,18 +1,17 @@
 #include "kv/store/worker.h"
 
-#include <pthread.h>
-
 #include <array>
 #include <utility>
+
+#include "raft/thread/thread.h"
 
 namespace cairn::kv {
 namespace {
 
 class ThreadWorker final : public Worker {
  public:
-  explicit ThreadWorker(std::chrono::milliseconds pause) : pause_(pause), thread_([this] { Run(); }) {
-    pthread_setname_np(thread_.native_handle(), "cairn-store");
-  }
+  explicit ThreadWorker(std::chrono::milliseconds pause)
+      : pause_(pause), thread_("cairn-store", [this] { Run(); }) {}
   ~ThreadWorker() override { Stop(); }
   ThreadWorker(const ThreadWorker&) = delete;
   ThreadWorker& operator=(const ThreadWorker&) = delete;
@@ -28,7 +27,7 @@ class ThreadWorker final : public Worker {
       absl::MutexLock lock(&mu_);
       stopped_ = true;
     }
-    if (thread_.joinable()) thread_.join();
+    thread_.Stop();
     // Tasks are destroyed after the join, because they may own objects that must outlive the thread.
     Queues dropped;
     absl::MutexLock lock(&mu_);
@@ -81,7 +80,7 @@ class ThreadWorker final : public Worker {
   Queues queues_ ABSL_GUARDED_BY(mu_);
   int later_pauses_ ABSL_GUARDED_BY(mu_) = 0;  // How long the last queue's first task has waited.
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;  // Last: it uses the other fields.
+  Thread thread_;  // Last: it uses the other fields.
 };
 
 class InlineWorker final : public Worker {

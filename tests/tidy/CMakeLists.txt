@@ -16,8 +16,10 @@ add_test(NAME tidy.namespaces
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/namespaces.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.deadlines
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/deadlines_test.sh ${CMAKE_SOURCE_DIR})
+add_test(NAME tidy.threads
+  COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/threads_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy.cycles tidy.deadlines tidy.links tidy.manual tidy.includes tidy.sabotage tidy.one_definition tidy.unused_usings
-  tidy.namespaces PROPERTIES TIMEOUT 30 LABELS tidy)
+  tidy.namespaces tidy.threads PROPERTIES TIMEOUT 30 LABELS tidy)
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)

@@ -22,7 +22,7 @@ rule() {
 rules() {
   rule "raft/core raft/base" "$EFFECTS" "the core is a function of its inputs: no thread, clock, chance or file"
   rule "raft/core raft/base" "$LIBRARIES" "the core has no gRPC, RocksDB, logger, lock or clock"
-  rule "raft/core raft/base" '"(raft/(lineage|log|transport|replica)|kv|cmd|proto|etcd|cairn)/' "the core is what the others stand on"
+  rule "raft/core raft/base" '"(raft/(lineage|log|thread|transport|replica)|kv|cmd|proto|etcd|cairn)/' "the core is what the others stand on"
   rule "raft/base" '"raft/core/' "base knows no Raft"
   rule "raft/log" '"raft/(transport|replica)/' "the log is driven by the replica"
   rule "raft/lineage" '"raft/(log|transport|replica)/' "the replica and the transport share the lineage"

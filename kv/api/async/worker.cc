@@ -1,7 +1,5 @@
 #include "kv/api/async/worker.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <utility>
 
@@ -19,13 +17,13 @@ Worker::Worker(std::size_t max_waiting, std::size_t max_threads)
     : max_waiting_(max_waiting), max_threads_(max_threads), jobs_(kJobQuantumMicros) {}
 
 Worker::~Worker() {
-  std::vector<std::thread> threads;
+  std::vector<Thread> threads;
   {
     const absl::MutexLock lock(&mu_);
     stopping_ = true;
     threads.swap(threads_);
   }
-  for (std::thread& thread : threads) thread.join();
+  for (Thread& thread : threads) thread.Stop();
 }
 
 bool Worker::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
@@ -34,7 +32,7 @@ bool Worker::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
   jobs_.Push(flow, kJobQuantumMicros, {.run = std::move(job), .flow = flow});
   waiting_.store(jobs_.size(), std::memory_order_relaxed);
   if (jobs_.size() > idle_ && threads_.size() < max_threads_) {
-    pthread_setname_np(threads_.emplace_back([this] { Loop(); }).native_handle(), "cairn-worker");
+    threads_.emplace_back("cairn-worker", [this] { Loop(); });
   }
   return true;
 }

@@ -6,10 +6,10 @@
 
 #include <atomic>
 #include <cstddef>
-#include <thread>
 #include <vector>
 
 #include "raft/replica/fairness/fair_queue.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 
@@ -42,7 +42,7 @@ class Worker {
   raft::FairQueue<Job> jobs_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::size_t idle_ ABSL_GUARDED_BY(mu_) = 0;
-  std::vector<std::thread> threads_ ABSL_GUARDED_BY(mu_);
+  std::vector<Thread> threads_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv::api

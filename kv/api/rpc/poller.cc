@@ -1,7 +1,5 @@
 #include "kv/api/rpc/poller.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <future>
 #include <utility>
@@ -26,16 +24,14 @@ Poller::Poller(Backend& backend, Http2Port& port, Options options)
       options_(std::move(options)),
       load_(backend.load.NewShard(std::chrono::steady_clock::now())),
       http2_(port, loop_, *this),
-      thread_([this] { Run(); }) {
-  pthread_setname_np(thread_.native_handle(), options_.name);
-}
+      thread_(options_.name, [this] { Run(); }) {}
 
 Poller::~Poller() {
   loop_.Post([this] {
     http2_.CloseAll();
     ending_ = true;
   });
-  thread_.join();
+  thread_.Stop();
   loop_.inbox()->Close();
   CAIRN_ASSERT(streams_.empty(), "{} streams outlive their poller", streams_.size());
 }

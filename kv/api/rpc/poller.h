@@ -6,7 +6,6 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <thread>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -16,6 +15,7 @@
 #include "kv/api/rpc/completion_pacer.h"
 #include "kv/api/rpc/raft_batcher.h"
 #include "kv/api/rpc/round_interval.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 
@@ -119,7 +119,7 @@ class Poller final : public CallReceiver {
   std::chrono::steady_clock::time_point next_goaway_{};
   std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against.
   Http2Server http2_;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv::api

@@ -2,7 +2,7 @@
 
 #include <absl/synchronization/notification.h>
 
-#include <thread>
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::compare {
 
@@ -11,10 +11,10 @@ absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::Func
   CAIRN_RETURN_IF_ERROR(check());
   std::vector<absl::Status> results(count);
   std::vector<absl::Notification> done(count);
-  std::vector<std::jthread> threads;
+  std::vector<Thread> threads;
   threads.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
-    threads.emplace_back([&, i](const std::stop_token& stop) {
+    threads.emplace_back(Thread::kInheritedName, [&, i](const std::stop_token& stop) {
       results[i] = task(i, stop);
       done[i].Notify();
     });

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "kv/client/failure.h"
 #include "kv/model/errors.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -186,15 +186,15 @@ std::string DescribeError(const absl::Status& status) {
 absl::Status CallConcurrently(std::size_t count, absl::FunctionRef<absl::Status(std::size_t)> call) {
   std::vector<absl::Status> results(std::min(count, kConcurrentCalls));
   std::atomic<std::size_t> next = 0;
-  std::vector<std::thread> threads;
+  std::vector<Thread> threads;
   threads.reserve(results.size());
   for (absl::Status& result : results) {
-    threads.emplace_back([&] {
+    threads.emplace_back(Thread::kInheritedName, [&] {
       for (std::size_t i = next++; i < count && result.ok(); i = next++) result = call(i);
       next = count;
     });
   }
-  for (std::thread& thread : threads) thread.join();
+  threads.clear();  // Waits for the calls.
   for (const absl::Status& result : results) CAIRN_RETURN_IF_ERROR(result);
   return absl::OkStatus();
 }

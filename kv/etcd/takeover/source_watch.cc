@@ -1,7 +1,5 @@
 #include "kv/etcd/takeover/source_watch.h"
 
-#include <pthread.h>
-
 #include "kv/client/failure.h"
 #include "kv/model/errors.h"
 #include "raft/base/byte_order.h"
@@ -36,7 +34,7 @@ SourceWatch::SourceWatch(Source& source, std::size_t endpoint, Revision from)
     : source_(source), endpoint_(endpoint), from_(from) {}
 
 SourceWatch::~SourceWatch() {
-  StopSpooling();
+  spooler_.Stop();
   if (started_) stream_.Close(queue_);
   grpc::Alarm none;
   client::CloseQueue(none, queue_);
@@ -98,7 +96,7 @@ absl::Status SourceWatch::Failure(absl::StatusCode code, std::string message) co
 }
 
 absl::StatusOr<pb::WatchResponse> SourceWatch::Next() {
-  if (read_ == SpooledBytes()) StopSpooling();
+  if (read_ == SpooledBytes()) spooler_.Stop();
   if (read_ < SpooledBytes()) return ReadSpooled();
   {
     const absl::MutexLock lock(&mu_);
@@ -114,13 +112,12 @@ absl::StatusOr<pb::WatchResponse> SourceWatch::Next() {
 absl::Status SourceWatch::StartSpooling(const Scratch& scratch) {
   const absl::MutexLock lock(&mu_);
   CAIRN_ASSIGN_OR_RETURN(file_, ScratchFile::Open(scratch.path, scratch.reserve_bytes));
-  spooler_ = std::thread([this] { spool_status_ = Spool(); });
-  pthread_setname_np(spooler_.native_handle(), "cairn-spool");
+  spooler_ = Thread("cairn-spool", [this](const std::stop_token& stop) { spool_status_ = Spool(stop); });
   return absl::OkStatus();
 }
 
-absl::Status SourceWatch::Spool() {
-  while (!stop_spooling_) {
+absl::Status SourceWatch::Spool(const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
     CAIRN_ASSIGN_OR_RETURN(const pb::WatchResponse response, Receive());
     if (response.events().empty()) continue;
     std::string record = BigEndian64(response.ByteSizeLong());
@@ -129,11 +126,6 @@ absl::Status SourceWatch::Spool() {
     CAIRN_RETURN_IF_ERROR(file_->Append(record));
   }
   return absl::OkStatus();
-}
-
-void SourceWatch::StopSpooling() {
-  stop_spooling_ = true;
-  if (spooler_.joinable()) spooler_.join();
 }
 
 std::uint64_t SourceWatch::SpooledBytes() const {

@@ -2,13 +2,12 @@
 
 #include <absl/synchronization/mutex.h>
 
-#include <atomic>
 #include <memory>
-#include <thread>
 
 #include "kv/etcd/takeover/scratch.h"
 #include "kv/etcd/takeover/source.h"
 #include "kv/store/range/scratch_file.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::takeover {
 
@@ -22,7 +21,7 @@ class SourceWatch {
   // Receives into a file until Next() has caught up. etcd serves a watcher that is behind slowly and at a
   // high cost to its other clients, and may compact past it.
   absl::Status StartSpooling(const Scratch& scratch);
-  [[nodiscard]] bool spooling() const { return spooler_.joinable() || read_ < SpooledBytes(); }
+  [[nodiscard]] bool spooling() const { return spooler_.started() || read_ < SpooledBytes(); }
 
   // Returns a response or a fragment of one, or no events after a short wait. Errors are final; OutOfRange
   // means that etcd has compacted the next revision.
@@ -35,8 +34,7 @@ class SourceWatch {
   absl::StatusOr<pb::WatchResponse> Receive();
   absl::StatusOr<pb::WatchResponse> TakeResponse();
   [[nodiscard]] absl::Status Failure(absl::StatusCode code, std::string message) const;
-  absl::Status Spool();
-  void StopSpooling();
+  absl::Status Spool(const std::stop_token& stop);
   [[nodiscard]] std::uint64_t SpooledBytes() const;
   absl::StatusOr<pb::WatchResponse> ReadSpooled();
 
@@ -57,8 +55,7 @@ class SourceWatch {
   mutable absl::Mutex mu_;
   std::unique_ptr<ScratchFile> file_ ABSL_GUARDED_BY(mu_);  // Responses, each after its length.
   std::uint64_t read_ = 0;
-  std::atomic<bool> stop_spooling_ = false;
-  std::thread spooler_;
+  Thread spooler_;
 };
 
 }  // namespace cairn::kv::etcd::takeover

@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <pthread.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -23,6 +21,7 @@
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -79,7 +78,7 @@ class EtcdTakeover final : public Takeover {
     local_.Stop();
     source_.Stop();
     forwarder_.Stop();
-    for (std::thread& thread : std::exchange(threads_, {})) thread.join();
+    for (Thread& thread : std::exchange(threads_, {})) thread.Stop();
   }
 
   [[nodiscard]] absl::Status CheckUsable() const override { return local_.CheckNoOwnData(); }
@@ -120,7 +119,7 @@ class EtcdTakeover final : public Takeover {
   // The job gets the state for which the phase table admits it. Its commands apply only to that state.
   void Repeat(const char* name, api::BackgroundJob row, Pace pace, Job job) {
     ++running_jobs_;
-    threads_.emplace_back([this, row, pace, job = std::move(job)] {
+    threads_.emplace_back(name, [this, row, pace, job = std::move(job)] {
       absl::Duration pause;
       while (local_.Sleep(pause)) {
         const FollowState state = local_.state();
@@ -137,7 +136,6 @@ class EtcdTakeover final : public Takeover {
       forwarder_.EndThreads();
       connection_->Disconnect();
     });
-    pthread_setname_np(threads_.back().native_handle(), name);
   }
 
   static absl::Duration PauseAfter(Pace pace, const absl::Status& status, absl::Duration took) {
@@ -224,7 +222,7 @@ class EtcdTakeover final : public Takeover {
   ForwardingGroup group_{forwarder_};
   ForwardedCalls calls_{forwarder_, [this] { return Notes(); }};
   LimitedWarning warning_{"cannot follow etcd at present"};
-  std::vector<std::thread> threads_;
+  std::vector<Thread> threads_;
   std::atomic<int> running_jobs_ = 0;
   bool warned_of_listeners_ = false;  // The probe's.
 

@@ -1,13 +1,12 @@
-#include <pthread.h>
 
 #include <algorithm>
 #include <chrono>
 #include <memory>
 #include <stop_token>
-#include <thread>
 
 #include "kv/membership/version_check.h"
 #include "kv/node/parts/parts.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -21,11 +20,11 @@ class InitialVersion final : public Part {
   explicit InitialVersion(const PartContext& member) : member_(member) {}
 
   void Start() override {
-    thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+    thread_ = Thread("cairn-version", [this](const std::stop_token& stop) { Run(stop); });
   }
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.request_stop();
-    if (stage == Stage::kClientsDrained) thread_ = {};
+    if (stage == Stage::kServing) thread_.RequestStop();
+    if (stage == Stage::kClientsDrained) thread_.Stop();
   }
 
  private:
@@ -33,12 +32,11 @@ class InitialVersion final : public Part {
 
   // Returns false if the member stops first.
   static bool Await(const std::stop_token& stop, const auto& holds) {
-    while (!stop.stop_requested() && !holds()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    while (!stop.stop_requested() && !holds()) SleepUnlessStopped(stop, std::chrono::milliseconds(20));
     return !stop.stop_requested();
   }
 
   void Run(const std::stop_token& stop) const {
-    pthread_setname_np(pthread_self(), "cairn-version");
     if (!Await(stop, [this] { return member_.replica.status().leader.has_value(); })) return;
     if (!member_.replica.status().is_leader()) return;
     Clock::time_point retry_at;
@@ -58,7 +56,7 @@ class InitialVersion final : public Part {
   }
 
   const PartContext& member_;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace

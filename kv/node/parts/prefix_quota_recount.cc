@@ -1,16 +1,15 @@
-#include <pthread.h>
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <memory>
 #include <span>
-#include <thread>
 
 #include "kv/apply/prefix_quota.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/limited_warning.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -41,13 +40,13 @@ class PrefixQuotaRecount final : public Part {
     const bool all = Clock::now() >= next_of_all_ && is_due(false);
     if (!all && !is_due(true)) return absl::OkStatus();
     running_ = true;
-    thread_ = std::jthread([this, all](const std::stop_token& stop) { Run(all, stop); });
+    thread_ = Thread("cairn-recount", [this, all](const std::stop_token& stop) { Run(all, stop); });
     return absl::OkStatus();
   }
 
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.request_stop();
-    if (stage == Stage::kClientsDrained) thread_ = {};
+    if (stage == Stage::kServing) thread_.RequestStop();
+    if (stage == Stage::kClientsDrained) thread_.Stop();
   }
 
  private:
@@ -60,7 +59,6 @@ class PrefixQuotaRecount final : public Part {
 
   // Urgent recounts take at most half of one core, and the others a twentieth.
   void Run(bool all, const std::stop_token& stop) {
-    pthread_setname_np(pthread_self(), "cairn-recount");
     const Clock::time_point began = Clock::now();
     absl::Status status = Recount(IsUrgent, stop);
     const Clock::time_point urgent_ended = Clock::now();
@@ -88,7 +86,7 @@ class PrefixQuotaRecount final : public Part {
   std::atomic<bool> running_ = false;  // While this flag is set, the two times belong to `thread_`.
   Clock::time_point next_urgent_;
   Clock::time_point next_of_all_;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace

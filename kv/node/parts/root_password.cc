@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <pthread.h>
 
 #include <atomic>
 #include <chrono>
@@ -7,7 +6,6 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "cairn/command.pb.h"
@@ -21,6 +19,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -47,8 +46,7 @@ class RootPassword final : public Part {
     };
   }
   void Start() override {
-    thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
-    pthread_setname_np(thread_.native_handle(), "cairn-root");
+    thread_ = Thread("cairn-root", [this](const std::stop_token& stop) { Run(stop); });
   }
   absl::Status Step(const Tick& /*tick*/) override {
     const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
@@ -61,8 +59,8 @@ class RootPassword final : public Part {
     return was_enabled_ || stays_open_ || member_.database().auth()->enabled;
   }
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.request_stop();
-    if (stage == Stage::kClientsDrained) thread_ = {};
+    if (stage == Stage::kServing) thread_.RequestStop();
+    if (stage == Stage::kClientsDrained) thread_.Stop();
   }
 
  private:
@@ -70,7 +68,7 @@ class RootPassword final : public Part {
 
   void Run(const std::stop_token& stop) {
     stop_ = stop;
-    for (absl::Status logged; !stop.stop_requested(); std::this_thread::sleep_for(kPoll)) {
+    for (absl::Status logged; !stop.stop_requested(); SleepUnlessStopped(stop, kPoll)) {
       if (!member_.replica.has_leader()) continue;
       const absl::Status status = Enable();
       if (status.ok()) return Finish();
@@ -151,7 +149,7 @@ class RootPassword final : public Part {
   bool logged_disabled_ = false;  // The main thread's.
   std::string hash_;              // This and the next are those of `thread_`.
   std::stop_token stop_;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& member) {

@@ -2,7 +2,6 @@
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <atomic>
@@ -12,7 +11,6 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "cairn/command.pb.h"
@@ -31,6 +29,7 @@
 #include "kv/supervisor/supervisor.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 #include "raft/transport/transport.h"
 
 namespace cairn::kv::node {
@@ -118,7 +117,7 @@ class Supervision final : public Part {
   api::Worker logger_{64};
   api::Worker changer_{1};
   EnrollmentService enrollment_;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 Supervision::Supervision(PartContext& member, MemberChanges& changes)
@@ -193,8 +192,7 @@ void Supervision::ReadDiskFacts() {
 
 void Supervision::Start() {
   started_ = true;
-  thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
-  pthread_setname_np(thread_.native_handle(), "cairn-supervise");
+  thread_ = Thread("cairn-supervise", [this](const std::stop_token& stop) { Run(stop); });
 }
 
 void Supervision::Run(const std::stop_token& stop) {
@@ -314,7 +312,7 @@ void Supervision::Stop(Stage stage, bool /*graceful*/) {
   if (stage == Stage::kReplicaStopped && started_) RecordLineageIfChanged(/*with_commit_index=*/true);
   if (stage != Stage::kServing) return;
   enrollment_.Stop();
-  thread_ = {};
+  thread_.Stop();
   const absl::MutexLock lock(&mu_);
   known_.is_stopping = true;
   if (started_) RefreshStreams();

@@ -1,7 +1,5 @@
 #include "kv/recovery/archive/archiver.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 
 #include "kv/recovery/archive/base_backup.h"
@@ -94,15 +92,15 @@ Archiver::Archiver(ObjectStore& objects, ChangeSource& source, Options options)
       source_(source),
       options_(std::move(options)),
       bases_(BaseSchedule(options_.backups), std::make_unique<BaseTarget>(*this)),
-      uploads_([this] { RunUploads(); }),
-      cleanup_([this] { RunCleanup(); }) {
+      uploads_("cairn-archive", [this] { RunUploads(); }),
+      cleanup_("cairn-prune", [this] { RunCleanup(); }) {
   bases_.Begin();
 }
 
 Archiver::~Archiver() {
   Cancel();
-  uploads_.join();
-  cleanup_.join();
+  uploads_.Stop();
+  cleanup_.Stop();
 }
 
 void Archiver::Cancel() {
@@ -167,7 +165,6 @@ bool Archiver::AwaitUpload(absl::Duration time) {
 }
 
 void Archiver::RunUploads() {
-  pthread_setname_np(pthread_self(), "cairn-archive");
   constexpr unsigned kPollsPerUpload = 10;
   for (unsigned polls = 0; AwaitUpload(options_.upload_interval / kPollsPerUpload); ++polls) {
     if (const std::uint64_t term = options_.leading_term(); term != 0) {
@@ -291,7 +288,6 @@ void Archiver::Distrust(const absl::Status& cause) {
 }
 
 void Archiver::RunCleanup() {
-  pthread_setname_np(pthread_self(), "cairn-prune");
   const absl::Duration interval = std::min(kCleanupInterval, absl::FromChrono(options_.retention) / 4);
   const absl::Duration tick = std::min(interval, options_.pace.check_interval);
   const auto pause = [&] {

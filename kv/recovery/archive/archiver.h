@@ -6,11 +6,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <thread>
 
 #include "kv/recovery/archive/uploader.h"
 #include "kv/recovery/archive/verify.h"
 #include "kv/recovery/backup/backup_schedule.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::recovery::archive {
 
@@ -131,8 +131,8 @@ class Archiver {
   bool uploading_ ABSL_GUARDED_BY(mu_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
   BackupSchedule bases_;
-  std::thread uploads_;
-  std::thread cleanup_;
+  Thread uploads_;
+  Thread cleanup_;
 };
 
 }  // namespace cairn::kv::recovery::archive

@@ -1,7 +1,6 @@
 #include "kv/recovery/backup/backup_schedule.h"
 
 #include <absl/time/clock.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <chrono>
@@ -19,11 +18,11 @@ BackupSchedule::BackupSchedule(Options options, std::unique_ptr<BackupTarget> ta
     : options_(std::move(options)),
       target_(std::move(target)),
       stats_{.interval = options_.interval},
-      thread_([this] { Run(); }) {}
+      thread_("cairn-backup", [this] { Run(); }) {}
 
 BackupSchedule::~BackupSchedule() {
   Cancel();
-  thread_.join();
+  thread_.Stop();
 }
 
 void BackupSchedule::Begin() {
@@ -61,7 +60,6 @@ absl::Duration BackupSchedule::AwaitBegin() {
 }
 
 void BackupSchedule::Run() {
-  pthread_setname_np(pthread_self(), "cairn-backup");
   absl::Duration retry = options_.first_retry;
   for (absl::Duration wait = AwaitBegin(); AwaitDue(wait).ok();) {
     const auto began = std::chrono::steady_clock::now();

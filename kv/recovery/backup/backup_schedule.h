@@ -8,10 +8,10 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "kv/recovery/backup/backup_target.h"
 #include "kv/recovery/backup/steady_condition.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::recovery {
 
@@ -59,7 +59,7 @@ class BackupSchedule {
   bool begun_ ABSL_GUARDED_BY(mu_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
   Stats stats_ ABSL_GUARDED_BY(mu_);
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv::recovery

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "kv/model/monotonic_time.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::recovery {
 
@@ -35,25 +36,25 @@ absl::Status TimedCalls::Run(absl::AnyInvocable<void()> call) {
   const absl::MutexLock lock(&shared_->mu);
   if (!shared_->hung.empty()) return timed_out_;
   if (MonotonicNow() >= shared_->final_deadline) return absl::CancelledError("cancelled");
-  std::thread thread([shared = shared_, job = std::move(call)]() mutable {
+  Thread thread(Thread::kInheritedName, [shared = shared_, job = std::move(call)]() mutable {
     job();
     const absl::MutexLock returned(&shared->mu);
     shared->running.erase(std::this_thread::get_id());
     shared->hung.erase(std::this_thread::get_id());
     shared->changed.SignalAll();
   });
-  shared_->running.insert(thread.get_id());
+  shared_->running.insert(thread.id());
   const absl::Time deadline = MonotonicNow() + timeout_;
-  for (bool late = false; shared_->running.contains(thread.get_id());) {
+  for (bool late = false; shared_->running.contains(thread.id());) {
     if (late) {
-      shared_->hung.insert(thread.get_id());
-      thread.detach();
+      shared_->hung.insert(thread.id());
+      thread.Detach();
       return timed_out_;
     }
     late = shared_->changed.WaitWithTimeout(&shared_->mu,
                                             TimeUntil(std::min(deadline, shared_->final_deadline)));
   }
-  thread.join();
+  thread.Stop();
   return absl::OkStatus();
 }
 

@@ -2,7 +2,6 @@
 
 #include <absl/time/clock.h>
 
-#include "kv/api/async/sleep.h"
 #include "kv/integrity/repair/source_search.h"
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/recovery/repair/report.h"
@@ -15,7 +14,7 @@ bool WaitForMajority(const KvDatabase& database, const Identity& identity, const
                      const std::stop_token& stop) {
   const raft::NodeId self = identity.member;
   RepairWaitLog log;
-  for (; !stop.stop_requested(); api::SleepUnlessStopped(stop, std::chrono::seconds(1))) {
+  for (; !stop.stop_requested(); SleepUnlessStopped(stop, std::chrono::seconds(1))) {
     const std::shared_ptr<const Members> members = database.members();
     if (!repair::HasQuorumWithout(members->config, self)) continue;
     repair::SourceSearch search(self, repair::PeerUrlsWithout(*members, self));
@@ -32,8 +31,9 @@ bool WaitForMajority(const KvDatabase& database, const Identity& identity, const
 MajorityMonitor::MajorityMonitor(const KvDatabase& database, const Identity& identity,
                                  const RepairHistory& history, const raft::TlsCredentialsFor& tls,
                                  const raft::LineageTracker& lineage)
-    : thread_([this, &database, &identity, &history, tls, &lineage](const std::stop_token& stop) {
-        can_repair_ = WaitForMajority(database, identity, history, tls, lineage, stop);
-      }) {}
+    : thread_(Thread::kInheritedName,
+              [this, &database, &identity, &history, tls, &lineage](const std::stop_token& stop) {
+                can_repair_ = WaitForMajority(database, identity, history, tls, lineage, stop);
+              }) {}
 
 }  // namespace cairn::kv::recovery

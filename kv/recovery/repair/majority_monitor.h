@@ -1,12 +1,12 @@
 #pragma once
 
 #include <atomic>
-#include <thread>
 
 #include "kv/apply/database.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/repair_files.h"
 #include "raft/lineage/lineage_tracker.h"
+#include "raft/thread/thread.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv::recovery {
@@ -22,7 +22,7 @@ class MajorityMonitor {
 
  private:
   std::atomic<bool> can_repair_{false};
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv::recovery

@@ -4,18 +4,17 @@
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <pthread.h>
 #include <sys/mman.h>
 
 #include <cerrno>
 #include <map>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "kv/store/range/scratch_file.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv {
 namespace {
@@ -98,9 +97,8 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
       const absl::MutexLock lock(&mu_);
       live_.emplace(address, bytes);
       bytes_ += bytes;
-      if (!thread_.joinable()) {
-        thread_ = std::thread([this] { Run(); });
-        pthread_setname_np(thread_.native_handle(), "cairn-spill");
+      if (!thread_.started()) {
+        thread_ = Thread("cairn-spill", [this] { Run(); });
       }
     }
     return Bytes{.owner = std::shared_ptr<void>(
@@ -115,13 +113,13 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
   }
 
   void Stop() {
-    std::thread thread;
+    Thread thread;
     {
       const absl::MutexLock lock(&mu_);
       stopping_ = true;
-      thread.swap(thread_);
+      thread = std::move(thread_);
     }
-    if (thread.joinable()) thread.join();
+    thread.Stop();
   }
 
   ~Mappings() {
@@ -172,7 +170,7 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
   std::uint64_t bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Invariant: the sum over live_.
   Regions released_ ABSL_GUARDED_BY(mu_);         // Still mapped.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_ ABSL_GUARDED_BY(mu_);
+  Thread thread_ ABSL_GUARDED_BY(mu_);
 };
 
 SpillFiles::SpillFiles(std::uint64_t max_bytes) : mappings_(std::make_shared<Mappings>(max_bytes)) {}

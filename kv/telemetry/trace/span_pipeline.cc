@@ -1,7 +1,5 @@
 #include "kv/telemetry/trace/span_pipeline.h"
 
-#include <pthread.h>
-
 #include <utility>
 
 namespace cairn::kv::trace {
@@ -19,20 +17,13 @@ constexpr std::chrono::seconds kEntryTimeout{10};
 }  // namespace
 
 SpanPipeline::SpanPipeline(const TraceOptions& options, const Member& member, SpanCounts& counts)
-    : member_(member), counts_(counts), exporter_(options, member, counts), peers_(member), thread_([this] {
-        Loop();
-      }) {
-  pthread_setname_np(thread_.native_handle(), "cairn-trace");
-}
+    : member_(member),
+      counts_(counts),
+      exporter_(options, member, counts),
+      peers_(member),
+      thread_("cairn-trace", [this](const std::stop_token& stop) { Loop(stop); }) {}
 
-SpanPipeline::~SpanPipeline() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  stop_requested_.notify_one();
-  thread_.join();
-}
+SpanPipeline::~SpanPipeline() { thread_.Stop(); }
 
 void SpanPipeline::AddRequest(std::span<const Span> spans) {
   const std::lock_guard lock(mutex_);
@@ -54,12 +45,12 @@ void SpanPipeline::AddFromPeer(std::span<const TracedEntry> entries) {
   inbox_.peer_entries.insert(inbox_.peer_entries.end(), entries.begin(), entries.end());
 }
 
-void SpanPipeline::Loop() {
+void SpanPipeline::Loop(const std::stop_token& stop) {
   std::vector<TracedEntry> unannounced;
   std::uint64_t step = 1;
   for (bool last = false; !last; ++step) {
+    last = !SleepUnlessStopped(stop, kStepInterval);
     std::unique_lock lock(mutex_);
-    last = stop_requested_.wait_for(lock, kStepInterval, [this] { return stopping_; });
     const Inbox inbox = std::exchange(inbox_, {});
     lock.unlock();
     unannounced.insert(unannounced.end(), inbox.own_entries.begin(), inbox.own_entries.end());

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <condition_variable>
 #include <mutex>
 #include <span>
-#include <thread>
 #include <vector>
 
 #include "kv/telemetry/trace/otlp_exporter.h"
 #include "kv/telemetry/trace/peer_notifier.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::trace {
 
@@ -33,7 +32,7 @@ class SpanPipeline {
     Time deadline;
   };
 
-  void Loop();
+  void Loop(const std::stop_token& stop);
   void Await(std::span<const TracedEntry> entries);
   void ExportFinishedEntries();
 
@@ -45,12 +44,10 @@ class SpanPipeline {
   PeerNotifier peers_;
   std::vector<PendingEntry> pending_;  // Not yet both synced and applied here.
 
-  std::mutex mutex_;  // Guards the next three. Abseil's timed waits follow the system clock.
-  std::condition_variable stop_requested_;
+  std::mutex mutex_;  // Guards `inbox_`.
   Inbox inbox_;
-  bool stopping_ = false;
 
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv::trace

@@ -1,7 +1,5 @@
 #include "raft/replica/runtime/apply_worker.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -35,8 +33,7 @@ ApplyWorker::~ApplyWorker() { Stop().IgnoreError(); }
 void ApplyWorker::Start(ReplicaEvents& events) {
   CAIRN_ASSERT(events_ == nullptr, "started twice");
   events_ = &events;
-  thread_ = std::thread([this] { Loop(); });
-  pthread_setname_np(thread_.native_handle(), "cairn-apply");
+  thread_ = Thread("cairn-apply", [this] { Loop(); });
 }
 
 absl::Status ApplyWorker::Stop() {
@@ -45,7 +42,7 @@ absl::Status ApplyWorker::Stop() {
     stopping_ = true;
     arrived_.Signal();
   }
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
   return failure_;
 }
 

@@ -5,12 +5,12 @@
 #include <absl/synchronization/mutex.h>
 
 #include <memory>
-#include <thread>
 #include <variant>
 #include <vector>
 
 #include "raft/replica/metrics.h"
 #include "raft/replica/ports.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::raft {
 
@@ -50,7 +50,7 @@ class ApplyWorker final : public ApplyPort {
   StateMachine& machine_;
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
-  std::thread thread_;
+  Thread thread_;
   absl::Status failure_;  // Owned by the thread until it is joined.
 
   absl::Mutex mutex_;

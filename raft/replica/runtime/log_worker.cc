@@ -1,7 +1,5 @@
 #include "raft/replica/runtime/log_worker.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <utility>
 
@@ -46,8 +44,7 @@ LogWorker::~LogWorker() { Stop().IgnoreError(); }
 void LogWorker::Start(ReplicaEvents& events) {
   CAIRN_ASSERT(events_ == nullptr, "started twice");
   events_ = &events;
-  thread_ = std::thread([this] { Loop(); });
-  pthread_setname_np(thread_.native_handle(), "cairn-log");
+  thread_ = Thread("cairn-log", [this] { Loop(); });
 }
 
 absl::Status LogWorker::Stop() {
@@ -56,7 +53,7 @@ absl::Status LogWorker::Stop() {
     stopping_ = true;
     arrived_.notify_one();
   }
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
   return failure_;
 }
 

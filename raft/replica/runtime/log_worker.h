@@ -6,13 +6,13 @@
 #include <memory>
 #include <mutex>
 #include <span>
-#include <thread>
 #include <variant>
 #include <vector>
 
 #include "raft/log/segmented_log.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/ports.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::raft {
 
@@ -63,7 +63,7 @@ class LogWorker final : public LogPort {
   std::unique_ptr<SegmentedLog> log_;  // Writer thread only.
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
-  std::thread thread_;
+  Thread thread_;
   std::size_t written_since_prepared_ = 0;            // Bytes. Writer thread only.
   std::size_t written_since_trim_ = 0;                // Bytes. Writer thread only.
   std::chrono::steady_clock::time_point next_trim_;   // Writer thread only.

@@ -1,7 +1,6 @@
 #include "raft/replica/runtime/runtime.h"
 
 #include <fmt/format.h>
-#include <pthread.h>
 
 #include <atomic>
 #include <utility>
@@ -13,6 +12,7 @@
 #include "raft/replica/runtime/inbox.h"
 #include "raft/replica/runtime/log_worker.h"
 #include "raft/replica/runtime/tick_schedule.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::raft {
 namespace {
@@ -130,7 +130,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   std::optional<NodeId> published_leader;
   std::uint64_t published_log_changes = 0;
 
-  std::thread thread;
+  Thread thread;
   std::atomic<bool> stopped{false};
   std::atomic<bool> allows_idle_time{false};
   std::atomic<PeerPort*> peers{nullptr};  // Null before Start(). For RejectForwards() only.
@@ -290,14 +290,13 @@ void ReplicaRuntime::Start(PeerPort& peers) {
   state.restored = {};  // The core has the entries now.
   state.log_worker.Start(*this);
   state.apply_worker.Start(*this);
-  state.thread = std::thread([&state] { state.Loop(); });
-  pthread_setname_np(state.thread.native_handle(), "cairn-replica");
+  state.thread = Thread("cairn-replica", [&state] { state.Loop(); });
 }
 
 void ReplicaRuntime::Stop(StopOptions options) {
   State& state = *state_;
   if (state.stopped.exchange(true)) return;
-  if (!state.thread.joinable()) {
+  if (!state.thread.started()) {
     state.inbox.Close();
     state.Reject(state.inbox.Take({}));
     return;
@@ -305,7 +304,7 @@ void ReplicaRuntime::Stop(StopOptions options) {
   const auto timeout = options.transfer_leadership ? options.timeout : std::chrono::milliseconds(0);
   state.inbox.Add(event::BeginStop{.transfer_leadership = options.transfer_leadership,
                                    .deadline = state.clock->Now() + timeout});
-  state.thread.join();
+  state.thread.Stop();
   // Drain both workers: committed entries must be applied, and submitted writes persisted.
   const absl::Status applied = state.apply_worker.Stop();
   const absl::Status written = state.log_worker.Stop();

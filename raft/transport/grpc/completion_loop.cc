@@ -2,7 +2,6 @@
 
 #include <grpc/grpc.h>
 #include <grpc/support/time.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <optional>
@@ -41,12 +40,11 @@ void CompletionLoop::Start(Kind kind, Task after_poll) {
     running_ = true;
     if (!tasks_.empty()) WakeUp();
   }
-  thread_ = std::thread([this] { Run(); });
-  pthread_setname_np(thread_.native_handle(), name_.c_str());
+  thread_ = Thread(name_, [this] { Run(); });
 }
 
 void CompletionLoop::Stop() {
-  if (!thread_.joinable()) return;
+  if (!thread_.started()) return;
   {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return holds_ == 0; });
@@ -54,7 +52,7 @@ void CompletionLoop::Stop() {
     changed_.notify_all();
   }
   queue_->Shutdown();
-  thread_.join();
+  thread_.Stop();
   timers_.clear();
 }
 

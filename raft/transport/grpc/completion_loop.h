@@ -13,10 +13,10 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "raft/thread/thread.h"
 #include "raft/transport/grpc/completion_tag.h"
 
 namespace cairn::raft {
@@ -108,7 +108,7 @@ class CompletionLoop {
   Task after_poll_;
   std::vector<Task> after_replica_turn_;  // The loop's thread only.
   Kind kind_ = Kind::kBackground;
-  std::thread thread_;
+  Thread thread_;
 
   std::mutex turn_;  // Taken before mutex_.
   std::map<Timer, Task> timers_;

@@ -1,7 +1,5 @@
 #include "kv/api/port/http/http_server.h"
 
-#include <pthread.h>
-
 #include <future>
 #include <utility>
 
@@ -17,9 +15,7 @@ constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 
 HttpServer::HttpServer(HttpServerOptions options, HttpHandler handler)
     : shared_(new HttpShared{.options = std::move(options), .handler = std::move(handler)}),
-      thread_([this] { Run(); }) {
-  pthread_setname_np(thread_.native_handle(), "cairn-http");
-}
+      thread_("cairn-http", [this] { Run(); }) {}
 
 HttpServer::~HttpServer() { Stop(); }
 
@@ -87,9 +83,9 @@ bool HttpServer::IsAnyBusy(EventLoop::Clock::time_point idle_since) const {
 }
 
 void HttpServer::Stop() {
-  if (!thread_.joinable()) return;
+  if (!thread_.started()) return;
   shared_->loop.Post([this] { stopping_ = true; });
-  thread_.join();
+  thread_.Stop();
 }
 
 }  // namespace cairn::kv::api

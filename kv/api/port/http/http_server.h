@@ -6,11 +6,11 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "kv/api/port/http/http_exchange.h"
 #include "kv/api/port/http/http_server_options.h"
 #include "kv/api/port/net/socket.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 
@@ -58,7 +58,7 @@ class HttpServer {
   const std::unique_ptr<HttpShared> shared_;
   std::atomic<std::size_t> waiting_requests_{0};  // From Serve().
   bool stopping_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::kv::api

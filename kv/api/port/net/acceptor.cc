@@ -3,7 +3,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -161,7 +160,7 @@ absl::Status Acceptor::AddListener(const ListenAddress& address) {
 Acceptor::~Acceptor() { Stop(); }
 
 void Acceptor::Start(Receiver http2, Receiver http1) {
-  CAIRN_ASSERT(!thread_.joinable(), "started twice");
+  CAIRN_ASSERT(!thread_.started(), "started twice");
   http2_ = std::move(http2);
   http1_ = std::move(http1);
   const bool watched = Watch(epoll_.get(), stop_event_.get());
@@ -171,14 +170,13 @@ void Acceptor::Start(Receiver http2, Receiver http1) {
 }
 
 void Acceptor::StartThread() {
-  thread_ = std::thread([this] { Run(); });
-  pthread_setname_np(thread_.native_handle(), "cairn-accept");
+  thread_ = Thread("cairn-accept", [this] { Run(); });
 }
 
 void Acceptor::JoinThread() {
   const int result = ::eventfd_write(stop_event_.get(), 1);
   CAIRN_ASSERT(result == 0, "eventfd: {}", ErrnoText(errno));
-  thread_.join();
+  thread_.Stop();
   eventfd_t ignored = 0;
   ::eventfd_read(stop_event_.get(), &ignored);
 }
@@ -193,7 +191,7 @@ void Acceptor::CloseListeners() {
 }
 
 void Acceptor::StopListening() {
-  if (!thread_.joinable()) return;
+  if (!thread_.started()) return;
   JoinThread();
   for (const Listener& listener : listeners_) AcceptAll(listener);  // Closing would reset its backlog.
   CloseListeners();
@@ -205,7 +203,7 @@ bool Acceptor::HasUndeliveredConnections() const {
 }
 
 void Acceptor::Stop() {
-  if (thread_.joinable()) JoinThread();
+  if (thread_.started()) JoinThread();
   CloseListeners();
   half_open_.clear();
   by_fd_.clear();

@@ -13,7 +13,6 @@
 #include <list>
 #include <memory>
 #include <string>
-#include <thread>
 #include <unordered_map>
 #include <vector>
 
@@ -21,6 +20,7 @@
 #include "kv/api/port/net/listen_address.h"
 #include "kv/api/port/net/socket.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 
@@ -110,7 +110,7 @@ class Acceptor {
   UniqueFd stop_event_;
   Receiver http2_;
   Receiver http1_;
-  std::thread thread_;
+  Thread thread_;
 
   // Used on the acceptor's thread only. In order of arrival, and thus of deadlines.
   std::list<HalfOpen> half_open_;

@@ -12,12 +12,12 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <thread>
 #include <tuple>
 
 #include "kv/api/port/net/tls_handshake.h"
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -27,17 +27,12 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
   using Clock = TlsHandshake::Clock;
 
   HandshakeLoop(const Options& options, Deliver deliver) : options_(options), deliver_(std::move(deliver)) {}
-  ~HandshakeLoop() override {
-    stopping_ = true;
-    ::eventfd_write(wake_.get(), 1);
-    if (thread_.joinable()) thread_.join();
-  }
+  ~HandshakeLoop() override { thread_.Stop(); }
 
   bool StartThread() {
     std::optional<std::uint32_t> registered;
     if (!wake_.valid() || !SetInterest(wake_.get(), kWakeTag, EPOLLIN, registered)) return false;
-    thread_ = std::thread([this] { Run(); });
-    pthread_setname_np(thread_.native_handle(), "cairn-handshake");
+    thread_ = Thread("cairn-handshake", [this](const std::stop_token& stop) { Run(stop); });
     return true;
   }
 
@@ -65,7 +60,8 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
   using Added = std::vector<std::pair<const ListenAddress*, UniqueFd>>;
   using LookupKey = std::tuple<std::uintptr_t, std::vector<std::string>, std::string>;
 
-  void Run() {
+  void Run(const std::stop_token& stop) {
+    const std::stop_callback wake(stop, [this] { ::eventfd_write(wake_.get(), 1); });
     sigset_t signals;  // A handshake writes without MSG_NOSIGNAL.
     sigemptyset(&signals);
     sigaddset(&signals, SIGPIPE);
@@ -73,7 +69,7 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
 
     std::array<epoll_event, 128> events{};
     Clock::time_point ticked = Clock::now();
-    while (!stopping_) {
+    while (!stop.stop_requested()) {
       const std::chrono::milliseconds tick = lookups_.empty() ? kTick : kTickWhileWaiting;
       const int until_tick = entries_.empty() && lookups_.empty() ? -1 : static_cast<int>(tick.count());
       const int timeout = queued_.empty() ? until_tick : 0;
@@ -180,11 +176,10 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
 
   const Options options_;
   const Deliver deliver_;
-  std::atomic<bool> stopping_{false};
   std::atomic<std::size_t> connections_{0};  // In added_ and entries_.
   UniqueFd epoll_{::epoll_create1(EPOLL_CLOEXEC)};
   UniqueFd wake_{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
-  std::thread thread_;
+  Thread thread_;
 
   absl::Mutex mu_;
   Added added_ ABSL_GUARDED_BY(mu_);

@@ -1,7 +1,5 @@
 #include "kv/api/port/peer/peer_loop.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <utility>
 
@@ -18,13 +16,11 @@ constexpr int kPassesPerRound = 32;
 }  // namespace
 
 PeerLoop::PeerLoop(Http2Port& port, CallReceiver& receiver)
-    : http2_(port, events_, receiver), thread_([this] { Loop(); }) {
-  pthread_setname_np(thread_.native_handle(), "cairn-peer-port");
-}
+    : http2_(port, events_, receiver), thread_("cairn-peer-port", [this] { Loop(); }) {}
 
 PeerLoop::~PeerLoop() {
   events_.Post([this] { ending_ = true; });
-  thread_.join();
+  thread_.Stop();
 }
 
 void PeerLoop::Run(EventLoop::Job job) {

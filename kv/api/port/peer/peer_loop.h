@@ -8,6 +8,7 @@
 
 #include "kv/api/port/http2/http2_server.h"
 #include "kv/api/port/net/event_loop.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
 
@@ -30,7 +31,7 @@ class PeerLoop {
 
  private:
   void Loop();
-  [[nodiscard]] bool IsOwnThread() const { return std::this_thread::get_id() == thread_.get_id(); }
+  [[nodiscard]] bool IsOwnThread() const { return std::this_thread::get_id() == thread_.id(); }
   [[nodiscard]] bool HasWork() const { return http2_.has_turns() || !deferred_.empty(); }
   void RunTurns();
 
@@ -40,7 +41,7 @@ class PeerLoop {
   std::vector<EventLoop::Job> deferred_;
   std::vector<EventLoop::Job> running_;  // The loop's thread only.
   bool ending_ = false;
-  std::thread thread_;  // Last.
+  Thread thread_;  // Last.
 };
 
 }  // namespace cairn::kv::api
