@@ -19,11 +19,12 @@ cairn_library(cairnctl_parts
           commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member.cc
           commands/member/member_arguments.cc commands/member/member_replace.cc commands/member/new_member.cc
           commands/member/replace_planner.cc
-          commands/migrate_check/cluster_checks.cc commands/migrate_check/migrate_check.cc commands/migrate_check/peer_path_check.cc
-          commands/migrate_check/readiness.cc commands/migrate_check/settings_check.cc
-          commands/snapshot/archive.cc commands/snapshot/hashkv.cc commands/snapshot/migrate_live.cc
-          commands/snapshot/migrate_verify.cc commands/snapshot/snapshot_export.cc commands/snapshot/snapshot_file.cc
-          commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc commands/snapshot/snapshot_status.cc
+          commands/migrate/cluster_checks.cc commands/migrate/migrate_check.cc commands/migrate/migrate_live.cc
+          commands/migrate/migrate_verify.cc commands/migrate/peer_path_check.cc commands/migrate/readiness.cc
+          commands/migrate/settings_check.cc
+          commands/snapshot/archive.cc commands/snapshot/hashkv.cc commands/snapshot/snapshot_export.cc
+          commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
+          commands/snapshot/snapshot_status.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc

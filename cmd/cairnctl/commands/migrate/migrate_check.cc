@@ -3,7 +3,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/destination.h"
 #include "cmd/cairnctl/cli/progress.h"
-#include "cmd/cairnctl/commands/migrate_check/readiness.h"
+#include "cmd/cairnctl/commands/migrate/readiness.h"
 #include "kv/etcd/compare/rows.h"
 #include "raft/base/status.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/cairnctl/commands/migrate_check/readiness.h"
+#include "cmd/cairnctl/commands/migrate/readiness.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/environment.h"
 #include "kv/config/etcd_defaults.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cmd/cairnctl/commands/migrate_check/readiness.h"
+#include "cmd/cairnctl/commands/migrate/readiness.h"
 #include "kv/recovery/objects/s3/http_client.h"
 #include "kv/tls/probe.h"
 #include "raft/transport/exchange.h"

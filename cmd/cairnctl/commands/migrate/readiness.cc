@@ -1,4 +1,4 @@
-#include "cmd/cairnctl/commands/migrate_check/readiness.h"
+#include "cmd/cairnctl/commands/migrate/readiness.h"
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>

@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "cmd/cairnctl/commands/migrate_check/readiness.h"
+#include "cmd/cairnctl/commands/migrate/readiness.h"
 #include "kv/etcd/compare/choice.h"
 #include "kv/etcd/compare/rows.h"
 #include "kv/recovery/objects/s3/http_client.h"
