@@ -1,4 +1,3 @@
-cairn_bench(key_index_bench SOURCES key_index_bench.cc DEPS cairn_store PCH grpc)
 cairn_bench(watch_fanout_bench
   SOURCES watch_fanout_bench.cc ${CMAKE_SOURCE_DIR}/tests/kv/watch/fake_store.cc
   DEPS cairn_watch cairn_kv_model cairn_proto_etcd

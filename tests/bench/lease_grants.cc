@@ -1,4 +1,4 @@
-// Grants leases as fast as the cluster takes them, all to end in the same second; for lease_storm.py.
+// Grants leases as fast as the cluster takes them, all to end in the same second; for migration_cost.py.
 //
 //   lease_grants ENDPOINTS LEASES SECONDS KEYS
 //
