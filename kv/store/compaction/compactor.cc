@@ -128,11 +128,14 @@ class Compactor::Steps {
   // that overlap would postpone it for ever.
   absl::Status EndJob() {
     CAIRN_ASSERT(progress_.target.value() <= shared_.compacted_.load(), "removed up to {}", progress_.target);
-    if (job_->reclaims) {
+    // Tombstones get no interval: they would pile up, and the recount of a full prefix quota waits for them.
+    if (job_->reclaims && job_->by_tables) {
       shared_.scanned_store_bytes_ = kv_.total_bytes();
       shared_.ticks_until_scan_ = static_cast<std::int64_t>(
           kTicksPerSecond *
           std::min(job_->survivors->live_index_bytes / kIndexBytesPerSecond, kMaxSecondsBetweenScans));
+    }
+    if (job_->reclaims) {
       if (reclaimers_.size() == 2) reclaimers_.pop_back();
       reclaimers_.emplace_back(kv_, options_, *std::move(job_->survivors), job_->index, job_->by_tables);
       CAIRN_ASSIGN_OR_RETURN(shared_.dead_bytes_, reclaimers_.back().DeadBytes());
