@@ -2,6 +2,7 @@
 
 import json
 import random
+import os
 import re
 import signal
 import time
@@ -244,10 +245,12 @@ class TenantsTest(ArchiveCase):
             Rpc(node.client).Put(key=b"k")
         self.at(node, f"snapshot save {source.directory}/old.db")
         began = time.monotonic()
-        restored = self.enterContext(migration.restore(
+        restored = migration.restore(
             source.directory / "old.db", Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=10s"]),
-            "--bump-revision=0"))
+            "--bump-revision=0")
         (node,) = restored.nodes
+        os.utime(node.data / "identity", (0, time.time() - 1000))  # The first start comes long after the restore.
+        self.enterContext(restored)
         Rpc(node.client).Put(key=b"k")
         self.stop(node)
         self.start(restored)

@@ -1,3 +1,4 @@
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 
@@ -22,26 +23,26 @@
 namespace cairn::kv::node {
 namespace {
 
-// When the directory of one of the cluster's first members was made, as by a restore. Otherwise 0, since a
-// member that has replaced another must not delay the compaction.
-WallTime FoundingTime(const PartContext& member) {
+// When this member began to serve its cluster, as the modification time of its identity. A restore may have
+// written that file long before, so the founding renews it. Errors give the present, which costs no history.
+WallTime StartOfMembership(const PartContext& member) {
+  const std::string path = member.storage.directory().path() + "/identity";
+  if (member.FoundsCluster() && ::utimensat(AT_FDCWD, path.c_str(), nullptr, 0) != 0) return WallTimeNow();
   struct stat identity = {};
-  if (member.database().genesis().Find(member.self()) == nullptr ||
-      ::stat((member.storage.directory().path() + "/identity").c_str(), &identity) != 0)
-    return WallTime{0};
-  return WallTime{identity.st_mtime * 1000};
+  return ::stat(path.c_str(), &identity) == 0 ? WallTime{identity.st_mtime * 1000} : WallTimeNow();
 }
 
-// A new cluster keeps the history that it was restored with for a whole period. A wall clock that is ahead
-// would cost history, so this takes the earlier of the clock now, and the clock at the start plus the time
-// since.
+// A new member keeps all history for a whole period, since its cluster may just have been restored. A wall
+// clock that is ahead would cost history, so this takes the earlier of the clock now, and the clock at the
+// start plus the time since.
 CompactionSchedule::FindByAge FindByStamps(const PartContext& member) {
+  const WallTime joined = StartOfMembership(member);
   if (member.FoundsCluster()) return nullptr;
-  return [&reader = member.database().reader(), founded = FoundingTime(member), wall_start = WallTimeNow(),
+  return [&reader = member.database().reader(), joined, wall_start = WallTimeNow(),
           start = std::chrono::steady_clock::now()](std::chrono::milliseconds age) {
     const std::int64_t elapsed = (std::chrono::steady_clock::now() - start) / std::chrono::milliseconds(1);
     const WallTime now = std::min(WallTimeNow(), WallTime{wall_start.value() + elapsed});
-    if (now.value() - founded.value() < age.count()) return Revision{0};
+    if (now.value() - joined.value() < age.count()) return Revision{0};
     return LastRevisionOlderThan(reader, age, now).value_or(Revision{0});
   };
 }
