@@ -87,7 +87,7 @@ struct PrefixQuota {
   // This member's own, since it opened its store.
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> rejections = 0;
-  mutable std::atomic<std::uint64_t> unreported_rejections = 0;  // The applier's, for all members' clients.
+  mutable std::atomic<std::uint64_t> unreported_rejections = 0;  // By the applier, and before proposing.
 };
 
 // Printable text that differs for any two prefixes, as the labels of metrics must.

@@ -117,7 +117,7 @@ std::optional<etcdserverpb::TxnResponse> ReadReplacedVersions(Reader& reader, co
 // Whether the applier might fail `op` with another error, or find writes nested in it.
 bool NeedsApplier(Reader& reader, const RequestOp& op) {
   const PutRequest& put = op.request_put();
-  if (op.has_request_txn() || op.request_range().revision() > 0 || put.ignore_value()) return true;
+  if (op.has_request_txn() || op.request_range().revision() != 0 || put.ignore_value()) return true;
   return put.lease() != 0 &&
          !reader.FindLease(LeaseId{put.lease()}, Reader::LeaseKeys::kNone, {}).value_or(std::nullopt);
 }
@@ -200,7 +200,11 @@ Task PrecheckPrefixQuotas(UnaryCall& call, const TxnRequest& txn) {
     ++quota->unreported_rejections;
     return errors::NoSpace();
   };
-  const absl::Status decision = co_await call.RunOn(call.backend().key_worker, decide);
+  // Other clients' reads of single keys must not wait behind a scan.
+  const bool is_quick = txn.success_size() <= 1 && txn.failure_size() <= 1 && txn.compare_size() <= 1 &&
+                        (txn.compare().empty() || txn.compare(0).range_end().empty());
+  auto& worker = is_quick ? call.backend().key_worker : call.backend().range_worker;
+  const absl::Status decision = co_await call.RunOn(worker, decide);
   if (decision != errors::NoSpace()) co_return call.CheckCancelled();  // Also if the worker's queue is full.
   NoteWriteResult(decision);
   co_return decision;
