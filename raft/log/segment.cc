@@ -63,9 +63,9 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
 
 // Returns OK only when the batch is durable, because votes and acknowledgements are sent on that result. Each
 // batch is synced before the next is written, so a crash can tear only the last one. Recovery depends on
-// this: it cuts a damaged last batch as never acknowledged, and reports damage before a later batch as
-// corruption. The zeros after the batch keep the old contents of a recycled file from looking like a torn
-// batch.
+// this: it cuts a damaged last batch as never acknowledged unless a sync marker covers it, and reports damage
+// before a later batch as corruption. The zeros after the batch keep the old contents of a recycled file from
+// looking like a torn batch.
 absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
   const std::uint64_t frame_bytes = batch.frame_bytes();
   CAIRN_ASSERT(frame_bytes <= free_bytes(), "frame={} free={}", frame_bytes, free_bytes());
