@@ -1,6 +1,7 @@
 """CI's turn at the checks outside the default set: those that are due, then a share of the rest, while time remains.
 
 A check is due from a change that touches it until it has run without a failure, so what does not fit is carried over.
+The short tests that a change touches always run.
 """
 
 import argparse
@@ -68,6 +69,11 @@ def changed_files() -> list[str]:
     return git("ls-files").splitlines()
 
 
+def is_touched(stage: Stage, changed: list[str]) -> bool:
+    code = [path for path in changed if not path.endswith("README.md")]
+    return any(fnmatch.filter(code, f"{prefix}*") for prefix in stage.touches)
+
+
 def choose(everything: list[Stage], changed: list[str], commit: str, turns: Turns) -> list[Stage]:
     """Among those that are due, and among the rest, short tests come first, and then whatever has waited longest.
 
@@ -77,9 +83,7 @@ def choose(everything: list[Stage], changed: list[str], commit: str, turns: Turn
         return turns.last_turn.get(stage.name, 0), hashlib.sha256(f"{commit} {stage.name}".encode()).digest()
 
     pool = sorted((stage for stage in everything if stage.ci), key=rank)
-    code = [path for path in changed if not path.endswith("README.md")]
-    due = [stage for stage in pool
-           if stage.name in turns.due or any(fnmatch.filter(code, f"{prefix}*") for prefix in stage.touches)]
+    due = [stage for stage in pool if stage.name in turns.due or is_touched(stage, changed)]
     rest = [stage for stage in pool if stage not in due]
     return sorted(due + rest[:math.ceil(len(pool) * SHARE)], key=lambda stage: (stage not in due, not stage.short))
 
@@ -94,14 +98,16 @@ def next_batch(waiting: list[Stage], seconds: float) -> list[Stage]:
     return batch or fitting[:1]
 
 
-def run_in_time(chosen: list[Stage], elapsed: Callable[[], float],
-                run: Callable[[Stage, float], Result]) -> tuple[dict[str, Result], list[Stage]]:
+def run_in_time(chosen: list[Stage], changed: list[str], elapsed: Callable[[], float],
+                run: Callable[[Stage, float | None], Result]) -> tuple[dict[str, Result], list[Stage]]:
     """Returns the rows of the table, and those of the chosen that are no longer due."""
     found: dict[str, Result] = {}
     waiting, done = chosen, []
-    while batch := next_batch(waiting, PLANNED_END - elapsed()):
+    required = [stage for stage in chosen if stage.short and is_touched(stage, changed)]
+    while batch := required or next_batch(waiting, PLANNED_END - elapsed()):
         stage = batch[0] if len(batch) == 1 else stages.together(f"short-tests-{len(found) + 1}", batch)
-        found[stage.name] = run(stage, END - elapsed())
+        found[stage.name] = run(stage, None if required else END - elapsed())
+        required = []
         if found[stage.name].verdict in ("passed", "skipped"):
             done += batch
         waiting = [other for other in waiting if other not in batch]
@@ -113,9 +119,10 @@ def main() -> int:
     parser.add_argument("--elapsed", type=int, required=True, help="seconds since the run began")
     began: float = time.monotonic() - parser.parse_args().elapsed
     commit, turns = git("rev-parse", "HEAD"), Turns.load(CACHE / "ci-turns.json")
-    chosen = choose(stages.short_tests() + stages.load(), changed_files(), commit, turns)
+    changed = changed_files()
+    chosen = choose(stages.short_tests() + stages.load(), changed, commit, turns)
     print("### this turn:", *(stage.name for stage in chosen))
-    found, done = run_in_time(chosen, lambda: time.monotonic() - began,
+    found, done = run_in_time(chosen, changed, lambda: time.monotonic() - began,
                               lambda stage, timeout: runner.run(stage, ROOT / "build/turn", timeout))
     print(f"\n{results.table(found)}")
     turns.record(chosen, done)

@@ -181,16 +181,17 @@ class TurnTest(StagesCase):
 
         def run(stage, timeout):
             nonlocal now
-            self.assertEqual(now + timeout, 50 * 60)
+            if timeout is not None:
+                self.assertEqual(now + timeout, 50 * 60)
+                self.assertLessEqual(now + stage.seconds, 45 * 60)
             started.append(stage)
             now += stage.seconds
             return Result(verdict)
 
         turns = take_turn.Turns.load(self.directory / "turns.json")
         chosen = take_turn.choose(pool, changed, "a", turns)
-        turns.record(chosen, take_turn.run_in_time(chosen, lambda: now, run)[1])
+        turns.record(chosen, take_turn.run_in_time(chosen, changed, lambda: now, run)[1])
         turns.save(self.directory / "turns.json")
-        self.assertLessEqual(now, 45 * 60)
         return started
 
     def test_untouched_stages_take_turns(self):
@@ -209,7 +210,11 @@ class TurnTest(StagesCase):
         short = [Stage(f"t{i}", "", 60, touches=["kv/"], ci=True, short=True) for i in range(30)]
         *batches, last = self.turn(self.POOL + short, ["kv/3/a.cc"], 11)
         self.assertCountEqual(re.findall(r"t\d+", "".join(batch.run for batch in batches)), [test.name for test in short])
-        self.assertEqual((len(batches), last.name), (2, "s3"))
+        self.assertEqual((len(batches), last.name), (1, "s3"))
+
+    def test_touched_short_tests_run_even_if_the_time_is_up(self):
+        short = [Stage(f"t{i}", "", 60, touches=[f"kv/{i}/"], ci=True, short=True) for i in range(5)]
+        self.assertEqual([stage.name for stage in self.turn(self.POOL + short, ["kv/3/a.cc"], -10)], ["t3"])
 
 
 class TableTest(unittest.TestCase):
