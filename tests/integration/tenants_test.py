@@ -1,8 +1,8 @@
 """Quotas for prefixes, and what else keeps the tenants of one cluster apart."""
 
 import json
-import random
 import os
+import random
 import re
 import signal
 import time
