@@ -164,6 +164,32 @@ function(cairn_protoc_ protos suffix)
   set(generated ${generated} PARENT_SCOPE)
 endfunction()
 
+# Appends to `generated` one source that includes the others, except those with flags of their own. protoc gives two static
+# arrays the same name in every file, so macros rename them. The messages of other versions of Protobuf may share further names,
+# and are compiled alone.
+function(cairn_group_generated_ name)
+  set(text "")
+  foreach(source IN LISTS generated)
+    get_property(definitions SOURCE ${source} PROPERTY COMPILE_DEFINITIONS)
+    file(RELATIVE_PATH path ${PROJECT_BINARY_DIR}/generated ${source})
+    string(MAKE_C_IDENTIFIER ${path} id)
+    if(path MATCHES "grpc\\.pb\\.cc$")
+      string(APPEND text "#include \"${path}\"\n")
+    elseif(path MATCHES "\\.cc$" AND Protobuf_VERSION MATCHES "^3\\.21\\." AND NOT definitions)
+      string(APPEND text "#define schemas schemas_${id}\n#define file_default_instances instances_${id}\n"
+                         "#include \"${path}\"\n#undef schemas\n#undef file_default_instances\n")
+    else()
+      continue()
+    endif()
+    set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON)
+  endforeach()
+  if(text)
+    # The library has a field named `schemas`, which must be declared before the macro.
+    file(CONFIGURE OUTPUT ${name}.cc CONTENT "#include <google/protobuf/generated_message_reflection.h>\n${text}" @ONLY)
+    set(generated ${generated} ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc PARENT_SCOPE)
+  endif()
+endfunction()
+
 # cairn_proto_library(NAME [MESSAGES a.proto ...] [STUBS a.proto ...] [DEPS ...]): the messages of some files, and gRPC's
 # stubs for the services of some. Files are named relative to proto/.
 function(cairn_proto_library name)
@@ -173,15 +199,7 @@ function(cairn_proto_library name)
   cairn_protoc_("${ARG_MESSAGES}" .pb --cpp_out=${out})
   cairn_protoc_("${ARG_STUBS}" .grpc.pb --grpc_out=${out} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
   add_custom_target(${name}_sources DEPENDS ${generated})
-  # Stubs are compiled together, since they instantiate the same templates. Messages have static names that would clash.
-  set(stubs ${generated})
-  list(FILTER stubs INCLUDE REGEX "grpc\\.pb\\.cc$")
-  if(stubs)
-    set_source_files_properties(${stubs} PROPERTIES HEADER_FILE_ONLY ON)
-    string(REGEX REPLACE "([^;]+)\\.proto;?" "#include \"\\1.grpc.pb.cc\"\n" text "${ARG_STUBS}")
-    file(CONFIGURE OUTPUT ${name}.cc CONTENT "${text}" @ONLY)
-    list(APPEND generated ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
-  endif()
+  cairn_group_generated_(${name})
   add_library(${name} STATIC ${generated})
   add_dependencies(${name} ${name}_sources)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)

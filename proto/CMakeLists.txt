@@ -1,8 +1,9 @@
-cairn_proto_library(cairn_proto_etcd MESSAGES etcd/kv.proto etcd/auth.proto etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto
-  etcd/header.proto etcd/auth_rpc.proto)
 # Without NDEBUG, each name that is not UTF-8 is logged as an error.
 set_source_files_properties(${PROJECT_BINARY_DIR}/generated/etcd/auth_rpc.pb.cc PROPERTIES
   COMPILE_DEFINITIONS NDEBUG SKIP_PRECOMPILE_HEADERS ON)
+
+cairn_proto_library(cairn_proto_etcd MESSAGES etcd/kv.proto etcd/auth.proto etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto
+  etcd/header.proto etcd/auth_rpc.proto)
 # Apart, since they take longer to compile than the messages, and the store and what is around it call nobody.
 cairn_proto_library(cairn_proto_etcd_stubs STUBS etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_health MESSAGES health/health.proto)
