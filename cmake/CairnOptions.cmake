@@ -41,6 +41,8 @@ target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(cairn_flags INTERFACE -fpch-preprocess)
+  # Each garbage collection of GCC walks the whole precompiled header. This delays the first until twice this many KiB are in use.
+  target_compile_options(cairn_flags INTERFACE --param=ggc-min-heapsize=655360)
   # GCC 12 reports overlapping copies inside its own std::string at -O2 (GCC bug 105651).
   target_compile_options(cairn_flags INTERFACE -Wno-restrict)
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
