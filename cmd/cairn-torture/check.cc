@@ -45,7 +45,7 @@ std::string_view NameOf(jepsen::Validity validity) {
 }
 
 // Formats a check as in verdict.json (docs/formats/history.md).
-std::string ToJson(const jepsen::Verdict& verdict) {
+std::string ToJson(const jepsen::HistoryVerdict& verdict) {
   nlohmann::ordered_json json;
   json["name"] = verdict.check;
   json["verdict"] = NameOf(verdict.validity);
@@ -62,7 +62,7 @@ std::string ToJson(const jepsen::Verdict& verdict) {
   return jepsen::Printable(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
 }
 
-std::string ToText(const jepsen::Verdict& verdict) {
+std::string ToText(const jepsen::HistoryVerdict& verdict) {
   const std::string reason = jepsen::Printable(verdict.reason);
   if (verdict.validity == jepsen::Validity::kValid) {
     return fmt::format("{}: yes{}{}", verdict.check, verdict.reason.empty() ? "" : ", ", reason);
@@ -79,9 +79,9 @@ std::string ToText(const jepsen::Verdict& verdict) {
 }
 
 // A violation takes precedence over undecided checks.
-ExitCode ExitCodeOf(const std::vector<jepsen::Verdict>& verdicts) {
-  ExitCode code = kPassed;
-  for (const jepsen::Verdict& verdict : verdicts) {
+VerbExitCode ExitCodeOf(const std::vector<jepsen::HistoryVerdict>& verdicts) {
+  VerbExitCode code = kPassed;
+  for (const jepsen::HistoryVerdict& verdict : verdicts) {
     if (verdict.validity == jepsen::Validity::kInvalid) return kFailed;
     if (verdict.validity == jepsen::Validity::kUndecided) code = kUndecided;
   }
@@ -125,13 +125,13 @@ int Check(int argc, char** argv) {
     return app.exit(error) == 0 ? kPassed : kUndecided;
   }
   options.model = jepsen::JepsenModelNamed(model);
-  const absl::StatusOr<std::vector<jepsen::Verdict>> verdicts =
+  const absl::StatusOr<std::vector<jepsen::HistoryVerdict>> verdicts =
       jepsen::CheckFile(options.path, LimitsOf(options), options.model);
   if (!verdicts.ok()) {
     fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(verdicts.status())));
     return kUndecided;
   }
-  for (const jepsen::Verdict& verdict : *verdicts) {
+  for (const jepsen::HistoryVerdict& verdict : *verdicts) {
     fmt::print("{}\n", options.json ? ToJson(verdict) : ToText(verdict));
   }
   return ExitCodeOf(*verdicts);

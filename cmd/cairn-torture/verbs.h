@@ -3,13 +3,13 @@
 namespace cairn::torture {
 
 // Exit codes of all verbs.
-enum ExitCode : int {
+enum VerbExitCode : int {
   kPassed = 0,
   kFailed = 1,     // A check failed, or the run was cancelled or had too few successful operations.
   kUndecided = 2,  // An error, or the checker reached a limit.
 };
 
-// The verbs, one per file. `argv` starts with the verb. Each returns an ExitCode.
+// The verbs, one per file. `argv` starts with the verb. Each returns an VerbExitCode.
 int Check(int argc, char** argv);
 int Convert(int argc, char** argv);
 int Failover(int argc, char** argv);

@@ -101,7 +101,7 @@ class MemberRunner {
   void RecordCluster();
   [[nodiscard]] bool has_had_data() const { return cluster_ != 0; }
   [[noreturn]] void AbandonStorage();
-  absl::StatusOr<std::optional<Admission>> Admit();
+  absl::StatusOr<std::optional<AdmittedMember>> Admit();
   std::optional<int> RejoinOrFail(const RejoinCause& cause);
   std::optional<int> LookAgain(const absl::Status& change);
   absl::Status Serve(Node& node);
@@ -149,10 +149,10 @@ void MemberRunner::CheckDataRemains() {
     AbandonStorage();
 }
 
-absl::StatusOr<std::optional<Admission>> MemberRunner::Admit() {
+absl::StatusOr<std::optional<AdmittedMember>> MemberRunner::Admit() {
   if (!settings_.self_managed) return std::nullopt;
   const StartTimeoutExtension extension("Waiting to join the cluster");
-  CAIRN_ASSIGN_OR_RETURN(std::optional<Admission> admission,
+  CAIRN_ASSIGN_OR_RETURN(std::optional<AdmittedMember> admission,
                          AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
   if (admission) {
     cluster_ = admission->bootstrap.cluster.value();
@@ -192,7 +192,7 @@ std::optional<int> MemberRunner::RunOnce() {
   if (const absl::Status own = CheckNotACopy(settings_.data_directory);
       !own.ok() && !settings_.force_new_cluster)
     return FailToStart(own);
-  const absl::StatusOr<std::optional<Admission>> admission = Admit();
+  const absl::StatusOr<std::optional<AdmittedMember>> admission = Admit();
   if (IsStorageReplaced(admission.status())) return LookAgain(admission.status());
   if (!admission.ok()) return FailToStart(admission.status());
   absl::StatusOr<std::unique_ptr<Node>> node =

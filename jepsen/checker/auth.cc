@@ -55,7 +55,7 @@ class UserChecker {
       : tolerate_watches_(tolerate_watches), analysis_(analysis) {
     for (const AuthOperation* operation : operations) {
       if (operation->kind == AuthKind::kPut) puts_[operation->value] = operation;
-      if (operation->call.outcome == Outcome::kFail) continue;
+      if (operation->call.outcome == CallOutcome::kFail) continue;
       if (operation->kind == AuthKind::kPassword) passwords_.push_back(operation);
       if (operation->kind == AuthKind::kGrant || operation->kind == AuthKind::kRevoke) {
         permissions_.push_back(operation);
@@ -99,10 +99,10 @@ class UserChecker {
   }
 
   void CheckObserved(const AuthOperation& put, const AuthOperation& observer) {
-    if (put.call.outcome == Outcome::kFail) {
+    if (put.call.outcome == CallOutcome::kFail) {
       Add("rejected write applied", observer, fmt::format("saw {}", put.value), &put);
     }
-    if (put.call.outcome == Outcome::kUnknown) CheckAllowed(put, observer.call.end);
+    if (put.call.outcome == CallOutcome::kUnknown) CheckAllowed(put, observer.call.end);
     if (observer.kind != AuthKind::kEvent) return;
     // An event that was written before the revocation may arrive at any time.
     const PossibleSettings permission = SettingsDuring(permissions_, put.call.start, observer.call.end);

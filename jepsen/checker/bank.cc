@@ -87,7 +87,7 @@ class BankChecker {
       return;
     }
     const BankOperation& origin = history_[*writer];
-    if (origin.call.outcome == Outcome::kFail) {
+    if (origin.call.outcome == CallOutcome::kFail) {
       Add("G1a", {*writer, i},
           fmt::format("transfer {} failed, but account {} shows it", balance.transfer, balance.account));
     }

@@ -16,11 +16,11 @@ struct Call {
   std::int64_t process = 0;
   std::int64_t start = 0;
   std::int64_t end = kNever;
-  Outcome outcome = Outcome::kOk;
+  CallOutcome outcome = CallOutcome::kOk;
   std::int64_t revision = 0;  // From the response header; 0 if absent.
   std::size_t operation = 0;  // Index in the history.
 
-  bool ok() const { return outcome == Outcome::kOk; }
+  bool ok() const { return outcome == CallOutcome::kOk; }
   // The latest time at which the operation can have taken effect.
   std::int64_t latest() const { return ok() ? end : kNever; }
 };

@@ -18,19 +18,19 @@ namespace cairn::jepsen {
 namespace {
 
 absl::StatusOr<std::string> WorkloadOf(const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   CAIRN_ASSIGN_OR_RETURN(const Header header, ReadHeader(reader));
   return header.workload;
 }
 
-std::vector<Verdict> CheckKeyHistory(KeyHistory history, const CheckLimits& limits) {
-  std::vector<Verdict> verdicts;
+std::vector<HistoryVerdict> CheckKeyHistory(KeyHistory history, const CheckLimits& limits) {
+  std::vector<HistoryVerdict> verdicts;
   verdicts.push_back(CheckLinearizable(history, limits));
   return verdicts;
 }
 
-absl::StatusOr<std::vector<Verdict>> CheckRecords(const History& history) {
-  std::vector<Verdict> verdicts;
+absl::StatusOr<std::vector<HistoryVerdict>> CheckRecords(const History& history) {
+  std::vector<HistoryVerdict> verdicts;
   for (const Checker checker : CheckersOf(history.header.workload)) verdicts.push_back(checker(history));
   if (!verdicts.empty()) return verdicts;
   return absl::InvalidArgumentError(
@@ -38,15 +38,15 @@ absl::StatusOr<std::vector<Verdict>> CheckRecords(const History& history) {
 }
 
 // Holds the records of only one workload in memory at a time.
-absl::StatusOr<std::vector<Verdict>> CheckEachWorkload(const std::string& path) {
+absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> workloads, ListWorkloads(path));
-  std::vector<Verdict> verdicts;
+  std::vector<HistoryVerdict> verdicts;
   HeaderRevisions headers;
   // That workload records the crashes, without which a lower revision proves nothing.
   const bool checks_headers = workloads.contains("serializable");
   for (const std::string& workload : workloads) {
     CAIRN_ASSIGN_OR_RETURN(const History history, ReadHistory(path, workload));
-    CAIRN_ASSIGN_OR_RETURN(const std::vector<Verdict> more, CheckRecords(history));
+    CAIRN_ASSIGN_OR_RETURN(const std::vector<HistoryVerdict> more, CheckRecords(history));
     verdicts.insert(verdicts.end(), more.begin(), more.end());
     if (checks_headers) CAIRN_RETURN_IF_ERROR(headers.Add(history));
   }
@@ -56,8 +56,8 @@ absl::StatusOr<std::vector<Verdict>> CheckEachWorkload(const std::string& path) 
 
 }  // namespace
 
-absl::StatusOr<std::vector<Verdict>> CheckFile(const std::string& path, const CheckLimits& limits,
-                                               std::optional<JepsenModel> model) {
+absl::StatusOr<std::vector<HistoryVerdict>> CheckFile(const std::string& path, const CheckLimits& limits,
+                                                      std::optional<JepsenModel> model) {
   CAIRN_ASSIGN_OR_RETURN(const HistoryFormat form, DetectFormat(path));
   if (form != HistoryFormat::kLines) {
     CAIRN_ASSIGN_OR_RETURN(JepsenHistory history, ReadJepsen(path, form, model));

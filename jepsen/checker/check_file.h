@@ -15,7 +15,7 @@ namespace cairn::jepsen {
 // Reads a history in any supported format (history_format.h) and runs the checkers of its workloads. `limits`
 // bound the linearizability search. `model` overrides the model inferred for a Jepsen history. Returns
 // InvalidArgument for a malformed file or an unknown workload.
-absl::StatusOr<std::vector<Verdict>> CheckFile(const std::string& path, const CheckLimits& limits,
-                                               std::optional<JepsenModel> model = std::nullopt);
+absl::StatusOr<std::vector<HistoryVerdict>> CheckFile(const std::string& path, const CheckLimits& limits,
+                                                      std::optional<JepsenModel> model = std::nullopt);
 
 }  // namespace cairn::jepsen

@@ -24,7 +24,7 @@ class CounterChecker {
     for (const CounterOperation* operation : operations) {
       if (operation->call.ok()) {
         known_.push_back(operation);
-      } else if (!operation->is_read && operation->call.outcome == Outcome::kUnknown) {
+      } else if (!operation->is_read && operation->call.outcome == CallOutcome::kUnknown) {
         unknown_.push_back(operation);
       }
     }

@@ -154,7 +154,7 @@ bool EventLog::HasCause(const EventReport& reported) {
   });
   if (reported.deleted) {
     const bool possible = std::any_of(attempts.begin(), attempts.end(), [&](const Attempt& attempt) {
-      return attempt.deletes && attempt.call->outcome == Outcome::kUnknown &&
+      return attempt.deletes && attempt.call->outcome == CallOutcome::kUnknown &&
              attempt.call->start <= reported.call->end;
     });
     if (!possible) ReportMismatch(reported, "no operation explains that");
@@ -167,7 +167,7 @@ bool EventLog::HasCause(const EventReport& reported) {
   put->seen = true;
   if (put->call->ok()) {
     ReportMismatch(reported, fmt::format("the write returned revision {}", put->call->revision), put->call);
-  } else if (put->call->outcome == Outcome::kFail) {
+  } else if (put->call->outcome == CallOutcome::kFail) {
     ReportMismatch(reported, "that write had been refused", put->call);
   } else if (put->call->start > reported.call->end) {
     ReportMismatch(reported, "that write had not begun", put->call);
@@ -180,7 +180,7 @@ bool EventLog::HasCause(const EventReport& reported) {
 bool EventLog::MayHaveUnobservedWrites(std::uint32_t key) {
   const std::span<Attempt> attempts = AttemptsAt(key);
   return std::any_of(attempts.begin(), attempts.end(), [](const Attempt& attempt) {
-    return attempt.call->outcome == Outcome::kUnknown && !attempt.seen;
+    return attempt.call->outcome == CallOutcome::kUnknown && !attempt.seen;
   });
 }
 

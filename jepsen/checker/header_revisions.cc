@@ -11,7 +11,7 @@ namespace cairn::jepsen {
 absl::Status HeaderRevisions::Add(const History& history) {
   for (const Operation& operation : history.operations) {
     // A watch's responses follow its stream, which may lag the store. The watch checker orders them.
-    if (operation.outcome != Outcome::kOk || !operation.node || operation.f == "watched") continue;
+    if (operation.outcome != CallOutcome::kOk || !operation.node || operation.f == "watched") continue;
     MemberHistory& member = members_[*operation.node];
     if (operation.f == "rollback") {
       const auto since = operation.fields.find("since");
@@ -39,7 +39,7 @@ Nanoseconds HeaderRevisions::MemberHistory::KeptUntil(const Response& response) 
 }
 
 void HeaderRevisions::SetWitness(std::uint32_t node, const Response& earlier, const Response& later,
-                                 Verdict& verdict) {
+                                 HistoryVerdict& verdict) {
   verdict.explanation =
       fmt::format("n{} returned revision {} at {}, and revision {} to a request from {}", node,
                   earlier.revision, Seconds(earlier.end), later.revision, Seconds(later.start));
@@ -49,13 +49,14 @@ void HeaderRevisions::SetWitness(std::uint32_t node, const Response& earlier, co
                                   .f = *response.f,
                                   .start = response.start,
                                   .end = response.end,
-                                  .outcome = Outcome::kOk,
+                                  .outcome = CallOutcome::kOk,
                                   .node = node,
                                   .revision = response.revision});
   }
 }
 
-std::int64_t HeaderRevisions::CheckMember(std::uint32_t node, MemberHistory& member, Verdict& verdict) {
+std::int64_t HeaderRevisions::CheckMember(std::uint32_t node, MemberHistory& member,
+                                          HistoryVerdict& verdict) {
   std::ranges::sort(member.responses, {}, &Response::start);
   std::vector<Response> by_end = member.responses;
   std::ranges::sort(by_end, {}, &Response::end);
@@ -77,8 +78,8 @@ std::int64_t HeaderRevisions::CheckMember(std::uint32_t node, MemberHistory& mem
   return violations;
 }
 
-Verdict HeaderRevisions::Check() {
-  Verdict verdict{.check = "monotonic revisions"};
+HistoryVerdict HeaderRevisions::Check() {
+  HistoryVerdict verdict{.check = "monotonic revisions"};
   std::int64_t violations = 0;
   for (auto& [node, member] : members_) violations += CheckMember(node, member, verdict);
   if (violations > 0) {

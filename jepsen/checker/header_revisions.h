@@ -19,7 +19,7 @@ class HeaderRevisions {
  public:
   // Takes the operations of one workload. InvalidArgument for a malformed `rollback` record.
   absl::Status Add(const History& history);
-  Verdict Check();
+  HistoryVerdict Check();
 
  private:
   struct Response {
@@ -44,9 +44,9 @@ class HeaderRevisions {
   };
 
   // Returns the number of violations. The first of all becomes the witness of `verdict`.
-  static std::int64_t CheckMember(std::uint32_t node, MemberHistory& member, Verdict& verdict);
+  static std::int64_t CheckMember(std::uint32_t node, MemberHistory& member, HistoryVerdict& verdict);
   static void SetWitness(std::uint32_t node, const Response& earlier, const Response& later,
-                         Verdict& verdict);
+                         HistoryVerdict& verdict);
 
   std::set<std::string> names_;
   std::map<std::uint32_t, MemberHistory> members_;

@@ -29,8 +29,8 @@ std::string Summary(const std::map<std::string, std::int64_t, std::less<>>& coun
   return summary;
 }
 
-Verdict RunChecker(std::string check, const History& history, absl::FunctionRef<Analysis()> analyze) {
-  Verdict verdict{.check = std::move(check)};
+HistoryVerdict RunChecker(std::string check, const History& history, absl::FunctionRef<Analysis()> analyze) {
+  HistoryVerdict verdict{.check = std::move(check)};
   try {
     const Analysis analysis = analyze();
     if (analysis.valid()) {
@@ -57,26 +57,26 @@ Verdict RunChecker(std::string check, const History& history, absl::FunctionRef<
 
 }  // namespace
 
-Verdict CheckListAppendHistory(const History& history) {
+HistoryVerdict CheckListAppendHistory(const History& history) {
   return RunChecker("strictly serializable lists", history,
                     [&] { return CheckListAppend(ListTransactionsOf(history)); });
 }
-Verdict CheckBankHistory(const History& history) {
+HistoryVerdict CheckBankHistory(const History& history) {
   return RunChecker("strictly serializable transfers", history,
                     [&] { return CheckBank(BankOperationsOf(history)); });
 }
-Verdict CheckBalancesHistory(const History& history) {
+HistoryVerdict CheckBalancesHistory(const History& history) {
   return RunChecker("whole transfers", history, [&] { return CheckBalances(BalancesOf(history)); });
 }
-Verdict CheckSetHistory(const History& history) {
+HistoryVerdict CheckSetHistory(const History& history) {
   return RunChecker("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
 }
-Verdict CheckContractHistory(const History& history) {
+HistoryVerdict CheckContractHistory(const History& history) {
   return RunChecker("API contracts", history, [&] {
     Analysis analysis;
     for (std::size_t i = 0; i < history.operations.size(); ++i) {
       const Operation& operation = history.operations[i];
-      if (operation.f != "observe" || operation.outcome != Outcome::kOk) continue;
+      if (operation.f != "observe" || operation.outcome != CallOutcome::kOk) continue;
       const nlohmann::json& allowed = operation.fields.at("allowed");
       const nlohmann::json& value = operation.fields.at("value");
       if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
@@ -88,31 +88,31 @@ Verdict CheckContractHistory(const History& history) {
   });
 }
 
-Verdict CheckCounterHistory(const History& history) {
+HistoryVerdict CheckCounterHistory(const History& history) {
   return RunChecker("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
 }
-Verdict CheckQueueHistory(const History& history) {
+HistoryVerdict CheckQueueHistory(const History& history) {
   return RunChecker("queues in any order", history, [&] { return CheckQueues(QueueOperationsOf(history)); });
 }
-Verdict CheckSerializableHistory(const History& history) {
+HistoryVerdict CheckSerializableHistory(const History& history) {
   return RunChecker("serializable reads", history,
                     [&] { return CheckSerializableReads(SerializableHistoryOf(history)); });
 }
-Verdict CheckWatchHistory(const History& history) {
+HistoryVerdict CheckWatchHistory(const History& history) {
   return RunChecker("watches", history, [&] { return CheckWatches(WatchHistoryOf(history)); });
 }
-Verdict CheckLeaseHistory(const History& history) {
+HistoryVerdict CheckLeaseHistory(const History& history) {
   return RunChecker("leases", history, [&] {
     return CheckLeases(LeaseOperationsOf(history),
                        {.faults_lose_renewals = IsKnown(kFaultsLoseRenewals, history.header)});
   });
 }
-Verdict CheckLockHistory(const History& history) {
+HistoryVerdict CheckLockHistory(const History& history) {
   return RunChecker("fenced locks", history,
                     [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/true); });
 }
-Verdict CheckUnfencedLockHistory(const History& history) {
-  Verdict verdict =
+HistoryVerdict CheckUnfencedLockHistory(const History& history) {
+  HistoryVerdict verdict =
       RunChecker("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
   // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
   if (verdict.reason.find("two holders") != std::string::npos) {
@@ -121,9 +121,9 @@ Verdict CheckUnfencedLockHistory(const History& history) {
   return verdict;
 }
 
-Verdict CheckAuthHistory(const History& history) {
+HistoryVerdict CheckAuthHistory(const History& history) {
   std::vector<AuthOperation> operations;
-  Verdict verdict = RunChecker("access control", history, [&] {
+  HistoryVerdict verdict = RunChecker("access control", history, [&] {
     operations = AuthOperationsOf(history);
     return CheckAuth(operations, IsKnown(kWatchOutlivesPermission, history.header));
   });
@@ -134,7 +134,7 @@ Verdict CheckAuthHistory(const History& history) {
   return verdict;
 }
 
-Verdict CheckMemberHistory(const History& history) {
+HistoryVerdict CheckMemberHistory(const History& history) {
   return RunChecker("linearizable list of members", history, [&] {
     return CheckMembers(MemberOperationsOf(history), IsKnown(kStaleMemberLists, history.header));
   });

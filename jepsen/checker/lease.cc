@@ -56,14 +56,15 @@ class LeaseChecker {
  private:
   void Classify(const LeaseOperation& operation) {
     const Call& call = operation.call;
-    if (operation.kind == LeaseCall::kRevoke && call.outcome != Outcome::kFail) {
+    if (operation.kind == LeaseCall::kRevoke && call.outcome != CallOutcome::kFail) {
       first_revoke_ = std::min(first_revoke_, call.start);
       if (call.ok()) gone_.push_back(&operation);
       return;
     }
     if (!call.ok()) {
       // The renewal may still take effect, so the expiry has no upper bound.
-      if (operation.kind == LeaseCall::kRenew && call.outcome == Outcome::kUnknown) may_be_renewed_ = true;
+      if (operation.kind == LeaseCall::kRenew && call.outcome == CallOutcome::kUnknown)
+        may_be_renewed_ = true;
       return;
     }
     (operation.alive ? alive_ : gone_).push_back(&operation);

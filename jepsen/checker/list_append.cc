@@ -152,7 +152,7 @@ class ListAppendChecker {
                         DescribeTransaction(key.longest_reader)));
         continue;
       }
-      if (history_[writer].call.outcome == Outcome::kFail) {
+      if (history_[writer].call.outcome == CallOutcome::kFail) {
         Add("G1a", {writer, key.longest_reader},
             fmt::format("{} was appended to {} by a transaction that was refused ({}), and read by {}",
                         element, key.name, DescribeTransaction(writer),

@@ -105,7 +105,7 @@ class MembersChecker {
   void OnRemove(std::uint32_t i) {
     const MemberOperation& removal = history_[i];
     Member* member = Find(removal.member);
-    if (member == nullptr || removal.call.outcome == Outcome::kFail || !removal.removed) return;
+    if (member == nullptr || removal.call.outcome == CallOutcome::kFail || !removal.removed) return;
     const bool earlier = removal.call.start < member->removal_began;
     member->removal_began = std::min(member->removal_began, removal.call.start);
     if (removal.call.ok()) member->known = std::min(member->known, removal.call.end);
@@ -127,7 +127,7 @@ class MembersChecker {
       Add("unknown member", {i}, fmt::format("nobody added {}", listed.number));
       return;
     }
-    if (history_[member->add].call.outcome == Outcome::kFail) {
+    if (history_[member->add].call.outcome == CallOutcome::kFail) {
       Add("refused member", {member->add, i},
           fmt::format("{} is listed, whose add had been refused", listed.number));
     }

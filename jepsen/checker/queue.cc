@@ -23,7 +23,7 @@ class QueueChecker {
 
   void Add(const QueueOperation& operation) {
     const Call& call = operation.call;
-    if (call.outcome == Outcome::kFail) return;
+    if (call.outcome == CallOutcome::kFail) return;
     if (operation.kind == QueueCall::kDequeue && !call.ok()) ++unknown_dequeues_;
     if (operation.kind == QueueCall::kDrain && !call.ok()) has_unknown_drain_ = true;
     if (operation.kind == QueueCall::kDrain && call.ok()) last_drain_ = std::max(last_drain_, call.start);

@@ -287,7 +287,7 @@ std::vector<MemberOperation> MemberOperationsOf(const History& history) {
     const auto next = new_clusters.lower_bound(operations[i].call.start);
     if (next == new_clusters.end()) continue;
     operations.push_back({.call = next->second, .kind = Kind::kRemove, .member = operations[i].member});
-    operations.back().call.outcome = Outcome::kUnknown;
+    operations.back().call.outcome = CallOutcome::kUnknown;
   }
   return operations;
 }
@@ -361,7 +361,7 @@ WatchHistory WatchHistoryOf(const History& history) {
   for (Watch& watch : result.watches) {
     if (watch.call.start < swapped) watch.tolerated = known;
   }
-  for (Compaction& compaction : result.compactions)
+  for (CompactionCall& compaction : result.compactions)
     compaction.hides_deletions =
         compaction.call.start < swapped && IsKnown(kCompactionHidesDeletions, history.header);
   return result;

@@ -9,7 +9,7 @@
 namespace cairn::jepsen {
 
 // Checks one guarantee of a history.
-using Checker = Verdict (*)(const History& history);
+using Checker = HistoryVerdict (*)(const History& history);
 
 // The checkers of a workload; empty if it is unknown.
 std::vector<Checker> CheckersOf(std::string_view workload);

@@ -16,7 +16,7 @@ class SerializableChecker {
  public:
   Analysis Check(const SerializableHistory& history) {
     for (const Put& put : history.puts) {
-      if (put.call.outcome != Outcome::kFail) by_value_[put.value] = &put;
+      if (put.call.outcome != CallOutcome::kFail) by_value_[put.value] = &put;
       if (put.call.ok()) Place(put, put.call.revision, put.call);
     }
     for (const Read& read : history.reads) PlacePutsOf(read);

@@ -85,7 +85,7 @@ class SetChecker {
         continue;
       }
       SetElement& element = elements_[number->second];
-      if (element.add->call.outcome == Outcome::kFail) {
+      if (element.add->call.outcome == CallOutcome::kFail) {
         Add("refused element",
             fmt::format("{} read {} in {}, whose add had been refused ({})", Describe(operation.call), value,
                         operation.set, Describe(element.add->call)),

@@ -17,7 +17,7 @@ enum class Validity : std::uint8_t {
 };
 
 // The result of one checker on a history.
-struct Verdict {
+struct HistoryVerdict {
   std::string check = {};  // The guarantee, such as "linearizable".
   Validity validity = Validity::kValid;
   std::string reason = {};  // Human-readable summary. For a valid history, any tolerated bugs.

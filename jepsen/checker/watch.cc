@@ -172,8 +172,8 @@ class WatchChecker {
   // Whether history before `revision` may have been gone at `time`.
   bool WasCompacted(std::int64_t revision, std::int64_t time) const {
     return std::any_of(history_.compactions.begin(), history_.compactions.end(),
-                       [&](const Compaction& compaction) {
-                         return compaction.call.outcome != Outcome::kFail &&
+                       [&](const CompactionCall& compaction) {
+                         return compaction.call.outcome != CallOutcome::kFail &&
                                 compaction.revision >= revision && compaction.call.start <= time;
                        });
   }
@@ -206,8 +206,8 @@ class WatchChecker {
   }
 
   bool WasHidden(const LoggedEvent& event) const {
-    return event.deleted && std::ranges::any_of(history_.compactions, [&](const Compaction& compaction) {
-             return compaction.hides_deletions && compaction.call.outcome != Outcome::kFail &&
+    return event.deleted && std::ranges::any_of(history_.compactions, [&](const CompactionCall& compaction) {
+             return compaction.hides_deletions && compaction.call.outcome != CallOutcome::kFail &&
                     compaction.revision == event.revision;
            });
   }

@@ -69,7 +69,7 @@ struct WatchedWrite {
   std::vector<Change> changes;
 };
 
-struct Compaction {
+struct CompactionCall {
   Call call;
   std::int64_t revision = 0;
   // A known bug of the server that compacted. A server that takes over its data lacks the deletions too.
@@ -80,7 +80,7 @@ struct Compaction {
 struct WatchHistory {
   std::vector<WatchedWrite> writes;
   std::vector<Watch> watches;
-  std::vector<Compaction> compactions;
+  std::vector<CompactionCall> compactions;
 };
 
 }  // namespace cairn::jepsen

@@ -14,10 +14,10 @@ constexpr std::chrono::minutes kCairnctlTimeout{10};
 
 }  // namespace
 
-Cairnctl::Cairnctl(const Cluster& cluster)
+Cairnctl::Cairnctl(const TortureCluster& cluster)
     : process_{.command = {cluster.options().cairnctl}, .log = cluster.options().logs + "/cairnctl.log"} {}
 
-Cairnctl::Cairnctl(Cluster& cluster, std::size_t node) : Cairnctl(cluster) {
+Cairnctl::Cairnctl(TortureCluster& cluster, std::size_t node) : Cairnctl(cluster) {
   // Variables, so that they override the user's own.
   process_.environment = {"CAIRNCTL_ENDPOINTS=" + cluster.node(node).client_url()};
   if (!cluster.options().secure) return;

@@ -11,9 +11,9 @@ namespace cairn::jepsen {
 class Cairnctl {
  public:
   // For commands that need no server.
-  explicit Cairnctl(const Cluster& cluster);
+  explicit Cairnctl(const TortureCluster& cluster);
   // With `node` as the only endpoint.
-  Cairnctl(Cluster& cluster, std::size_t node);
+  Cairnctl(TortureCluster& cluster, std::size_t node);
 
   // Returns the output. Any exit code but 0 is an error. REQUIRES: at least two arguments.
   absl::StatusOr<std::string> Run(const std::vector<std::string>& arguments) const;

@@ -42,8 +42,8 @@ absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const 
   return fmt::format("--join-secret-file={}/{}", directory, name);
 }
 
-absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& options) {
-  std::unique_ptr<Cluster> cluster(new Cluster());
+absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const ClusterOptions& options) {
+  std::unique_ptr<TortureCluster> cluster(new TortureCluster());
   cluster->options_ = options;
   const bool has_proxies = !options.bare && options.namespaces == nullptr;
   if (options.namespaces != nullptr) {
@@ -99,50 +99,51 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     std::filesystem::create_directories(config.directory, error);
     if (error)
       return absl::UnavailableError(fmt::format("cannot create {}: {}", config.directory, error.message()));
-    cluster->nodes_.push_back(
-        std::make_unique<Node>(options.server, std::move(config), std::move(flags), options.environment));
+    cluster->nodes_.push_back(std::make_unique<ServerNode>(options.server, std::move(config),
+                                                           std::move(flags), options.environment));
     cluster->nodes_.back()->set_disk(std::move(disk));
     cluster->nodes_.back()->gate().Delay(options.sync_delay);
   }
-  for (const std::unique_ptr<Node>& node : cluster->nodes_) node->SetMembership({.initial_cluster = members});
+  for (const std::unique_ptr<ServerNode>& node : cluster->nodes_)
+    node->SetMembership({.initial_cluster = members});
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_);
   cluster->hidden_client_ = std::make_unique<kv::client::Client>(std::move(hidden_endpoints));
   if (cluster->proxies_ != nullptr) cluster->proxies_->Start();
   return cluster;
 }
 
-std::unique_ptr<Cluster> Cluster::Connect(std::vector<kv::client::Endpoint> endpoints,
-                                          const kv::client::ChannelOptions& options) {
-  std::unique_ptr<Cluster> cluster(new Cluster());
+std::unique_ptr<TortureCluster> TortureCluster::Connect(std::vector<kv::client::Endpoint> endpoints,
+                                                        const kv::client::ChannelOptions& options) {
+  std::unique_ptr<TortureCluster> cluster(new TortureCluster());
   cluster->endpoints_ = std::move(endpoints);
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_, options);
   return cluster;
 }
 
-absl::Status Cluster::StartAll() {
+absl::Status TortureCluster::StartAll() {
   for (std::size_t i = 0; i < servers(); ++i) CAIRN_RETURN_IF_ERROR(Start(i));
   return absl::OkStatus();
 }
 
-absl::Status Cluster::Start(std::size_t node) {
+absl::Status TortureCluster::Start(std::size_t node) {
   if (nodes_[node]->running()) return absl::OkStatus();  // Another fault has started it.
   const absl::Status status = nodes_[node]->Start();
   if (proxies_ != nullptr) proxies_->SetProcess(node, nodes_[node]->pid());
   return status;
 }
 
-void Cluster::Kill(const std::vector<std::size_t>& nodes) {
+void TortureCluster::Kill(const std::vector<std::size_t>& nodes) {
   for (const std::size_t node : nodes) nodes_[node]->Signal(SIGKILL);
   for (const std::size_t node : nodes) nodes_[node]->Kill();
 }
 
-void Cluster::KillAll() {
+void TortureCluster::KillAll() {
   std::vector<std::size_t> all(servers());
   std::iota(all.begin(), all.end(), 0);
   Kill(all);
 }
 
-absl::Status Cluster::WaitServing(std::size_t node, milliseconds timeout) {
+absl::Status TortureCluster::WaitServing(std::size_t node, milliseconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
   absl::Status last;
   while (!interrupted) {
@@ -158,7 +159,7 @@ absl::Status Cluster::WaitServing(std::size_t node, milliseconds timeout) {
   return absl::CancelledError("interrupted");
 }
 
-absl::Status Cluster::WaitAllServing(milliseconds timeout) {
+absl::Status TortureCluster::WaitAllServing(milliseconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
   for (std::size_t i = 0; i < size(); ++i) {
     const auto left = std::chrono::duration_cast<milliseconds>(end - std::chrono::steady_clock::now());
@@ -167,11 +168,11 @@ absl::Status Cluster::WaitAllServing(milliseconds timeout) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<pb::StatusResponse> Cluster::StatusOf(std::size_t node) {
+absl::StatusOr<pb::StatusResponse> TortureCluster::StatusOf(std::size_t node) {
   return client_for(node).maintenance().Status(node, ShortCallOptions(milliseconds(300)));
 }
 
-absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds timeout) {
+absl::StatusOr<std::size_t> TortureCluster::FindLeader(milliseconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
   while (!interrupted && std::chrono::steady_clock::now() < end) {
     std::map<std::uint64_t, std::size_t> votes;  // By reported leader ID.
@@ -191,14 +192,14 @@ absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds timeout) {
   return absl::DeadlineExceededError("no majority agrees on a leader");
 }
 
-std::vector<ServerLog> Cluster::FollowLogs() const {
+std::vector<ServerLog> TortureCluster::FollowLogs() const {
   std::vector<ServerLog> logs;
-  for (const std::unique_ptr<Node>& node : nodes_) logs.emplace_back(node->config().log).NewLines();
+  for (const std::unique_ptr<ServerNode>& node : nodes_) logs.emplace_back(node->config().log).NewLines();
   return logs;
 }
 
-absl::Status Cluster::CheckAlive() {
-  for (const std::unique_ptr<Node>& node : nodes_) {
+absl::Status TortureCluster::CheckAlive() {
+  for (const std::unique_ptr<ServerNode>& node : nodes_) {
     const std::optional<ExitStatus> end = node->PollExit();
     if (!end || node->may_exit()) continue;
     return absl::InternalError(fmt::format("{} {} unexpectedly: see {}", node->config().name,
@@ -207,22 +208,22 @@ absl::Status Cluster::CheckAlive() {
   return absl::OkStatus();
 }
 
-absl::Status Cluster::RunFor(milliseconds time) {
+absl::Status TortureCluster::RunFor(milliseconds time) {
   constexpr milliseconds kStep{50};
   for (; time > milliseconds(0); time -= kStep) {
     const auto from = std::chrono::steady_clock::now();
     if (!Pause(kStep)) return absl::CancelledError("interrupted");
     CAIRN_RETURN_IF_ERROR(CheckAlive());
     // A longer sleep counts no more: an overloaded machine delays the servers too.
-    for (const std::unique_ptr<Node>& node : nodes_) {
+    for (const std::unique_ptr<ServerNode>& node : nodes_) {
       if (node->unimpaired()) node->rollback_log().Worked(from, kStep);
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status Cluster::Await(const std::string& what, milliseconds timeout,
-                            absl::FunctionRef<bool()> condition) {
+absl::Status TortureCluster::Await(const std::string& what, milliseconds timeout,
+                                   absl::FunctionRef<bool()> condition) {
   absl::Status alive;
   const bool ended = PollUntil(timeout, [&] {
     alive = CheckAlive();
@@ -236,7 +237,7 @@ absl::Status Cluster::Await(const std::string& what, milliseconds timeout,
 
 // ---- Members ----
 
-absl::Status Cluster::Retry(absl::FunctionRef<absl::Status()> change) {
+absl::Status TortureCluster::Retry(absl::FunctionRef<absl::Status()> change) {
   const auto end = std::chrono::steady_clock::now() + kMemberChangeTimeout;
   while (true) {
     absl::Status status = change();
@@ -246,7 +247,7 @@ absl::Status Cluster::Retry(absl::FunctionRef<absl::Status()> change) {
   }
 }
 
-absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
+absl::StatusOr<std::uint64_t> TortureCluster::MemberId(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, client_->cluster().MemberList());
   const std::string url = nodes_[node]->config().peer_url();
   for (const pb::Member& member : list.members()) {
@@ -255,7 +256,7 @@ absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
   return absl::NotFoundError(fmt::format("n{} is not a member", node + 1));
 }
 
-absl::Status Cluster::RemoveMember(std::size_t node) {
+absl::Status TortureCluster::RemoveMember(std::size_t node) {
   // Each attempt looks up the ID, since an earlier one may have succeeded with its response lost.
   return Retry([&]() -> absl::Status {
     const absl::StatusOr<std::uint64_t> id = MemberId(node);
@@ -265,8 +266,8 @@ absl::Status Cluster::RemoveMember(std::size_t node) {
   });
 }
 
-absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
-  Node& joiner = *nodes_[node];
+absl::StatusOr<std::uint64_t> TortureCluster::AddLearner(std::size_t node) {
+  ServerNode& joiner = *nodes_[node];
   CAIRN_RETURN_IF_ERROR(joiner.Wipe());
   std::uint64_t id = 0;
   pb::MemberListResponse list;
@@ -284,7 +285,7 @@ absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
     return absl::OkStatus();
   }));
   std::vector<std::string> members;
-  for (const std::unique_ptr<Node>& one : nodes_) {
+  for (const std::unique_ptr<ServerNode>& one : nodes_) {
     const std::string url = one->config().peer_url();
     const bool is_member = std::ranges::any_of(list.members(), [&](const pb::Member& member) {
       return std::ranges::find(member.peerurls(), url) != member.peerurls().end();
@@ -296,12 +297,12 @@ absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
   return id;
 }
 
-absl::Status Cluster::AddMember(std::size_t node) {
+absl::Status TortureCluster::AddMember(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t id, AddLearner(node));
   return Promote(id);
 }
 
-absl::Status Cluster::ReplaceMember(std::size_t node) {
+absl::Status TortureCluster::ReplaceMember(std::size_t node) {
   std::uint64_t old_member = 0;
   CAIRN_RETURN_IF_ERROR(Retry([&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(old_member, MemberId(node));
@@ -321,7 +322,7 @@ absl::Status Cluster::ReplaceMember(std::size_t node) {
   });
 }
 
-absl::Status Cluster::Promote(std::uint64_t learner) {
+absl::Status TortureCluster::Promote(std::uint64_t learner) {
   // Promotion is rejected until the learner has caught up.
   return Retry([&]() -> absl::Status {
     absl::Status promoted = client_->cluster().MemberPromote(learner).status();

@@ -48,18 +48,18 @@ absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const 
 
 // A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
 // members; any thread may use the client and the network.
-class Cluster {
+class TortureCluster {
  public:
   // Does not start the servers.
-  static absl::StatusOr<std::unique_ptr<Cluster>> Create(const ClusterOptions& options);
+  static absl::StatusOr<std::unique_ptr<TortureCluster>> Create(const ClusterOptions& options);
   // Wraps an external cluster, whose processes and network cannot be controlled.
-  static std::unique_ptr<Cluster> Connect(std::vector<kv::client::Endpoint> endpoints,
-                                          const kv::client::ChannelOptions& options = {});
+  static std::unique_ptr<TortureCluster> Connect(std::vector<kv::client::Endpoint> endpoints,
+                                                 const kv::client::ChannelOptions& options = {});
 
   std::size_t size() const { return endpoints_.size(); }
-  std::size_t servers() const { return nodes_.size(); }      // 0 for an external cluster.
-  Node& node(std::size_t node) { return *nodes_.at(node); }  // REQUIRES: not external.
-  Links& network() { return *links_; }                       // REQUIRES: not external.
+  std::size_t servers() const { return nodes_.size(); }            // 0 for an external cluster.
+  ServerNode& node(std::size_t node) { return *nodes_.at(node); }  // REQUIRES: not external.
+  Links& network() { return *links_; }                             // REQUIRES: not external.
   const std::vector<kv::client::Endpoint>& endpoints() const { return endpoints_; }
   kv::client::Client& client() { return *client_; }
   // A client whose endpoint number `node` reaches that member even while it is hidden.
@@ -114,7 +114,7 @@ class Cluster {
   absl::Status Retry(absl::FunctionRef<absl::Status()> change);
 
  private:
-  Cluster() = default;
+  TortureCluster() = default;
 
   ClusterOptions options_;
   std::string initial_cluster_;
@@ -122,7 +122,7 @@ class Cluster {
   std::optional<ArchiveDestination> archive_;
   std::unique_ptr<Network> proxies_;  // Null with namespaces, or if external.
   Links* links_ = nullptr;
-  std::vector<std::unique_ptr<Node>> nodes_;
+  std::vector<std::unique_ptr<ServerNode>> nodes_;
   std::vector<kv::client::Endpoint> endpoints_;
   std::unique_ptr<kv::client::Client> client_;
   std::unique_ptr<kv::client::Client> hidden_client_;  // Null if external.

@@ -105,16 +105,17 @@ std::optional<std::uint64_t> PickWrittenByte(const File& file, Rng& rng) {
   return std::nullopt;
 }
 
-absl::StatusOr<Damage> DamageAt(const std::string& path, std::uint64_t offset, DamageKind kind, Rng& rng) {
+absl::StatusOr<InjectedDamage> DamageAt(const std::string& path, std::uint64_t offset, DamageKind kind,
+                                        Rng& rng) {
   const std::string name = fs::path(path).filename().string();
   if (kind == DamageKind::kMissingFile) {
     if (unlink(path.c_str()) != 0) return absl::UnavailableError("cannot remove " + path);
-    return Damage{.description = "lost " + name};
+    return InjectedDamage{.description = "lost " + name};
   }
   if (kind == DamageKind::kTruncatedFile) {
     if (truncate(path.c_str(), static_cast<off_t>(offset)) != 0)
       return absl::UnavailableError("cannot truncate " + path);
-    return Damage{.description = fmt::format("has {} truncated to {} bytes", name, offset)};
+    return InjectedDamage{.description = fmt::format("has {} truncated to {} bytes", name, offset)};
   }
   const auto file = std::make_shared<File>(path, O_RDWR);
   const std::uint64_t start = offset - offset % sizeof(Page);
@@ -123,7 +124,7 @@ absl::StatusOr<Damage> DamageAt(const std::string& path, std::uint64_t offset, D
   Page after = flips ? before : Page{};
   if (flips) after[offset - start] ^= static_cast<char>(rng.Between(1, 255));
   if (!file->Write(start, after)) return absl::UnavailableError("cannot write " + path);
-  return Damage{
+  return InjectedDamage{
       .description = fmt::format("has {} in {} at byte {}", flips ? "flipped bits" : "a zeroed block", name,
                                  flips ? offset : start),
       .undo = [file, start, before] { return file->Write(start, before); }};
@@ -166,8 +167,8 @@ absl::StatusOr<std::size_t> UnsyncedWrites::DropSectors(Rng& rng) const {
   return lost;
 }
 
-absl::StatusOr<Damage> DamageFile(const std::string& directory, std::string_view extension, DamageKind kind,
-                                  Rng& rng) {
+absl::StatusOr<InjectedDamage> DamageFile(const std::string& directory, std::string_view extension,
+                                          DamageKind kind, Rng& rng) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> files, FilesBelow(directory));
   std::erase_if(files, [&](const std::string& file) {
     // cairnd never reads the copies that it keeps for diagnosis.

@@ -43,7 +43,7 @@ class UnsyncedWrites {
 
 enum class DamageKind : std::uint8_t { kBitFlips, kZeroedBlock, kTruncatedFile, kMissingFile };
 
-struct Damage {
+struct InjectedDamage {
   std::string description;
   // Writes flipped or zeroed bytes back, even if the file was renamed. False on an I/O error.
   std::function<bool()> undo = [] { return true; };
@@ -51,7 +51,7 @@ struct Damage {
 
 // Damages a nonzero region of a random file with that extension below `directory`. Returns NotFound if there
 // is none.
-absl::StatusOr<Damage> DamageFile(const std::string& directory, std::string_view extension, DamageKind kind,
-                                  Rng& rng);
+absl::StatusOr<InjectedDamage> DamageFile(const std::string& directory, std::string_view extension,
+                                          DamageKind kind, Rng& rng);
 
 }  // namespace cairn::jepsen

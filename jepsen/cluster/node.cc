@@ -17,14 +17,14 @@ std::string NodeConfig::url(std::uint16_t port) const {
 
 std::string NodeConfig::peer_url() const { return url(proxy_port); }
 
-Node::Node(std::string server, NodeConfig config, std::vector<std::string> flags,
-           std::vector<std::string> environment)
+ServerNode::ServerNode(std::string server, NodeConfig config, std::vector<std::string> flags,
+                       std::vector<std::string> environment)
     : program_{.server = std::move(server), .flags = std::move(flags)},
       config_(std::move(config)),
       environment_(std::move(environment)),
       clock_(config_.directory + ".clock") {}
 
-absl::Status Node::Wipe() {
+absl::Status ServerNode::Wipe() {
   CAIRN_ASSERT(!running(), "{} runs", config_.name);
   const auto now = std::chrono::steady_clock::now();
   rollback_log_.LostData(now, now);
@@ -34,7 +34,7 @@ absl::Status Node::Wipe() {
   return absl::OkStatus();
 }
 
-absl::Status Node::Start() {
+absl::Status ServerNode::Start() {
   paused_ = false;
   last_exit_.reset();
   rollback_log_.Started(std::chrono::steady_clock::now());
@@ -55,33 +55,33 @@ absl::Status Node::Start() {
   return process_->Start();
 }
 
-void Node::Signal(int signal) {
+void ServerNode::Signal(int signal) {
   if (signal == SIGSTOP || signal == SIGCONT) paused_ = signal == SIGSTOP;
   if (running()) process_->Signal(signal);
 }
 
-void Node::Kill() {
+void ServerNode::Kill() {
   if (!running()) return;
   process_->Signal(SIGKILL);
   process_->Wait(std::chrono::milliseconds(0));
   rollback_log_.Crashed(std::chrono::steady_clock::now());
 }
 
-ExitStatus Node::Stop(std::chrono::milliseconds timeout) {
+ExitStatus ServerNode::Stop(std::chrono::milliseconds timeout) {
   process_->Signal(SIGTERM);
   const ExitStatus end = process_->Wait(timeout);
   if (end.status != 0 || !disk_works()) rollback_log_.Crashed(std::chrono::steady_clock::now());
   return end;
 }
 
-void Node::Restore() {
+void ServerNode::Restore() {
   gate_.Open();
   gate_.Release();
   if (disk_ != nullptr) disk_->Free();
   Signal(SIGCONT);
 }
 
-std::optional<ExitStatus> Node::PollExit() {
+std::optional<ExitStatus> ServerNode::PollExit() {
   const std::optional<ExitStatus> end = process_ != nullptr ? process_->PollExit() : std::nullopt;
   if (!end) return end;
   rollback_log_.Crashed(std::chrono::steady_clock::now());

@@ -36,11 +36,11 @@ struct NodeConfig {
 };
 
 // One member of a local cluster: its process, sync gate, clock and disk. Main thread only.
-class Node {
+class ServerNode {
  public:
   // `flags` are appended to the server's command line.
-  Node(std::string server, NodeConfig config, std::vector<std::string> flags,
-       std::vector<std::string> environment);
+  ServerNode(std::string server, NodeConfig config, std::vector<std::string> flags,
+             std::vector<std::string> environment);
 
   const NodeConfig& config() const { return config_; }
   std::string data() const { return config_.directory + "/data"; }

@@ -11,9 +11,9 @@
 
 namespace cairn::jepsen {
 
-absl::StatusOr<Outsider> MakeOutsider(Cluster& cluster, std::size_t like, const std::string& name,
+absl::StatusOr<Outsider> MakeOutsider(TortureCluster& cluster, std::size_t like, const std::string& name,
                                       const std::string& label) {
-  Node& model = cluster.node(like);
+  ServerNode& model = cluster.node(like);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(2));
   NodeConfig config = model.config();
   config.name = name;
@@ -26,9 +26,10 @@ absl::StatusOr<Outsider> MakeOutsider(Cluster& cluster, std::size_t like, const 
   CAIRN_ASSIGN_OR_RETURN(
       const kv::client::Endpoint endpoint,
       kv::client::ParseEndpoint(config.url(config.client_port), cluster.endpoints()[like].tls));
-  Outsider outsider{.node = std::make_unique<Node>(model.program().server, std::move(config),
-                                                   model.program().flags, cluster.options().environment),
-                    .client = std::make_unique<kv::client::Client>(std::vector{endpoint})};
+  Outsider outsider{
+      .node = std::make_unique<ServerNode>(model.program().server, std::move(config), model.program().flags,
+                                           cluster.options().environment),
+      .client = std::make_unique<kv::client::Client>(std::vector{endpoint})};
   outsider.node->SetMembership({.initial_cluster = cluster.initial_cluster()});
   CAIRN_RETURN_IF_ERROR(outsider.node->Wipe());
   return outsider;

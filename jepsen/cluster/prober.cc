@@ -17,12 +17,12 @@ constexpr milliseconds kInterval{5};
 constexpr milliseconds kProbeTimeout{5000};
 constexpr milliseconds kConnect{2000};
 
-void InjectFault(Cluster& cluster, std::size_t node, LeaderFault fault) {
+void InjectFault(TortureCluster& cluster, std::size_t node, LeaderFault fault) {
   if (fault == LeaderFault::kIsolate) return Isolate(cluster, node);
   cluster.node(node).Signal(fault == LeaderFault::kKill ? SIGKILL : SIGSTOP);
 }
 
-absl::Status HealFault(Cluster& cluster, std::size_t node, LeaderFault fault) {
+absl::Status HealFault(TortureCluster& cluster, std::size_t node, LeaderFault fault) {
   switch (fault) {
     case LeaderFault::kKill:
       cluster.node(node).Kill();
@@ -46,13 +46,13 @@ struct Prober::Probe {
   std::unique_ptr<grpc::ClientAsyncResponseReader<pb::DeleteRangeResponse>> rpc;
 };
 
-Prober::Prober(Cluster& cluster, std::size_t except) {
+Prober::Prober(TortureCluster& cluster, std::size_t except) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (node != except) Connect(cluster.endpoints()[node]);
   }
 }
 
-Prober::Prober(Cluster& cluster, Only only) { Connect(cluster.endpoints()[only.node]); }
+Prober::Prober(TortureCluster& cluster, Only only) { Connect(cluster.endpoints()[only.node]); }
 
 void Prober::Connect(const kv::client::Endpoint& endpoint) {
   const std::shared_ptr<grpc::Channel> channel = kv::client::MakeChannel(endpoint, {.own_connection = true});
@@ -106,8 +106,8 @@ absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgeme
   return absl::DeadlineExceededError("no write was acknowledged before the timeout");
 }
 
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, LeaderFault fault,
-                                                      milliseconds timeout) {
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(TortureCluster& cluster, std::size_t leader,
+                                                      LeaderFault fault, milliseconds timeout) {
   Prober prober(cluster, leader);  // Connects before the measurement starts.
   const auto injected_at = std::chrono::steady_clock::now();
   InjectFault(cluster, leader, fault);

@@ -21,11 +21,11 @@ namespace cairn::jepsen {
 class Prober {
  public:
   // Connects to all members but `except`, the target of the coming fault.
-  Prober(Cluster& cluster, std::size_t except);
+  Prober(TortureCluster& cluster, std::size_t except);
   struct Only {
     std::size_t node;
   };
-  Prober(Cluster& cluster, Only only);
+  Prober(TortureCluster& cluster, Only only);
   ~Prober();  // Cancels the probes in flight and waits for them.
 
   Prober(const Prober&) = delete;
@@ -49,7 +49,7 @@ class Prober {
 
 // Injects `fault` at the leader, and heals it after the failover. Returns the time from the injection to the
 // first acknowledgement of a write invoked after it. Main thread only.
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, LeaderFault fault,
-                                                      std::chrono::milliseconds timeout);
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(TortureCluster& cluster, std::size_t leader,
+                                                      LeaderFault fault, std::chrono::milliseconds timeout);
 
 }  // namespace cairn::jepsen

@@ -14,7 +14,7 @@ namespace cairn::jepsen {
 
 namespace pb = kv::client::pb;
 
-absl::StatusOr<pb::RangeResponse> ReadAllKeys(Cluster& cluster, std::int64_t revision,
+absl::StatusOr<pb::RangeResponse> ReadAllKeys(TortureCluster& cluster, std::int64_t revision,
                                               std::optional<std::size_t> node) {
   pb::RangeRequest request;
   request.set_key(std::string(1, '\0'));
@@ -28,7 +28,7 @@ absl::StatusOr<pb::RangeResponse> ReadAllKeys(Cluster& cluster, std::int64_t rev
                                                  request, &pb::KV::Stub::Range);
 }
 
-absl::StatusOr<SnapshotFile> VerifySnapshot(const Cluster& cluster, const std::string& path) {
+absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(const std::string output,
                          Cairnctl(cluster).Run({"snapshot", "status", path, "-w", "json"}));
   // The output may have a warning too.
@@ -36,19 +36,19 @@ absl::StatusOr<SnapshotFile> VerifySnapshot(const Cluster& cluster, const std::s
   try {
     nlohmann::json fields;
     status >> fields;
-    return SnapshotFile{
+    return SavedSnapshot{
         .path = path, .revision = fields.at("revision"), .end = std::chrono::steady_clock::now()};
   } catch (const nlohmann::json::exception& error) {
     return absl::InternalError(fmt::format("cannot read the status of {}: {}", path, error.what()));
   }
 }
 
-absl::StatusOr<SnapshotFile> SaveSnapshot(Cluster& cluster, std::size_t node) {
+absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t node) {
   const std::string path = cluster.node(node).config().directory + ".snapshot";
   const auto start = std::chrono::steady_clock::now();
   const absl::StatusOr<std::string> saved = Cairnctl(cluster, node).Run({"snapshot", "save", path});
   if (!saved.ok()) return absl::UnavailableError(saved.status().message());
-  CAIRN_ASSIGN_OR_RETURN(SnapshotFile snapshot, VerifySnapshot(cluster, path));
+  CAIRN_ASSIGN_OR_RETURN(SavedSnapshot snapshot, VerifySnapshot(cluster, path));
   snapshot.node = node;
   snapshot.start = start;
   snapshot.may_lack = saved->find("may lack") != std::string::npos;
@@ -57,9 +57,9 @@ absl::StatusOr<SnapshotFile> SaveSnapshot(Cluster& cluster, std::size_t node) {
   return snapshot;
 }
 
-absl::Status RestoreCluster(Cluster& cluster, const std::vector<std::string>& arguments) {
+absl::Status RestoreCluster(TortureCluster& cluster, const std::vector<std::string>& arguments) {
   for (std::size_t i = 0; i < cluster.servers(); ++i) {
-    Node& node = cluster.node(i);
+    ServerNode& node = cluster.node(i);
     CAIRN_RETURN_IF_ERROR(node.Wipe());
     std::vector<std::string> command = {"snapshot",
                                         "restore",

@@ -10,7 +10,7 @@
 namespace cairn::jepsen {
 
 // A snapshot or backup file, taken between `start` and `end`.
-struct SnapshotFile {
+struct SavedSnapshot {
   std::string path;
   std::int64_t revision = 0;
   std::optional<std::size_t> node = {};  // The member that served it, if known.
@@ -22,16 +22,16 @@ struct SnapshotFile {
 };
 
 // Reads from the local state of `node`, or else linearizably. Revision 0 is the newest.
-absl::StatusOr<kv::client::pb::RangeResponse> ReadAllKeys(Cluster& cluster, std::int64_t revision,
+absl::StatusOr<kv::client::pb::RangeResponse> ReadAllKeys(TortureCluster& cluster, std::int64_t revision,
                                                           std::optional<std::size_t> node = {});
 
 // The following run cairnctl. Main thread only.
 
 // Replaces the member's previous snapshot. Unavailable if it gives none.
-absl::StatusOr<SnapshotFile> SaveSnapshot(Cluster& cluster, std::size_t node);
-absl::StatusOr<SnapshotFile> VerifySnapshot(const Cluster& cluster, const std::string& path);
+absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t node);
+absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path);
 // Replaces the data of all members by `snapshot restore ARGUMENTS`, and waits until they serve. REQUIRES:
 // none runs.
-absl::Status RestoreCluster(Cluster& cluster, const std::vector<std::string>& arguments);
+absl::Status RestoreCluster(TortureCluster& cluster, const std::vector<std::string>& arguments);
 
 }  // namespace cairn::jepsen

@@ -31,7 +31,7 @@ absl::StatusOr<HistoryFormat> DetectFormat(const std::string& path) {
     return absl::InvalidArgumentError(
         fmt::format("{} is a pipe or device; save the history to a file", path));
   }
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   absl::Status unrecognized;
   while (reader.Next() && reader.number() <= kSearched) {
     std::string_view line = reader.line();

@@ -10,7 +10,7 @@
 namespace cairn::jepsen {
 namespace {
 
-absl::StatusOr<std::string> WorkloadOfLine(const LineReader& reader) {
+absl::StatusOr<std::string> WorkloadOfLine(const FileLineReader& reader) {
   for (JsonFields fields(reader.line()); fields.Next();) {
     if (fields.name() == "workload" && fields.kind() == JsonFields::Kind::kString)
       return std::string(fields.text());
@@ -22,7 +22,7 @@ absl::StatusOr<std::string> WorkloadOfLine(const LineReader& reader) {
 
 }  // namespace
 
-absl::StatusOr<Header> ReadHeader(LineReader& reader) {
+absl::StatusOr<Header> ReadHeader(FileLineReader& reader) {
   if (!reader.Next()) {
     CAIRN_RETURN_IF_ERROR(reader.status());
     return absl::InvalidArgumentError(fmt::format("{} is empty", reader.path()));
@@ -33,7 +33,7 @@ absl::StatusOr<Header> ReadHeader(LineReader& reader) {
 }
 
 absl::StatusOr<std::set<std::string>> ListWorkloads(const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   CAIRN_ASSIGN_OR_RETURN(const Header header, ReadHeader(reader));
   if (header.workload != "mixed") return std::set<std::string>{header.workload};
   std::set<std::string> workloads;
@@ -46,7 +46,7 @@ absl::StatusOr<std::set<std::string>> ListWorkloads(const std::string& path) {
 }
 
 absl::StatusOr<History> ReadHistory(const std::string& path, std::optional<std::string_view> workload) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   History history;
   CAIRN_ASSIGN_OR_RETURN(history.header, ReadHeader(reader));
   if (history.header.workload.empty()) return reader.ErrorHere("the header names no workload");

@@ -19,6 +19,6 @@ absl::StatusOr<History> ReadHistory(const std::string& path, std::optional<std::
 absl::StatusOr<std::set<std::string>> ListWorkloads(const std::string& path);
 
 // Parses the first nonblank line.
-absl::StatusOr<Header> ReadHeader(LineReader& reader);
+absl::StatusOr<Header> ReadHeader(FileLineReader& reader);
 
 }  // namespace cairn::jepsen

@@ -28,7 +28,7 @@ Operation ToOperation(const KeyOperation& operation, const TextPool& texts) {
   Operation record{.process = operation.process,
                    .f = NameOf(operation.call),
                    .start = operation.start,
-                   .outcome = operation.known ? Outcome::kOk : Outcome::kUnknown};
+                   .outcome = operation.known ? CallOutcome::kOk : CallOutcome::kUnknown};
   if (operation.end != KeyOperation::kNever) record.end = operation.end;
   if (operation.revision != 0) record.revision = operation.revision;
   if (operation.key != kNoText) record.fields["key"] = text(operation.key);

@@ -20,7 +20,7 @@ struct Line {
   std::optional<std::int64_t> process;
   bool nemesis = false;  // A string as process marks a nemesis line.
   std::optional<KeyCall> call;
-  std::optional<Outcome> outcome;
+  std::optional<CallOutcome> outcome;
   std::optional<Nanoseconds> start;
   std::optional<Nanoseconds> end;
   std::optional<TextId> key;
@@ -40,10 +40,10 @@ std::optional<KeyCall> CallNamed(std::string_view name) {
   return std::nullopt;
 }
 
-std::optional<Outcome> OutcomeNamed(std::string_view name) {
-  if (name == "ok") return Outcome::kOk;
-  if (name == "fail") return Outcome::kFail;
-  if (name == "unknown") return Outcome::kUnknown;
+std::optional<CallOutcome> OutcomeNamed(std::string_view name) {
+  if (name == "ok") return CallOutcome::kOk;
+  if (name == "fail") return CallOutcome::kFail;
+  if (name == "unknown") return CallOutcome::kUnknown;
   return std::nullopt;
 }
 
@@ -114,7 +114,7 @@ std::string_view FindError(const Line& line) {
   const bool writes = line.call == KeyCall::kPut || line.call == KeyCall::kCas;
   if (writes && line.value.value_or(kNoText) == kNoText) return "it writes no \"value\"";
   if (line.call == KeyCall::kCas && !line.from.has_value()) return "a cas has no \"from\"";
-  if (*line.outcome != Outcome::kOk) return "";
+  if (*line.outcome != CallOutcome::kOk) return "";
   if (!line.end.has_value()) return "a completed operation has no \"end\"";
   if (line.end == KeyOperation::kNever) return "\"end\" is too large";
   if (line.call == KeyCall::kGet && !line.value.has_value()) return "a completed get has no \"value\"";
@@ -143,10 +143,10 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
   if (const std::string_view wrong = FindError(line); !wrong.empty()) {
     return absl::InvalidArgumentError(std::string(wrong));
   }
-  const bool known = *line.outcome == Outcome::kOk;
+  const bool known = *line.outcome == CallOutcome::kOk;
   const bool swaps = line.call == KeyCall::kCas;
   const bool deletes = line.call == KeyCall::kDelete;
-  if (*line.outcome == Outcome::kFail || (!known && line.call == KeyCall::kGet)) return std::nullopt;
+  if (*line.outcome == CallOutcome::kFail || (!known && line.call == KeyCall::kGet)) return std::nullopt;
   return KeyOperation{.start = *line.start,
                       .end = known ? *line.end : KeyOperation::kNever,
                       .revision = known ? line.revision : 0,
@@ -162,7 +162,7 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
 }
 
 absl::StatusOr<KeyHistory> ReadKeyLines(const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   CAIRN_RETURN_IF_ERROR(ReadHeader(reader).status());
   KeyHistory history;
   while (reader.Next()) {

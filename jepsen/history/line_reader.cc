@@ -32,13 +32,13 @@ std::string_view EncodingProblem(std::string_view head) {
 
 }  // namespace
 
-absl::StatusOr<LineReader> LineReader::Open(const std::string& path) {
+absl::StatusOr<FileLineReader> FileLineReader::Open(const std::string& path) {
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return absl::NotFoundError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
-  return LineReader(file, path);
+  return FileLineReader(file, path);
 }
 
-bool LineReader::Next() {
+bool FileLineReader::Next() {
   constexpr std::string_view kBlank = " \t\f\x1A";  // DOS tools end a file with Ctrl-Z.
   while (NextVerbatim()) {
     const std::size_t first = line_.find_first_not_of(kBlank);
@@ -49,7 +49,7 @@ bool LineReader::Next() {
   return false;
 }
 
-bool LineReader::NextVerbatim() {
+bool FileLineReader::NextVerbatim() {
   if (!status_.ok()) return false;
   std::size_t searched = 0;
   while (true) {
@@ -74,7 +74,7 @@ bool LineReader::NextVerbatim() {
   return true;
 }
 
-bool LineReader::Refill() {
+bool FileLineReader::Refill() {
   std::memmove(buffer_.data(), buffer_.data() + at_, filled_ - at_);
   filled_ -= at_;
   at_ = 0;
@@ -92,7 +92,7 @@ bool LineReader::Refill() {
   return problem.empty();
 }
 
-void LineReader::Accept(std::size_t count) {
+void FileLineReader::Accept(std::size_t count) {
   const std::string_view fresh(buffer_.data() + filled_, count);
   if (!after_cr_ && fresh.find('\r') == std::string_view::npos) {
     filled_ += count;
@@ -104,12 +104,12 @@ void LineReader::Accept(std::size_t count) {
   }
 }
 
-absl::Status LineReader::ErrorHere(std::string_view reason) const {
+absl::Status FileLineReader::ErrorHere(std::string_view reason) const {
   return absl::InvalidArgumentError(fmt::format("{}, line {}: {}", path_, number_, reason));
 }
 
 absl::StatusOr<std::string> ReadWhole(const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   std::string whole;
   while (reader.NextVerbatim()) {
     if (reader.number() > 1) whole += '\n';

@@ -13,9 +13,9 @@ namespace cairn::jepsen {
 
 // A buffered line reader. Lines end with LF, CRLF or CR; byte order marks are dropped. A UTF-16 or compressed
 // file is an error.
-class LineReader {
+class FileLineReader {
  public:
-  static absl::StatusOr<LineReader> Open(const std::string& path);
+  static absl::StatusOr<FileLineReader> Open(const std::string& path);
 
   // Advances to the next line. Returns false at the end of the file or on an error (see status()).
   bool NextVerbatim();
@@ -31,7 +31,7 @@ class LineReader {
   absl::Status ErrorHere(std::string_view reason) const;
 
  private:
-  LineReader(int file, std::string path) : file_(file), path_(std::move(path)) {}
+  FileLineReader(int file, std::string path) : file_(file), path_(std::move(path)) {}
 
   // Moves the unread bytes to the front of the buffer and reads more. Returns false at EOF or on an error.
   bool Refill();

@@ -19,13 +19,13 @@ constexpr int kFormat = 1;
 // Invalid UTF-8 becomes U+FFFD, so that a corrupt response is recorded instead of aborting the run.
 std::string AsLine(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
-std::string_view Name(Outcome outcome) {
+std::string_view Name(CallOutcome outcome) {
   switch (outcome) {
-    case Outcome::kOk:
+    case CallOutcome::kOk:
       return "ok";
-    case Outcome::kFail:
+    case CallOutcome::kFail:
       return "fail";
-    case Outcome::kUnknown:
+    case CallOutcome::kUnknown:
       break;
   }
   return "unknown";
@@ -84,9 +84,9 @@ absl::StatusOr<std::vector<std::string>> TakeStrings(Json& json, const char* nam
   return strings;
 }
 
-absl::StatusOr<Outcome> TakeOutcome(Json& json) {
+absl::StatusOr<CallOutcome> TakeOutcome(Json& json) {
   CAIRN_ASSIGN_OR_RETURN(const std::string name, TakeString(json, "outcome"));
-  for (const Outcome outcome : {Outcome::kOk, Outcome::kFail, Outcome::kUnknown}) {
+  for (const CallOutcome outcome : {CallOutcome::kOk, CallOutcome::kFail, CallOutcome::kUnknown}) {
     if (name == Name(outcome)) return outcome;
   }
   return absl::InvalidArgumentError(fmt::format("\"outcome\" is \"{}\", not ok, fail or unknown", name));
@@ -151,7 +151,7 @@ absl::StatusOr<Operation> ParseOperation(std::string_view line) {
     return absl::InvalidArgumentError(
         fmt::format("it ends at {}, before it starts at {}", *operation.end, operation.start));
   }
-  if (operation.outcome == Outcome::kOk && !operation.end.has_value()) {
+  if (operation.outcome == CallOutcome::kOk && !operation.end.has_value()) {
     return absl::InvalidArgumentError("a completed operation has no end");
   }
   operation.fields = std::move(json);

@@ -14,7 +14,7 @@ namespace cairn::jepsen {
 // Monotonic time since the start of the run.
 using Nanoseconds = std::int64_t;
 
-enum class Outcome : std::uint8_t {
+enum class CallOutcome : std::uint8_t {
   kOk,
   kFail,     // Definitely did not take effect.
   kUnknown,  // Jepsen's :info: may take effect at any time after `start`, even after `end`, or never.
@@ -26,7 +26,7 @@ struct Operation {
   std::string f = {};
   Nanoseconds start = 0;
   std::optional<Nanoseconds> end = {};  // Unset if it never completed.
-  Outcome outcome = Outcome::kUnknown;
+  CallOutcome outcome = CallOutcome::kUnknown;
   std::string error = {};  // Empty when ok.
   std::optional<std::uint32_t> node = {};
   std::optional<std::int64_t> revision = {};

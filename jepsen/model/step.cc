@@ -4,8 +4,8 @@
 
 namespace cairn::jepsen {
 
-Step StepOf(const KeyOperation& operation) {
-  using Guard = Step::Guard;
+RegisterStep StepOf(const KeyOperation& operation) {
+  using Guard = RegisterStep::Guard;
   const bool rejected = operation.known && !operation.applied;
   switch (operation.call) {
     case KeyCall::kGet:

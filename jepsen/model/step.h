@@ -7,7 +7,7 @@
 namespace cairn::jepsen {
 
 // An operation on a register, as an optional guard and an optional write.
-struct Step {
+struct RegisterStep {
   enum class Guard : std::uint8_t { kNone, kEquals, kDiffers };
 
   Guard guard = Guard::kNone;
@@ -23,11 +23,11 @@ struct Step {
   // An unconditional write.
   bool blind() const { return writes && guard == Guard::kNone; }
 
-  bool operator==(const Step&) const = default;
-  auto operator<=>(const Step&) const = default;
+  bool operator==(const RegisterStep&) const = default;
+  auto operator<=>(const RegisterStep&) const = default;
 };
 
 // REQUIRES: the operation is not an append.
-Step StepOf(const KeyOperation& operation);
+RegisterStep StepOf(const KeyOperation& operation);
 
 }  // namespace cairn::jepsen

@@ -10,7 +10,7 @@
 namespace cairn::jepsen {
 
 std::optional<VersionedRegister> VersionedRegister::After(const KeyOperation& operation) const {
-  const Step step = StepOf(operation);
+  const RegisterStep step = StepOf(operation);
   if (!step.Allows(value)) return std::nullopt;
   return step.writes ? AfterWrite(operation) : AfterRead(operation);
 }

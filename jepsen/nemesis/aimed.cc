@@ -25,7 +25,7 @@ class Aimed final : public Nemesis {
 
   Aimed(Event event, std::string_view name) : event_(event), name_(name) {}
 
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(kEventTimeout);
     if (!leader.ok()) return FaultAt({}, "there was no leader");
     node_ = event_ == Event::kFlush ? rng.Below(cluster.size()) : PickOther(cluster, *leader, rng);
@@ -36,7 +36,7 @@ class Aimed final : public Nemesis {
     return record;
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.node(node_).Signal(SIGCONT);
     return cluster.Start(node_);
   }
@@ -45,9 +45,9 @@ class Aimed final : public Nemesis {
 
  private:
   // Returns true as soon as the event happens at node_.
-  absl::StatusOr<bool> Provoke(Cluster& cluster, std::size_t leader, Rng& rng) {
+  absl::StatusOr<bool> Provoke(TortureCluster& cluster, std::size_t leader, Rng& rng) {
     if (event_ == Event::kVote || event_ == Event::kLeader) return ProvokeElection(cluster, leader, rng);
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     if (event_ == Event::kFlush) {
       node.gate().HoldAt(rng.Chance(1, 2) ? ".sst" : "/MANIFEST-");
       request_ = std::jthread([&cluster, this] {
@@ -70,7 +70,7 @@ class Aimed final : public Nemesis {
     return true;
   }
 
-  bool ProvokeElection(Cluster& cluster, std::size_t leader, Rng& rng) {
+  bool ProvokeElection(TortureCluster& cluster, std::size_t leader, Rng& rng) {
     const auto before = cluster.StatusOf(leader);
     if (!before.ok()) return false;
     const std::size_t candidate = event_ == Event::kLeader ? node_ : PickOther(cluster, leader, rng);
@@ -83,7 +83,7 @@ class Aimed final : public Nemesis {
     });
   }
 
-  absl::StatusOr<FaultRecord> Hit(Cluster& cluster, Rng& rng) const {
+  absl::StatusOr<FaultRecord> Hit(TortureCluster& cluster, Rng& rng) const {
     const std::uint64_t dice = rng.Below(4);
     if (dice < 2) return CutPower(cluster, {node_}, rng);
     if (dice == 2) {

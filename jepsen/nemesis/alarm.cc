@@ -13,7 +13,7 @@ namespace pb = kv::client::pb;
 
 class Alarm final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     CAIRN_RETURN_IF_ERROR(Send(cluster, pb::AlarmRequest::ACTIVATE).status());
     // A graceful stop flushes the store, so the alarm is not replayed from the log.
@@ -25,10 +25,13 @@ class Alarm final : public Nemesis {
     return absl::DataLossError(fmt::format("n{} lost the NOSPACE alarm in a restart", node_ + 1));
   }
 
-  absl::Status End(Cluster& cluster) override { return Send(cluster, pb::AlarmRequest::DEACTIVATE).status(); }
+  absl::Status End(TortureCluster& cluster) override {
+    return Send(cluster, pb::AlarmRequest::DEACTIVATE).status();
+  }
 
  private:
-  absl::StatusOr<pb::AlarmResponse> Send(Cluster& cluster, pb::AlarmRequest::AlarmAction action) const {
+  absl::StatusOr<pb::AlarmResponse> Send(TortureCluster& cluster,
+                                         pb::AlarmRequest::AlarmAction action) const {
     absl::StatusOr<pb::AlarmResponse> response;
     const auto attempt = [&]() -> absl::Status {
       CAIRN_ASSIGN_OR_RETURN(const std::uint64_t member, cluster.MemberId(node_));

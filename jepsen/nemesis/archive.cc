@@ -11,19 +11,19 @@ using ArchiveState = ArchiveDestination::State;
 
 class ArchiveOutage final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const bool absent = rng.Chance(1, 2);
     CAIRN_RETURN_IF_ERROR(cluster.archive().Set(absent ? ArchiveState::kAbsent : ArchiveState::kFailing));
     return FaultRecord{.node = {}, .detail = absent ? "the destination is absent" : "the destination fails"};
   }
 
-  absl::Status End(Cluster& cluster) override { return cluster.archive().Set(ArchiveState::kWorking); }
+  absl::Status End(TortureCluster& cluster) override { return cluster.archive().Set(ArchiveState::kWorking); }
 };
 
 // Fails writes between their steps, including after the object has appeared.
 class ArchiveFlapping final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     thread_ = std::jthread([this, &cluster, own = Rng(rng.Next())](const std::stop_token& stop) mutable {
       while (status_.ok() && !stop.stop_requested()) {
         status_ = cluster.archive().Set(own.Chance(1, 6) ? ArchiveState::kFailing : ArchiveState::kWorking);
@@ -33,7 +33,7 @@ class ArchiveFlapping final : public Nemesis {
     return FaultRecord{.node = {}, .detail = "the destination fails intermittently"};
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     thread_ = {};
     CAIRN_RETURN_IF_ERROR(status_);
     return cluster.archive().Set(ArchiveState::kWorking);

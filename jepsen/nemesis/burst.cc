@@ -8,7 +8,7 @@
 
 namespace cairn::jepsen {
 
-std::string WriteBurst(Cluster& cluster, std::size_t bytes, Rng& rng) {
+std::string WriteBurst(TortureCluster& cluster, std::size_t bytes, Rng& rng) {
   static constexpr std::chrono::milliseconds kBurstTimeout{8000};
   std::vector<std::future<bool>> puts(std::size_t{1} << rng.Below(5));
   kv::client::pb::PutRequest request;

@@ -22,7 +22,7 @@ constexpr milliseconds kRunningTime{10};
 // For a member to detect a symptom, or to recover from that of an earlier fault.
 constexpr milliseconds kUntilHealthChanges{8000};
 
-StepLog FollowHealth(Cluster& cluster) {
+StepLog FollowHealth(TortureCluster& cluster) {
   StepLog log([](std::string_view line) -> std::string {
     if (line.find("this member is no longer degraded") != std::string_view::npos) return "recovered";
     return line.find("this member is degraded") != std::string_view::npos ? "degraded" : "";
@@ -33,8 +33,8 @@ StepLog FollowHealth(Cluster& cluster) {
 }
 
 // `done` runs while the nodes are stopped, so that its duration gives them no time.
-absl::Status StarveUntil(Cluster& cluster, const std::vector<std::size_t>& nodes, const std::string& what,
-                         absl::FunctionRef<bool()> done) {
+absl::Status StarveUntil(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
+                         const std::string& what, absl::FunctionRef<bool()> done) {
   return cluster.Await(what, kDisasterTimeout, [&] {
     for (const std::size_t node : nodes) cluster.node(node).Signal(SIGSTOP);
     const bool is_done = done();
@@ -47,7 +47,7 @@ absl::Status StarveUntil(Cluster& cluster, const std::vector<std::size_t>& nodes
 
 class StarvedMember final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
     node_ = PickVictim(cluster, rng);
     const bool leads = !AnotherLeads(cluster);
@@ -58,13 +58,13 @@ class StarvedMember final : public Nemesis {
     return FaultAt({node_}, leads ? "starved of CPU as the leader" : "starved of CPU");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     return cluster.Await(fmt::format("n{} to recover", node_ + 1), kDisasterTimeout,
                          [&] { return health_.Current(node_) == "recovered"; });
   }
 
  private:
-  bool AnotherLeads(Cluster& cluster) const {
+  bool AnotherLeads(TortureCluster& cluster) const {
     for (std::size_t other = 0; other < cluster.size(); ++other) {
       if (other == node_) continue;
       if (const auto status = cluster.StatusOf(other); status.ok() && IsLeader(*status)) return true;
@@ -78,7 +78,7 @@ class StarvedMember final : public Nemesis {
 
 class StarvedCluster final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& /*rng*/) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& /*rng*/) override {
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
     std::vector<std::size_t> all(cluster.size());
     std::iota(all.begin(), all.end(), 0);
@@ -91,13 +91,13 @@ class StarvedCluster final : public Nemesis {
     return FaultAt(all, "starved of CPU");
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 };
 
 // Unlike stalled-sync, it lasts until the member rejects requests, so that the history has such responses.
 class HungDisk final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).gate().Close();
     CAIRN_RETURN_IF_ERROR(AwaitWritesWithout(cluster, node_));
@@ -112,7 +112,7 @@ class HungDisk final : public Nemesis {
     return FaultAt({node_}, "cannot sync, and rejects requests");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.node(node_).gate().Open();
     return absl::OkStatus();
   }
@@ -124,7 +124,7 @@ class HungDisk final : public Nemesis {
 // Whether the member stalls depends on the load, since its memtables take writes for a while.
 class HungStore final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     StepLog health = FollowHealth(cluster);
     cluster.node(node_).gate().Close("/data/store");
@@ -138,7 +138,7 @@ class HungStore final : public Nemesis {
     return FaultAt({node_}, "cannot sync its store");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.node(node_).gate().Open();
     return absl::OkStatus();
   }

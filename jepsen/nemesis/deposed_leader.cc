@@ -18,7 +18,7 @@ constexpr milliseconds kElection{1000};
 
 class DeposedLeader final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto old = cluster.FindLeader(kElection);
     if (!old.ok()) return FaultAt({}, "there was no leader");
     const bool delivers = rng.Chance(1, 2);
@@ -51,7 +51,7 @@ class DeposedLeader final : public Nemesis {
     return FaultAt({*old}, delivers ? "deposed; its messages arrive late" : "deposed; its messages are lost");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.network().Heal();
     return absl::OkStatus();
   }

@@ -25,9 +25,9 @@ class DiskDamage final : public Nemesis {
  public:
   explicit DiskDamage(DamageKind kind) : kind_(kind) {}
 
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     node.Kill();
     start_ = std::chrono::steady_clock::now();
     node.rollback_log().LostData(start_, start_);
@@ -39,7 +39,7 @@ class DiskDamage final : public Nemesis {
     std::filesystem::remove(node.data() + "/repairs",
                             ignored);  // Resets the repair back-off.
     log_.emplace(node.config().log).NewLines();
-    absl::StatusOr<Damage> damage = absl::NotFoundError("no table");
+    absl::StatusOr<InjectedDamage> damage = absl::NotFoundError("no table");
     if (rng.Chance(1, 2)) damage = DamageFile(node.data() + "/store", ".sst", kind_, rng);
     if (damage.ok()) table_ = *damage;
     if (absl::IsNotFound(damage.status())) damage = DamageFile(node.data() + "/log", ".log", kind_, rng);
@@ -49,7 +49,7 @@ class DiskDamage final : public Nemesis {
     return FaultAt({node_}, damage->description);
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     CAIRN_RETURN_IF_ERROR(AwaitRepair(cluster));
     if (table_ && !reported_ && !replace_) {
       cluster.client().maintenance().HashKv(node_, 0).IgnoreError();  // Reads most tables.
@@ -72,7 +72,7 @@ class DiskDamage final : public Nemesis {
 
  private:
   // Waits until the member serves or asks to be replaced.
-  absl::Status AwaitRepair(Cluster& cluster) {
+  absl::Status AwaitRepair(TortureCluster& cluster) {
     const auto poll = [&]() -> absl::Status {
       for (const std::string& line : log_->NewLines()) {
         reported_ = reported_ || ReportsDamage(line);
@@ -97,7 +97,7 @@ class DiskDamage final : public Nemesis {
   std::size_t node_ = 0;
   RollbackLog::Time start_;
   std::optional<ServerLog> log_;
-  std::optional<Damage> table_;  // Unset for log damage, which startup always reads.
+  std::optional<InjectedDamage> table_;  // Unset for log damage, which startup always reads.
   bool reported_ = false;
   bool replace_ = false;
   bool restarted_ = false;

@@ -12,13 +12,13 @@ using std::chrono::milliseconds;
 
 class SlowSync final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
     const milliseconds delay(rng.Between(2, 200));
     for (const std::size_t node : nodes_) cluster.node(node).gate().Delay(delay);
     return FaultAt(nodes_, fmt::format("take {} ms more for each sync", delay.count()));
   }
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : nodes_) cluster.node(node).gate().Open();
     return absl::OkStatus();
   }
@@ -29,12 +29,12 @@ class SlowSync final : public Nemesis {
 
 class StalledSync final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).gate().Close();
     return FaultAt({node_}, "fsync hangs");
   }
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.node(node_).gate().Open();
     return absl::OkStatus();
   }
@@ -46,14 +46,14 @@ class StalledSync final : public Nemesis {
 // After a failed sync the disk's content is unknown, so the server must exit and recover at startup.
 class FailingSync final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).set_may_exit(true);
     cluster.node(node_).gate().Fail();
     return FaultAt({node_}, "each sync fails (EIO)");
   }
-  absl::Status End(Cluster& cluster) override {
-    Node& node = cluster.node(node_);
+  absl::Status End(TortureCluster& cluster) override {
+    ServerNode& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     if (node.running()) node.Kill();
     node.gate().Open();

@@ -8,7 +8,7 @@ namespace {
 
 class FullDisk final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
     const std::uint64_t left = rng.Chance(1, 2) ? 0 : rng.Below(16 << 20);
     for (const std::size_t node : nodes_) {
@@ -18,7 +18,7 @@ class FullDisk final : public Nemesis {
     return FaultAt(nodes_, "have a full disk");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : nodes_) cluster.node(node).disk()->Free();
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     for (const std::size_t node : nodes_) {

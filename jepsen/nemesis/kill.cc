@@ -8,13 +8,13 @@ namespace {
 
 class Kill final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     killed_ = PickVictims(cluster, rng);
     cluster.Kill(killed_);
     return FaultAt(killed_, "killed");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : killed_) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     return absl::OkStatus();
   }

@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // Applies `rules` to all links, or to those of one member.
-FaultRecord Degrade(Cluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
+FaultRecord Degrade(TortureCluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
   const std::optional<std::size_t> only =
       rng.Chance(1, 2) ? std::optional(PickVictim(cluster, rng)) : std::nullopt;
   for (std::size_t from = 0; from < cluster.size(); ++from) {
@@ -24,25 +24,25 @@ FaultRecord Degrade(Cluster& cluster, Rng& rng, const LinkRules& rules, std::str
           .detail = fmt::format("{}: {}", only ? fmt::format("n{}", *only + 1) : "all links", how)};
 }
 
-FaultRecord Slow(Cluster& cluster, Rng& rng) {
+FaultRecord Slow(TortureCluster& cluster, Rng& rng) {
   const auto delay = static_cast<std::int64_t>(rng.Between(5, 150));
   return Degrade(cluster, rng, {.delay = milliseconds(delay), .jitter = milliseconds(delay)},
                  fmt::format("{} to {} ms each way", delay, 2 * delay));
 }
 
-FaultRecord Lossy(Cluster& cluster, Rng& rng) {
+FaultRecord Lossy(TortureCluster& cluster, Rng& rng) {
   const std::uint64_t lost = rng.Between(5, 100);
   return Degrade(cluster, rng, {.delay = milliseconds(1), .loss = static_cast<double>(lost) / 1000},
                  fmt::format("{} of 1000 packets lost", lost));
 }
 
-FaultRecord Narrow(Cluster& cluster, Rng& rng) {
+FaultRecord Narrow(TortureCluster& cluster, Rng& rng) {
   const auto kilobytes = static_cast<std::int64_t>(rng.Between(20, 500));
   return Degrade(cluster, rng, {.bytes_per_second = kilobytes * 1000, .queue = milliseconds(500)},
                  fmt::format("{} kB/s", kilobytes));
 }
 
-FaultRecord Thin(Cluster& cluster, Rng& rng) {
+FaultRecord Thin(TortureCluster& cluster, Rng& rng) {
   const auto megabits = static_cast<std::int64_t>(rng.Between(5, 20));
   const milliseconds delay(rng.Between(10, 40));
   FaultRecord record =
@@ -53,7 +53,7 @@ FaultRecord Thin(Cluster& cluster, Rng& rng) {
 }
 
 // The delay keeps messages in flight, so that a request can arrive while its response is lost.
-FaultRecord Resets(Cluster& cluster, Rng& rng) {
+FaultRecord Resets(TortureCluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const std::uint64_t times = rng.Between(1, 5);
   for (std::uint64_t i = 0; i < times; ++i) {
@@ -67,11 +67,13 @@ FaultRecord Resets(Cluster& cluster, Rng& rng) {
   return FaultAt({node}, fmt::format("has {} resets", times));
 }
 
-template <FaultRecord (*degrade)(Cluster&, Rng&)>
+template <FaultRecord (*degrade)(TortureCluster&, Rng&)>
 class BadLinks final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override { return degrade(cluster, rng); }
-  absl::Status End(Cluster& cluster) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
+    return degrade(cluster, rng);
+  }
+  absl::Status End(TortureCluster& cluster) override {
     cluster.network().Heal();
     return absl::OkStatus();
   }

@@ -29,7 +29,7 @@ std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
 // Kills a member, wipes its data and replaces it.
 class LostDisk final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).Kill();
     CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
@@ -39,7 +39,7 @@ class LostDisk final : public Nemesis {
         rng, [&cluster, this] { return cluster.client().cluster().MemberPromote(learner_).status(); });
     return FaultAt({node_}, "lost its disk, and joins as a new member");
   }
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     promotion_ = {};
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     cluster.node(node_).set_may_exit(false);
@@ -56,7 +56,7 @@ class LostDisk final : public Nemesis {
 // Removes a running member. It exits when it learns of the removal, or End() stops it.
 class Churn final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).set_may_exit(true);
     removal_ = TryLater(rng, [&cluster, this] {
@@ -65,10 +65,10 @@ class Churn final : public Nemesis {
     });
     return FaultAt({node_}, "removed from the cluster");
   }
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     removal_ = {};
     CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     if (node.running()) node.Stop(kChangeTimeout);
     node.set_may_exit(false);

@@ -23,8 +23,8 @@ inline constexpr std::chrono::milliseconds kUntilLogIsReleased{6000};
 struct FaultRecord {
   std::optional<std::size_t> node;  // Unset unless exactly one member is affected.
   std::string detail;
-  std::string outcome = {};                  // See Nemesis::outcome().
-  std::vector<SnapshotFile> snapshots = {};  // Taken during the fault; the run restores and checks them.
+  std::string outcome = {};                   // See Nemesis::outcome().
+  std::vector<SavedSnapshot> snapshots = {};  // Taken during the fault; the run restores and checks them.
 };
 
 // Injects one fault: Begin() and End() are each called once, on the main thread. An error means that the
@@ -32,9 +32,9 @@ struct FaultRecord {
 class Nemesis {
  public:
   virtual ~Nemesis() = default;
-  virtual absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) = 0;
+  virtual absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) = 0;
   // Heals the fault. The cluster may still be recovering on return.
-  virtual absl::Status End(Cluster& cluster) = 0;
+  virtual absl::Status End(TortureCluster& cluster) = 0;
   // After End(): how the cluster dealt with the fault, where there are several correct ways.
   virtual std::string outcome() const { return ""; }
   // After End(): if the cluster was restored, a revision that is not below its first one.

@@ -21,7 +21,7 @@ std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
 FaultRecord MultiNodeFault(std::string detail) { return {.node = std::nullopt, .detail = std::move(detail)}; }
 
 // A majority and a minority.
-FaultRecord Halves(Cluster& cluster, Rng& rng) {
+FaultRecord Halves(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const auto middle = nodes.begin() + static_cast<std::ptrdiff_t>(nodes.size() / 2);
   const std::vector<std::size_t> few(nodes.begin(), middle);
@@ -32,7 +32,7 @@ FaultRecord Halves(Cluster& cluster, Rng& rng) {
   return MultiNodeFault(fmt::format("{} | {}", NamesOf(few), NamesOf(many)));
 }
 
-FaultRecord LeaderAlone(Cluster& cluster, Rng& rng) {
+FaultRecord LeaderAlone(TortureCluster& cluster, Rng& rng) {
   const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
   const std::size_t alone = leader.ok() ? *leader : rng.Below(cluster.size());
   Isolate(cluster, alone);
@@ -41,7 +41,7 @@ FaultRecord LeaderAlone(Cluster& cluster, Rng& rng) {
 }
 
 // One member can send but not receive, or the reverse.
-FaultRecord OneWay(Cluster& cluster, Rng& rng) {
+FaultRecord OneWay(TortureCluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const bool inbound = rng.Chance(1, 2);
   for (std::size_t other = 0; other < cluster.size(); ++other) {
@@ -57,7 +57,7 @@ FaultRecord OneWay(Cluster& cluster, Rng& rng) {
 }
 
 // Two separated halves, and one member that reaches both.
-FaultRecord Bridge(Cluster& cluster, Rng& rng) {
+FaultRecord Bridge(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t middle = nodes.size() / 2;  // The bridge.
   for (std::size_t a = 0; a < middle; ++a) {
@@ -67,7 +67,7 @@ FaultRecord Bridge(Cluster& cluster, Rng& rng) {
 }
 
 // Each of five members reaches only its two neighbours in a ring, and so a different majority.
-FaultRecord Ring(Cluster& cluster, Rng& rng) {
+FaultRecord Ring(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t size = nodes.size();
   for (std::size_t a = 0; a < size; ++a) {
@@ -79,11 +79,13 @@ FaultRecord Ring(Cluster& cluster, Rng& rng) {
   return MultiNodeFault(fmt::format("a ring of {}", NamesOf(nodes)));
 }
 
-template <FaultRecord (*shape)(Cluster&, Rng&)>
+template <FaultRecord (*shape)(TortureCluster&, Rng&)>
 class Partition final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override { return shape(cluster, rng); }
-  absl::Status End(Cluster& cluster) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
+    return shape(cluster, rng);
+  }
+  absl::Status End(TortureCluster& cluster) override {
     cluster.network().Heal();
     return absl::OkStatus();
   }

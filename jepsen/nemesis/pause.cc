@@ -9,13 +9,13 @@ namespace {
 
 class PauseProcess final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     paused_ = PickVictims(cluster, rng);
     for (const std::size_t node : paused_) cluster.node(node).Signal(SIGSTOP);
     return FaultAt(paused_, "paused");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : paused_) cluster.node(node).Signal(SIGCONT);
     return absl::OkStatus();
   }

@@ -17,12 +17,12 @@ constexpr std::chrono::milliseconds kDrainTime{20};  // Lets system calls in fli
 
 class PowerLoss final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
     return CutPower(cluster, nodes_, rng);
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : nodes_) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     return absl::OkStatus();
   }
@@ -33,7 +33,8 @@ class PowerLoss final : public Nemesis {
 
 }  // namespace
 
-absl::StatusOr<FaultRecord> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng) {
+absl::StatusOr<FaultRecord> CutPower(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
+                                     Rng& rng) {
   for (const std::size_t node : nodes) {
     cluster.node(node).gate().Close();
     cluster.node(node).Signal(SIGSTOP);
@@ -41,7 +42,7 @@ absl::StatusOr<FaultRecord> CutPower(Cluster& cluster, const std::vector<std::si
   Pause(kDrainTime);
   std::vector<std::unique_ptr<UnsyncedWrites>> writes;
   for (const std::size_t node : nodes) {
-    const Node& victim = cluster.node(node);
+    const ServerNode& victim = cluster.node(node);
     // The copy goes outside the member's disk, which may be small.
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<UnsyncedWrites> since,
                            UnsyncedWrites::Since(victim.data(), victim.config().directory + ".synced"));

@@ -8,6 +8,7 @@
 namespace cairn::jepsen {
 
 // Simulates a power loss: kills the members and reverts random sectors that they had not synced.
-absl::StatusOr<FaultRecord> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng);
+absl::StatusOr<FaultRecord> CutPower(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
+                                     Rng& rng);
 
 }  // namespace cairn::jepsen

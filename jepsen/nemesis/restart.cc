@@ -15,7 +15,7 @@ constexpr std::chrono::milliseconds kRestartTimeout{20'000};
 constexpr std::chrono::milliseconds kRejoinTimeout{60'000};
 constexpr std::chrono::milliseconds kUpgradeStep{3000};
 
-absl::Status StopGracefully(Node& node) {
+absl::Status StopGracefully(ServerNode& node) {
   const bool disk_ok = node.disk_works();
   const ExitStatus end = node.Stop(kRestartTimeout);
   if (end.graceful() || !disk_ok) return absl::OkStatus();
@@ -25,15 +25,15 @@ absl::Status StopGracefully(Node& node) {
 
 class Restart final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     if (!node.running()) return FaultAt({}, "no node to stop");
     CAIRN_RETURN_IF_ERROR(StopGracefully(node));
     return FaultAt({node_}, "stopped gracefully");
   }
 
-  absl::Status End(Cluster& cluster) override { return cluster.Start(node_); }
+  absl::Status End(TortureCluster& cluster) override { return cluster.Start(node_); }
 
  private:
   std::size_t node_ = 0;
@@ -41,17 +41,18 @@ class Restart final : public Nemesis {
 
 class Upgrade final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     CAIRN_ASSIGN_OR_RETURN(const std::string up, ReplaceAll(cluster, cluster.options().upgrade_to, rng));
     CAIRN_ASSIGN_OR_RETURN(const std::string back, ReplaceAll(cluster, cluster.options().server, rng));
     return FaultRecord{.node = {}, .detail = fmt::format("upgraded{}; downgraded{}", up, back)};
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 
  private:
   // Returns what happened, for the fault's record.
-  static absl::StatusOr<std::string> ReplaceAll(Cluster& cluster, const std::string& server, Rng& rng) {
+  static absl::StatusOr<std::string> ReplaceAll(TortureCluster& cluster, const std::string& server,
+                                                Rng& rng) {
     std::string detail;
     for (std::size_t node = 0; node < cluster.size(); ++node) {
       CAIRN_RETURN_IF_ERROR(ReplaceServer(cluster, node, server));
@@ -65,7 +66,7 @@ class Upgrade final : public Nemesis {
     return detail;
   }
 
-  static absl::Status ReplaceServer(Cluster& cluster, std::size_t node, const std::string& server) {
+  static absl::Status ReplaceServer(TortureCluster& cluster, std::size_t node, const std::string& server) {
     CAIRN_RETURN_IF_ERROR(StopGracefully(cluster.node(node)));
     // The first member should need a snapshot, because every possible sender runs the other binary.
     if (node == 0) CAIRN_RETURN_IF_ERROR(cluster.RunFor(2 * kUntilLogIsReleased));

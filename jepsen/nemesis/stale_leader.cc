@@ -20,13 +20,13 @@ constexpr milliseconds kInFlight{60};  // More than a heartbeat interval.
 constexpr int kSlowRate = 50;          // Per mille.
 
 // 0 if the member does not respond.
-std::int64_t AppliedRevision(Cluster& cluster, std::size_t node) {
+std::int64_t AppliedRevision(TortureCluster& cluster, std::size_t node) {
   const auto status = cluster.StatusOf(node);
   return status.ok() ? status->header().revision() : 0;
 }
 
 // The read may fail, but must not return less than a revision that was applied before it began.
-std::future<absl::Status> StartCheckedRead(Cluster& cluster, std::size_t node, std::int64_t applied) {
+std::future<absl::Status> StartCheckedRead(TortureCluster& cluster, std::size_t node, std::int64_t applied) {
   return std::async(std::launch::async, [&cluster, node, applied] {
     kv::client::pb::RangeRequest request;
     request.set_key("any");
@@ -40,7 +40,7 @@ std::future<absl::Status> StartCheckedRead(Cluster& cluster, std::size_t node, s
   });
 }
 
-absl::Status IsolateAndReadAtOthers(Cluster& cluster, std::size_t old) {
+absl::Status IsolateAndReadAtOthers(TortureCluster& cluster, std::size_t old) {
   const std::int64_t applied = AppliedRevision(cluster, old);
   StallLinksOf(cluster, old);
   absl::Status status = cluster.node(old).clock().SetRate(kSlowRate);
@@ -57,7 +57,7 @@ absl::Status IsolateAndReadAtOthers(Cluster& cluster, std::size_t old) {
 
 class StaleLeader final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto old = cluster.FindLeader(milliseconds(1000));
     if (!old.ok()) return FaultAt({}, "there was no leader");
     SetLinksOf(cluster, *old, {.delay = kInFlight});
@@ -78,7 +78,7 @@ class StaleLeader final : public Nemesis {
     return FaultAt({*old}, "isolated as leader, with a slow clock");
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 };
 
 }  // namespace

@@ -16,12 +16,12 @@ namespace {
 
 constexpr std::chrono::milliseconds kAttempt{500};
 
-absl::Status CheckNoCommit(Cluster& cluster, std::size_t follower) {
+absl::Status CheckNoCommit(TortureCluster& cluster, std::size_t follower) {
   if (!Prober(cluster, follower).FirstAcknowledgement(kAttempt).ok()) return absl::OkStatus();
   return absl::DataLossError("a write was acknowledged while no majority could sync");
 }
 
-absl::Status CheckNoElection(Cluster& cluster, std::size_t leader, std::size_t candidate) {
+absl::Status CheckNoElection(TortureCluster& cluster, std::size_t leader, std::size_t candidate) {
   std::uint64_t term = 0;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     // After a linearizable read, the status covers every vote from before the stall.
@@ -39,7 +39,7 @@ absl::Status CheckNoElection(Cluster& cluster, std::size_t leader, std::size_t c
 
 class StalledMajority final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(kAttempt);
     if (!leader.ok()) return FaultAt({}, "there was no leader");
     const std::size_t spared = PickOther(cluster, *leader, rng);
@@ -58,13 +58,13 @@ class StalledMajority final : public Nemesis {
     return FaultAt(nodes_, "cannot sync");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     for (const std::size_t node : nodes_) cluster.node(node).gate().Open();
     return absl::OkStatus();
   }
 
  private:
-  void Stall(Cluster& cluster) const {
+  void Stall(TortureCluster& cluster) const {
     for (const std::size_t node : nodes_) cluster.node(node).gate().Close();
   }
 

@@ -10,17 +10,17 @@ namespace {
 
 class TakeSnapshot final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const std::size_t node = rng.Below(cluster.size());
     FaultRecord record = FaultAt({node}, "is asked for a snapshot");
-    absl::StatusOr<SnapshotFile> snapshot = SaveSnapshot(cluster, node);
+    absl::StatusOr<SavedSnapshot> snapshot = SaveSnapshot(cluster, node);
     if (absl::IsUnavailable(snapshot.status())) return record;
     CAIRN_RETURN_IF_ERROR(snapshot.status());
     saved_ = true;
     record.snapshots.push_back(*std::move(snapshot));
     return record;
   }
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
   std::string outcome() const override { return saved_ ? "snapshot saved" : "snapshot unavailable"; }
 
  private:

@@ -11,7 +11,7 @@ namespace {
 
 class Transfer final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
     if (!leader.ok()) return FaultRecord{.node = std::nullopt, .detail = "there was no leader"};
     const std::size_t to = PickOther(cluster, *leader, rng);
@@ -21,12 +21,12 @@ class Transfer final : public Nemesis {
                            "n{} {} n{}", *leader + 1,
                            moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
   }
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 };
 
 }  // namespace
 
-bool TransferLeadership(Cluster& cluster, std::size_t from, std::size_t to,
+bool TransferLeadership(TortureCluster& cluster, std::size_t from, std::size_t to,
                         std::chrono::milliseconds timeout) {
   const auto member = cluster.StatusOf(to);
   return member.ok() && cluster.client()

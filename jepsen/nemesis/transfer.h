@@ -9,7 +9,7 @@ namespace cairn::jepsen {
 
 // Requests a leadership transfer, and returns whether it succeeded in time. It may be rejected if `to` lags.
 // Thread-safe.
-bool TransferLeadership(Cluster& cluster, std::size_t from, std::size_t to,
+bool TransferLeadership(TortureCluster& cluster, std::size_t from, std::size_t to,
                         std::chrono::milliseconds timeout);
 
 inline bool IsLeader(const kv::client::pb::StatusResponse& status) {

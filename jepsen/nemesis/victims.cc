@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-std::size_t PickVictim(Cluster& cluster, Rng& rng) {
+std::size_t PickVictim(TortureCluster& cluster, Rng& rng) {
   if (rng.Chance(1, 2)) {
     // Without a leader, fall back to a random member.
     if (const auto leader = cluster.FindLeader(std::chrono::milliseconds(500)); leader.ok()) return *leader;
@@ -14,7 +14,7 @@ std::size_t PickVictim(Cluster& cluster, Rng& rng) {
   return rng.Below(cluster.size());
 }
 
-std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng) {
+std::vector<std::size_t> PickVictims(TortureCluster& cluster, Rng& rng) {
   std::vector<std::size_t> victims = {PickVictim(cluster, rng)};
   const std::uint64_t dice = rng.Below(10);
   for (std::size_t node = 0; node < cluster.size() && dice < 4; ++node) {
@@ -26,7 +26,7 @@ std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng) {
   return victims;
 }
 
-std::size_t PickOther(const Cluster& cluster, std::size_t node, Rng& rng) {
+std::size_t PickOther(const TortureCluster& cluster, std::size_t node, Rng& rng) {
   return (node + rng.Between(1, cluster.size() - 1)) % cluster.size();
 }
 

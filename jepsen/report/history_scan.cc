@@ -27,9 +27,9 @@ bool ParseSummary(std::string_view line, OperationSummary& summary) {
     if (name == "error") summary.error = fields.text();
     if (name != "outcome") continue;
     has_outcome = fields.text() == "ok" || fields.text() == "fail" || fields.text() == "unknown";
-    summary.outcome = fields.text() == "ok"     ? Outcome::kOk
-                      : fields.text() == "fail" ? Outcome::kFail
-                                                : Outcome::kUnknown;
+    summary.outcome = fields.text() == "ok"     ? CallOutcome::kOk
+                      : fields.text() == "fail" ? CallOutcome::kFail
+                                                : CallOutcome::kUnknown;
   }
   if (!fields.error().empty() || summary.f.empty() || !start.has_value() || !has_outcome) return false;
   summary.start = *start;
@@ -40,7 +40,7 @@ bool ParseSummary(std::string_view line, OperationSummary& summary) {
 
 absl::StatusOr<ScanResult> ScanHistory(const std::filesystem::path& folder,
                                        absl::FunctionRef<void(const OperationSummary&)> visit) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader lines, LineReader::Open((folder / "history.jsonl").string()));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader lines, FileLineReader::Open((folder / "history.jsonl").string()));
   ScanResult scan;
   CAIRN_ASSIGN_OR_RETURN(scan.header, ReadHeader(lines));
   OperationSummary summary;

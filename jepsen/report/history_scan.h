@@ -17,7 +17,7 @@ struct OperationSummary {
   std::string f;
   Nanoseconds start = 0;
   std::optional<Nanoseconds> end;
-  Outcome outcome = Outcome::kUnknown;
+  CallOutcome outcome = CallOutcome::kUnknown;
   std::string error;
 };
 

@@ -47,22 +47,22 @@ std::string Revision(const Operation& operation) {
 
 std::string DescribeOutcome(const Operation& operation) {
   const std::string error = operation.error.empty() ? "" : ": " + Truncate(operation.error, kMaxValueBytes);
-  if (operation.outcome == Outcome::kOk) {
+  if (operation.outcome == CallOutcome::kOk) {
     return fmt::format("completed at {}{}", FormatTimestamp(operation.end.value_or(0)), Revision(operation));
   }
-  if (operation.outcome == Outcome::kFail) return "rejected" + error;
+  if (operation.outcome == CallOutcome::kFail) return "rejected" + error;
   return (operation.end.has_value() ? "outcome unknown" : "no response") + error;
 }
 
 // The latest time at which the operation can take effect; nullopt if unbounded.
 std::optional<Nanoseconds> LatestEffectTime(const Operation& operation) {
-  return operation.outcome == Outcome::kUnknown ? std::nullopt : operation.end;
+  return operation.outcome == CallOutcome::kUnknown ? std::nullopt : operation.end;
 }
 
 }  // namespace
 
 std::string Label(const Operation& operation, Naming naming) {
-  const bool ok = operation.outcome == Outcome::kOk;
+  const bool ok = operation.outcome == CallOutcome::kOk;
   const std::string key = naming == Naming::kWithKey ? " " + Field(operation, "key") : "";
   if (operation.f == "get") return fmt::format("get{}{}", key, ok ? " → " + Field(operation, "value") : "");
   if (operation.f == "put") {

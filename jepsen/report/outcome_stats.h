@@ -12,9 +12,9 @@ namespace cairn::jepsen::report {
 // Outcome counts and latencies of a set of operations.
 class OutcomeStats {
  public:
-  void Add(Outcome outcome, Nanoseconds latency) {
+  void Add(CallOutcome outcome, Nanoseconds latency) {
     ++counts_[static_cast<std::size_t>(outcome)];
-    if (outcome == Outcome::kOk) latencies_.Record(latency);
+    if (outcome == CallOutcome::kOk) latencies_.Record(latency);
   }
 
   void Merge(const OutcomeStats& other) {
@@ -22,7 +22,7 @@ class OutcomeStats {
     latencies_.Merge(other.latencies_);
   }
 
-  std::int64_t Count(Outcome outcome) const { return counts_[static_cast<std::size_t>(outcome)]; }
+  std::int64_t Count(CallOutcome outcome) const { return counts_[static_cast<std::size_t>(outcome)]; }
   std::int64_t total() const { return counts_[0] + counts_[1] + counts_[2]; }
   // Successes only: rejections are fast, and a timeout measures only the client's deadline.
   const Histogram& latencies() const { return latencies_; }

@@ -24,7 +24,7 @@ std::string_view Name(CheckVerdict verdict) {
   return kNames[static_cast<std::size_t>(verdict)];
 }
 
-std::string_view Name(Outcome outcome) {
+std::string_view Name(CallOutcome outcome) {
   constexpr std::array<std::string_view, 3> kNames = {"ok", "fail", "unknown"};
   return kNames[static_cast<std::size_t>(outcome)];
 }
@@ -72,10 +72,10 @@ OrderedJson Level(const TimeSlices<OutcomeStats>& slices) {
   OrderedJson ok = OrderedJson::array(), fail = OrderedJson::array(), unknown = OrderedJson::array();
   OrderedJson p50 = OrderedJson::array(), p99 = OrderedJson::array(), max = OrderedJson::array();
   for (const OutcomeStats& slice : slices.values()) {
-    ok.push_back(slice.Count(Outcome::kOk));
-    fail.push_back(slice.Count(Outcome::kFail));
-    unknown.push_back(slice.Count(Outcome::kUnknown));
-    const bool any = slice.Count(Outcome::kOk) > 0;
+    ok.push_back(slice.Count(CallOutcome::kOk));
+    fail.push_back(slice.Count(CallOutcome::kFail));
+    unknown.push_back(slice.Count(CallOutcome::kUnknown));
+    const bool any = slice.Count(CallOutcome::kOk) > 0;
     const auto latency = [&](Nanoseconds value) { return any ? Micros(value) : OrderedJson(nullptr); };
     p50.push_back(latency(slice.latencies().Percentile(0.5)));
     p99.push_back(latency(slice.latencies().Percentile(0.99)));
@@ -125,9 +125,9 @@ OrderedJson OutageData(const RunReport& report) {
 
 OrderedJson StatsData(const std::string& name, const OutcomeStats& stats) {
   return {{"f", name},
-          {"ok", stats.Count(Outcome::kOk)},
-          {"fail", stats.Count(Outcome::kFail)},
-          {"unknown", stats.Count(Outcome::kUnknown)},
+          {"ok", stats.Count(CallOutcome::kOk)},
+          {"fail", stats.Count(CallOutcome::kFail)},
+          {"unknown", stats.Count(CallOutcome::kUnknown)},
           {"p50", Micros(stats.latencies().Percentile(0.5))},
           {"p99", Micros(stats.latencies().Percentile(0.99))},
           {"max", Micros(stats.latencies().max())}};

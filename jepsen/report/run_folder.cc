@@ -100,7 +100,7 @@ absl::StatusOr<VerdictFile> ReadVerdictFile(const std::filesystem::path& folder)
 
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder) {
   const std::filesystem::path path = folder / "faults.jsonl";
-  absl::StatusOr<LineReader> lines = LineReader::Open(path.string());
+  absl::StatusOr<FileLineReader> lines = FileLineReader::Open(path.string());
   std::vector<Fault> faults;
   if (!lines.ok()) return faults;
   while (lines->Next()) {

@@ -78,7 +78,7 @@ absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
     }
     report.all.Add(operation.outcome, latency);
     if (operation.end.has_value()) report.slices.At(end).Add(operation.outcome, latency);
-    if (operation.outcome == Outcome::kOk && IsWrite(operation.f)) {
+    if (operation.outcome == CallOutcome::kOk && IsWrite(operation.f)) {
       tracker.AddAcknowledged(operation.start, end);
     }
   };

@@ -56,12 +56,12 @@ void AddChecks(TextPage& page, const std::vector<Check>& checks) {
 }
 
 void AddStatsRow(TextPage& page, const std::string& name, const OutcomeStats& stats) {
-  const bool any = stats.Count(Outcome::kOk) > 0;
+  const bool any = stats.Count(CallOutcome::kOk) > 0;
   const auto latency = [&](Nanoseconds value) { return any ? FormatDuration(value) : "-"; };
   const Histogram& latencies = stats.latencies();
   AddRow(page, "  " + name,
-         {FormatCount(stats.Count(Outcome::kOk)), FormatCount(stats.Count(Outcome::kFail)),
-          FormatCount(stats.Count(Outcome::kUnknown)), latency(latencies.Percentile(0.5)),
+         {FormatCount(stats.Count(CallOutcome::kOk)), FormatCount(stats.Count(CallOutcome::kFail)),
+          FormatCount(stats.Count(CallOutcome::kUnknown)), latency(latencies.Percentile(0.5)),
           latency(latencies.Percentile(0.99)), latency(latencies.max())});
 }
 
@@ -80,10 +80,10 @@ void AddOverTime(TextPage& page, const RunReport& report) {
   if (have < 2) return;
   const TimeSlices<OutcomeStats> slices = report.slices.Coarser((have + kMaxColumns - 1) / kMaxColumns);
   std::int64_t peak = 1;
-  for (const OutcomeStats& slice : slices.values()) peak = std::max(peak, slice.Count(Outcome::kOk));
+  for (const OutcomeStats& slice : slices.values()) peak = std::max(peak, slice.Count(CallOutcome::kOk));
   std::string blocks;
   for (const OutcomeStats& slice : slices.values()) {
-    const std::int64_t count = slice.Count(Outcome::kOk);  // Rounded up below, to stay visible.
+    const std::int64_t count = slice.Count(CallOutcome::kOk);  // Rounded up below, to stay visible.
     blocks += kBlocks[static_cast<std::size_t>((count * 8 + peak - 1) / peak)];
   }
   std::vector<int> begun(slices.values().size());

@@ -13,7 +13,7 @@ namespace cairn::jepsen {
 // them afterwards, because workloads compact. Main thread only.
 class ArchiveCheck {
  public:
-  ArchiveCheck(Cluster& cluster, const RunOptions& options) : cluster_(cluster), options_(options) {}
+  ArchiveCheck(TortureCluster& cluster, const RunOptions& options) : cluster_(cluster), options_(options) {}
 
   // Waits for the first base backup, and starts sampling.
   absl::Status Start();
@@ -33,7 +33,7 @@ class ArchiveCheck {
   absl::StatusOr<std::vector<Span>> ReadSpans() const;
   absl::Status CheckGaps(const std::vector<Span>& spans);
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   const RunOptions& options_;
   std::int64_t first_revision_ = 0;
   std::vector<State> samples_;  // In random order. The thread owns them while it runs.

@@ -26,7 +26,7 @@ class CutoverRequest {
   };
 
   // Asks member `first`, and the next one after each error. `cluster` must outlive this object.
-  CutoverRequest(Cluster& cluster, Kind kind, std::size_t first)
+  CutoverRequest(TortureCluster& cluster, Kind kind, std::size_t first)
       : cluster_(cluster),
         kind_(kind),
         thread_([this, first](const std::stop_token& stop) { Loop(first, stop); }) {}
@@ -38,7 +38,7 @@ class CutoverRequest {
   // Returns false after an error.
   bool Ask(std::size_t node, const std::stop_token& stop) ABSL_LOCKS_EXCLUDED(mu_);
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   const Kind kind_;
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_);

@@ -15,7 +15,7 @@ constexpr char kMinorityValue[] = "the value of the minority";
 static_assert(sizeof(kMajorityValue) == sizeof(kMinorityValue));
 constexpr std::chrono::milliseconds kDivergeTimeout{60'000};
 
-absl::Status ExpectDivergedKey(Cluster& cluster, std::size_t node, std::string_view expected) {
+absl::Status ExpectDivergedKey(TortureCluster& cluster, std::size_t node, std::string_view expected) {
   kv::client::pb::RangeRequest request;
   request.set_key(kDivergedKey);
   std::string value;
@@ -33,7 +33,7 @@ absl::Status ExpectDivergedKey(Cluster& cluster, std::size_t node, std::string_v
 
 }  // namespace
 
-absl::Status DivergeEtcd(Cluster& etcd) {
+absl::Status DivergeEtcd(TortureCluster& etcd) {
   if (etcd.size() < 3) return absl::InvalidArgumentError("--diverged needs at least three members");
   kv::client::pb::PutRequest put;
   put.set_key(kDivergedKey);
@@ -41,7 +41,7 @@ absl::Status DivergeEtcd(Cluster& etcd) {
   CAIRN_RETURN_IF_ERROR(etcd.Retry([&] { return etcd.client().kv().Put(put).status(); }));
   CAIRN_RETURN_IF_ERROR(ExpectDivergedKey(etcd, kDivergedMember, kMajorityValue));
 
-  Node& node = etcd.node(kDivergedMember);
+  ServerNode& node = etcd.node(kDivergedMember);
   node.Stop(kDivergeTimeout);  // Commits the database, whose values have no checksum.
   const std::string folder = node.data() + "/member/snap";
   CAIRN_ASSIGN_OR_RETURN(const std::string database, files::ReadAll(folder + "/db"));
@@ -57,7 +57,7 @@ absl::Status DivergeEtcd(Cluster& etcd) {
   });
 }
 
-absl::Status CheckMajorityValue(Cluster& cairn) {
+absl::Status CheckMajorityValue(TortureCluster& cairn) {
   for (std::size_t node = 0; node < cairn.size(); ++node)
     CAIRN_RETURN_IF_ERROR(ExpectDivergedKey(cairn, node, kMajorityValue));
   return absl::OkStatus();

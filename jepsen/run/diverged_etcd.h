@@ -13,8 +13,8 @@ namespace cairn::jepsen {
 inline constexpr std::size_t kDivergedMember = 0;
 
 // Also makes that member the leader. REQUIRES: all members serve.
-absl::Status DivergeEtcd(Cluster& etcd);
+absl::Status DivergeEtcd(TortureCluster& etcd);
 // Fails unless every member has the value of etcd's majority.
-absl::Status CheckMajorityValue(Cluster& cairn);
+absl::Status CheckMajorityValue(TortureCluster& cairn);
 
 }  // namespace cairn::jepsen

@@ -30,7 +30,7 @@ double Percentile(const std::vector<double>& sorted, double part) {
 
 absl::StatusOr<std::vector<double>> MeasureFailover(const FaultSchedule::Parts& parts,
                                                     const FailoverOptions& options) {
-  Cluster& cluster = parts.cluster;
+  TortureCluster& cluster = parts.cluster;
   std::vector<double> times;
   for (int trial = 0; trial < options.times; ++trial) {
     parts.progress.SetStatus(fmt::format("{} of {} fail-overs done", trial, options.times));

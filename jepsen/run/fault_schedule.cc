@@ -101,7 +101,7 @@ absl::Status FaultSchedule::End(Fault& fault) {
 }
 
 absl::Status FaultSchedule::EndAll() {
-  std::vector<SnapshotFile> snapshots;
+  std::vector<SavedSnapshot> snapshots;
   absl::Status first;
   bool alone = false;
   while (!faults_.empty()) {
@@ -117,7 +117,7 @@ absl::Status FaultSchedule::EndAll() {
   CAIRN_RETURN_IF_ERROR(first);
   parts_.monitor.set_damage_expected(false);
   parts_.monitor.SetNewClusterExpected(false);
-  for (const SnapshotFile& snapshot : snapshots)
+  for (const SavedSnapshot& snapshot : snapshots)
     CAIRN_RETURN_IF_ERROR(parts_.restore_check.CheckSnapshot(snapshot));
   return absl::OkStatus();
 }

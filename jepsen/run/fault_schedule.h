@@ -21,10 +21,10 @@ namespace cairn::jepsen {
 class FaultSchedule {
  public:
   struct Parts {  // All must outlive the schedule.
-    Cluster& cluster;
+    TortureCluster& cluster;
     Recorder& recorder;
     FaultLog& log;
-    Progress& progress;
+    ProgressPrinter& progress;
     LogMonitor& monitor;
     RestoreCheck& restore_check;
     const std::vector<std::unique_ptr<Workload>>& workloads;

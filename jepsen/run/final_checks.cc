@@ -26,7 +26,7 @@ constexpr auto kCrashMarkers = std::to_array<std::string_view>(
     {"invariant broken", "ERROR: AddressSanitizer", "WARNING: ThreadSanitizer",
      "runtime error:", "panic:", "\"level\":\"panic\"", "fatal error:", "terminate called"});
 
-absl::StatusOr<std::uint32_t> HashAt(Cluster& cluster, std::size_t node, std::int64_t revision) {
+absl::StatusOr<std::uint32_t> HashAt(TortureCluster& cluster, std::size_t node, std::int64_t revision) {
   const auto end = std::chrono::steady_clock::now() + kCatchUp;
   while (true) {
     const absl::StatusOr<pb::HashKVResponse> hash = cluster.client().maintenance().HashKv(node, revision);
@@ -40,7 +40,7 @@ absl::StatusOr<std::uint32_t> HashAt(Cluster& cluster, std::size_t node, std::in
 
 }  // namespace
 
-absl::Status CheckEqualHashes(Cluster& cluster) {
+absl::Status CheckEqualHashes(TortureCluster& cluster) {
   pb::RangeRequest request;
   request.set_key("any");
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse latest, cluster.client().kv().Get(request));
@@ -56,7 +56,7 @@ absl::Status CheckEqualHashes(Cluster& cluster) {
   return absl::DataLossError(fmt::format("members differ at revision {}:{}", revision, detail));
 }
 
-absl::Status CheckEqualDigests(Cluster& cluster) {
+absl::Status CheckEqualDigests(TortureCluster& cluster) {
   kv::client::Maintenance& maintenance = cluster.client().maintenance();
   absl::Status equal;
   CAIRN_RETURN_IF_ERROR(cluster.Retry([&]() -> absl::Status {
@@ -72,7 +72,7 @@ absl::Status CheckEqualDigests(Cluster& cluster) {
   return equal;
 }
 
-absl::Status StopAll(Cluster& cluster) {
+absl::Status StopAll(TortureCluster& cluster) {
   absl::Status first;
   for (std::size_t node = 0; node < cluster.servers(); ++node) {
     if (!cluster.node(node).running()) continue;

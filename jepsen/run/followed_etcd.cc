@@ -9,7 +9,7 @@
 namespace cairn::jepsen {
 
 absl::Status FollowedEtcd::Start(const ClusterOptions& options) {
-  CAIRN_ASSIGN_OR_RETURN(cluster_, Cluster::Create(options));
+  CAIRN_ASSIGN_OR_RETURN(cluster_, TortureCluster::Create(options));
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(options.nodes));
   proxies_ = std::make_unique<Network>(options.nodes, options.seed);
   for (std::size_t node = 0; node < options.nodes; ++node) {

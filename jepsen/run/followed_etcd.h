@@ -17,7 +17,7 @@ class FollowedEtcd {
   // Starts the servers. REQUIRES: called first, and once.
   absl::Status Start(const ClusterOptions& options);
 
-  Cluster& cluster() const { return *cluster_; }
+  TortureCluster& cluster() const { return *cluster_; }
   const std::vector<std::string>& proxy_urls() const { return proxy_urls_; }
   // Applies to both directions between cairn and etcd. Other clients bypass the proxies.
   void SetLinks(const LinkRules& rules);
@@ -32,7 +32,7 @@ class FollowedEtcd {
   // Deletes a key that never exists, which the checkers need not know.
   absl::Status TryWrite(std::size_t node);
 
-  std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<TortureCluster> cluster_;
   std::unique_ptr<Network> proxies_;
   std::vector<std::string> proxy_urls_;
 };

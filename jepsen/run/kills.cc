@@ -13,7 +13,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kRecoveryTimeout{30'000};
 constexpr std::int64_t kOperationsBetweenKills = 200;  // Successful ones.
 
-absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds downtime) {
+absl::Status KillOne(TortureCluster& cluster, std::size_t victim, milliseconds downtime) {
   // With fewer than three members, no majority remains.
   std::optional<Prober> prober;
   if (cluster.size() > 2) prober.emplace(cluster, victim);  // Connected before the signal.
@@ -25,7 +25,7 @@ absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds downtime
   return cluster.WaitServing(victim, kRecoveryTimeout);
 }
 
-absl::Status KillAll(Cluster& cluster) {
+absl::Status KillAll(TortureCluster& cluster) {
   cluster.KillAll();
   CAIRN_RETURN_IF_ERROR(cluster.StartAll());
   return cluster.WaitAllServing(kRecoveryTimeout);

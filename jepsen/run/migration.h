@@ -46,8 +46,10 @@ inline constexpr auto kLiveSteps =
                                      "unfence", "compare", "serve", "leases", "complete"});
 
 // Each returns once etcd serves. `cluster` is cairn's: it has not been started, and must outlive the result.
-absl::StatusOr<std::unique_ptr<Migration>> PrepareSwap(const MigrationOptions& options, Cluster& cluster);
-absl::StatusOr<std::unique_ptr<Migration>> PrepareTakeover(const MigrationOptions& options, Cluster& cluster,
+absl::StatusOr<std::unique_ptr<Migration>> PrepareSwap(const MigrationOptions& options,
+                                                       TortureCluster& cluster);
+absl::StatusOr<std::unique_ptr<Migration>> PrepareTakeover(const MigrationOptions& options,
+                                                           TortureCluster& cluster,
                                                            const std::string& folder);
 
 }  // namespace cairn::jepsen

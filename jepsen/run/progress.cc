@@ -8,13 +8,13 @@
 
 namespace cairn::jepsen {
 
-Progress::Progress(const Recorder& recorder, std::chrono::seconds total)
+ProgressPrinter::ProgressPrinter(const Recorder& recorder, std::chrono::seconds total)
     : recorder_(recorder),
       total_(total),
       on_terminal_(isatty(STDERR_FILENO) != 0),
       thread_([this] { Loop(); }) {}
 
-Progress::~Progress() {
+ProgressPrinter::~ProgressPrinter() {
   {
     const absl::MutexLock lock(&mu_);
     stop_ = true;
@@ -23,12 +23,12 @@ Progress::~Progress() {
   if (on_terminal_) fmt::print(stderr, "\r\033[K");
 }
 
-void Progress::SetStatus(std::string what) {
+void ProgressPrinter::SetStatus(std::string what) {
   const absl::MutexLock lock(&mu_);
   what_ = std::move(what);
 }
 
-void Progress::Loop() {
+void ProgressPrinter::Loop() {
   const absl::Duration interval = on_terminal_ ? absl::Milliseconds(500) : absl::Seconds(10);
   std::int64_t last = 0;
   while (true) {
@@ -43,8 +43,8 @@ void Progress::Loop() {
   }
 }
 
-void Progress::Print(const std::string& what, std::int64_t since_last,
-                     std::chrono::duration<double> time) const {
+void ProgressPrinter::Print(const std::string& what, std::int64_t since_last,
+                            std::chrono::duration<double> time) const {
   const Recorder::Counts counts = recorder_.counts();
   const std::int64_t seconds = recorder_.Now() / 1'000'000'000;
   fmt::print(stderr, "{}{}:{:02} of {}:{:02}  {} done, {:.0f}/s; {} failed, {} unknown | {}{}",

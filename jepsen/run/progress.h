@@ -13,13 +13,13 @@ namespace cairn::jepsen {
 
 // Prints progress to standard error from its own thread: one updating line on a terminal, otherwise a line
 // every ten seconds.
-class Progress {
+class ProgressPrinter {
  public:
   // `recorder` must outlive this object.
-  Progress(const Recorder& recorder, std::chrono::seconds total);
-  ~Progress();
-  Progress(const Progress&) = delete;
-  Progress& operator=(const Progress&) = delete;
+  ProgressPrinter(const Recorder& recorder, std::chrono::seconds total);
+  ~ProgressPrinter();
+  ProgressPrinter(const ProgressPrinter&) = delete;
+  ProgressPrinter& operator=(const ProgressPrinter&) = delete;
 
   // Sets the description of the current activity.
   void SetStatus(std::string what) ABSL_LOCKS_EXCLUDED(mu_);

@@ -42,7 +42,7 @@ absl::StatusOr<RestoreCheck::State> RestoreCheck::Restore(const std::vector<std:
                                 .secure = source.secure,
                                 .name_prefix = "restored",
                                 .cairnctl = source.cairnctl};
-    CAIRN_ASSIGN_OR_RETURN(restored_, Cluster::Create(single));
+    CAIRN_ASSIGN_OR_RETURN(restored_, TortureCluster::Create(single));
   }
   const absl::Cleanup stop = [this] { restored_->KillAll(); };
   CAIRN_RETURN_IF_ERROR(RestoreCluster(*restored_, arguments));
@@ -62,7 +62,7 @@ absl::Status RestoreCheck::CheckArchive(const State& expected) {
   return CompareRestoredKeys(expected, restored);
 }
 
-absl::Status RestoreCheck::CheckSnapshot(const SnapshotFile& snapshot) {
+absl::Status RestoreCheck::CheckSnapshot(const SavedSnapshot& snapshot) {
   const absl::StatusOr<State> restored = Restore({snapshot.path, "--bump-revision=0"}, snapshot.revision);
   if (!restored.ok()) return Annotate(restored.status(), snapshot.path);
   ++files_;
@@ -71,7 +71,7 @@ absl::Status RestoreCheck::CheckSnapshot(const SnapshotFile& snapshot) {
                    .f = "snapshot",
                    .start = serializable_->At(snapshot.start),
                    .end = serializable_->At(snapshot.end),
-                   .outcome = Outcome::kOk,
+                   .outcome = CallOutcome::kOk,
                    .revision = snapshot.revision};
     if (snapshot.node) read.node = static_cast<std::uint32_t>(*snapshot.node + 1);
     read.fields["kvs"] = SerializableKeysIn(*restored, /*prefix=*/"");
@@ -92,7 +92,7 @@ absl::Status RestoreCheck::CheckBackups(const std::string& directory) {
     // Retention spares a renamed backup, but may have deleted it already.
     const std::string kept = fmt::format("{}/kept-{}", directory, path.filename().string());
     if (path.extension() != ".db" || !files::Rename(path, kept).ok()) continue;
-    CAIRN_ASSIGN_OR_RETURN(const SnapshotFile backup, VerifySnapshot(cluster_, kept));
+    CAIRN_ASSIGN_OR_RETURN(const SavedSnapshot backup, VerifySnapshot(cluster_, kept));
     CAIRN_RETURN_IF_ERROR(CheckSnapshot(backup));
   }
   return absl::OkStatus();

@@ -17,11 +17,12 @@ class RestoreCheck {
 
   // `serializable` is the recorder of that workload, or null. It gets each restored file as a read, whose
   // content and age the checkers then compare with the history.
-  RestoreCheck(Cluster& cluster, Recorder* serializable) : cluster_(cluster), serializable_(serializable) {}
+  RestoreCheck(TortureCluster& cluster, Recorder* serializable)
+      : cluster_(cluster), serializable_(serializable) {}
 
   // Restores the revision of `expected`.
   absl::Status CheckArchive(const State& expected);
-  absl::Status CheckSnapshot(const SnapshotFile& snapshot);
+  absl::Status CheckSnapshot(const SavedSnapshot& snapshot);
   // Checks each scheduled backup in `directory`.
   absl::Status CheckBackups(const std::string& directory);
 
@@ -31,9 +32,9 @@ class RestoreCheck {
   // Runs `snapshot restore` with `arguments`, which must yield `revision`. Returns all keys.
   absl::StatusOr<State> Restore(const std::vector<std::string>& arguments, std::int64_t revision);
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   Recorder* const serializable_;
-  std::unique_ptr<Cluster> restored_;  // Created on first use.
+  std::unique_ptr<TortureCluster> restored_;  // Created on first use.
   std::size_t files_ = 0;
 };
 

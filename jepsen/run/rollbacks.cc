@@ -2,7 +2,7 @@
 
 namespace cairn::jepsen {
 
-void RecordRollbacks(Cluster& cluster, Recorder& recorder) {
+void RecordRollbacks(TortureCluster& cluster, Recorder& recorder) {
   // An external endpoint may crash unnoticed, or be a load balancer.
   RollbackLog external;
   external.LostData({}, std::chrono::steady_clock::now());
@@ -13,7 +13,7 @@ void RecordRollbacks(Cluster& cluster, Recorder& recorder) {
                       .f = "rollback",
                       .start = recorder.At(rollback.start),
                       .end = recorder.At(rollback.end),
-                      .outcome = Outcome::kOk,
+                      .outcome = CallOutcome::kOk,
                       .node = node + 1,
                       .fields = {{"since", recorder.At(rollback.since)}}});
     }

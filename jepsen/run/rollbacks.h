@@ -6,6 +6,6 @@
 namespace cairn::jepsen {
 
 // Writes the `rollback` records of a run: the times at which a member's revision may go back.
-void RecordRollbacks(Cluster& cluster, Recorder& recorder);
+void RecordRollbacks(TortureCluster& cluster, Recorder& recorder);
 
 }  // namespace cairn::jepsen

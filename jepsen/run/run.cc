@@ -69,7 +69,7 @@ class Torture {
   absl::StatusOr<RunResult> WriteResults();
 
  private:
-  absl::StatusOr<std::unique_ptr<Cluster>> MakeCluster();
+  absl::StatusOr<std::unique_ptr<TortureCluster>> MakeCluster();
   void ChooseLinks();
   absl::StatusOr<ServerSizes> ChooseSizes() const;
   absl::Status StartCluster();
@@ -77,7 +77,7 @@ class Torture {
   absl::Status ReadVersion();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
   void StartWorkloads();
-  absl::Status InjectFaults(Progress& progress);
+  absl::Status InjectFaults(ProgressPrinter& progress);
   // Empty if the throughput suffices.
   std::string ThroughputShortfall() const;
   // Heals all faults, then waits until every member serves and the workloads make progress.
@@ -89,7 +89,7 @@ class Torture {
   Selection nemeses_;
   std::vector<const WorkloadKind*> kinds_;
   std::unique_ptr<Namespaces> namespaces_;  // Null with proxies.
-  std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<TortureCluster> cluster_;
   std::unique_ptr<Migration> migration_;  // Null unless the run begins on etcd.
   std::optional<ArchiveCheck> archive_;
   std::unique_ptr<HistoryWriter> writer_;
@@ -134,7 +134,7 @@ absl::StatusOr<ServerSizes> Torture::ChooseSizes() const {
   return DrawServerSizes(options_.seed, help.output);
 }
 
-absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
+absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
   if (!options_.endpoints.empty()) {
     CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, {}));
     kv::client::TlsCredentials tls;
@@ -146,7 +146,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint, kv::client::ParseEndpoint(text, tls));
       endpoints.push_back(std::move(endpoint));
     }
-    return Cluster::Connect(std::move(endpoints), channel_);
+    return TortureCluster::Connect(std::move(endpoints), channel_);
   }
   ClusterOptions cluster{
       .server = options_.server,
@@ -183,13 +183,13 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
   });
   if (wants_small_disks) {
     cluster.small_disks_mib = kSmallDiskMib;
-    absl::StatusOr<std::unique_ptr<Cluster>> made = Cluster::Create(cluster);
+    absl::StatusOr<std::unique_ptr<TortureCluster>> made = TortureCluster::Create(cluster);
     if (!absl::IsPermissionDenied(made.status())) return made;
     capabilities.mounts = false;
     CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, capabilities));
     cluster.small_disks_mib = 0;
   }
-  return Cluster::Create(cluster);
+  return TortureCluster::Create(cluster);
 }
 
 // The workloads log in. The cluster's own client is root by its certificate, which needs no quorum.
@@ -300,7 +300,7 @@ absl::Status Torture::Heal(milliseconds timeout) {
       fmt::format("every node serves again, but in {} ms no operation succeeded", kProgressTimeout.count()));
 }
 
-absl::Status Torture::InjectFaults(Progress& progress) {
+absl::Status Torture::InjectFaults(ProgressPrinter& progress) {
   const FaultSchedule::Parts parts{.cluster = *cluster_,
                                    .recorder = *recorder_,
                                    .log = *faults_,
@@ -334,7 +334,7 @@ std::string Torture::ThroughputShortfall() const {
 
 void Torture::Execute() {
   recorder_ = std::make_unique<Recorder>(*writer_);
-  Progress progress(*recorder_, options_.time);
+  ProgressPrinter progress(*recorder_, options_.time);
   StartWorkloads();
   restore_check_.emplace(*cluster_, serializable_);
   checks_.Add("servers go on", InjectFaults(progress));
@@ -377,13 +377,13 @@ void Torture::Check() {
   logs.Update(monitor_.Check());
   checks_.Add("logs", logs);
   const absl::Status written = writer_->Close();
-  const absl::StatusOr<std::vector<Verdict>> verdicts =
+  const absl::StatusOr<std::vector<HistoryVerdict>> verdicts =
       written.ok() ? CheckFile(PathOf("history.jsonl"), CheckLimits()) : written;
   if (!verdicts.ok()) {
     checks_.Add("history", RunVerdict::kVoid, std::string(MessageOf(verdicts.status())));
     return;
   }
-  for (const Verdict& verdict : *verdicts) checks_.Add(verdict);
+  for (const HistoryVerdict& verdict : *verdicts) checks_.Add(verdict);
 }
 
 absl::StatusOr<RunResult> Torture::WriteResults() {

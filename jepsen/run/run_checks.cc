@@ -35,7 +35,7 @@ void RunChecks::Add(std::string name, const absl::Status& status) {
 
 namespace {
 
-nlohmann::ordered_json WitnessOf(const Verdict& verdict) {
+nlohmann::ordered_json WitnessOf(const HistoryVerdict& verdict) {
   if (verdict.operations.empty()) return nullptr;
   nlohmann::ordered_json operations = nlohmann::ordered_json::array();
   for (const Operation& operation : verdict.operations) {
@@ -46,7 +46,7 @@ nlohmann::ordered_json WitnessOf(const Verdict& verdict) {
 
 }  // namespace
 
-void RunChecks::Add(const Verdict& verdict) {
+void RunChecks::Add(const HistoryVerdict& verdict) {
   RunVerdict run_verdict = RunVerdict::kVoid;
   if (verdict.validity == Validity::kValid) run_verdict = RunVerdict::kPass;
   if (verdict.validity == Validity::kInvalid) run_verdict = RunVerdict::kFail;

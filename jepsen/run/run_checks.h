@@ -19,7 +19,7 @@ class RunChecks {
   void Add(std::string name, RunVerdict run_verdict, std::string reason = "");
   // OK is a pass, Cancelled is void, and any other error is a failure.
   void Add(std::string name, const absl::Status& status);
-  void Add(const Verdict& verdict);
+  void Add(const HistoryVerdict& verdict);
 
   // The overall result: kFail takes precedence over kVoid, and kVoid over kPass.
   RunVerdict run_verdict() const;

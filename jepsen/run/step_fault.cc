@@ -29,7 +29,7 @@ absl::StatusOr<std::vector<StepFault>> StepFault::Select(const MigrationOptions&
 
 std::string StepFault::description() const { return fmt::format("{} at {}", kind_.name, step_); }
 
-std::vector<std::size_t> StepFault::Victims(const Cluster& cluster, std::size_t leader) const {
+std::vector<std::size_t> StepFault::Victims(const TortureCluster& cluster, std::size_t leader) const {
   if (kind_.victim == StepVictim::kLeader) return {leader};
   if (kind_.victim == StepVictim::kFollower) return {(leader + 1) % cluster.size()};
   std::vector<std::size_t> all;
@@ -38,7 +38,7 @@ std::vector<std::size_t> StepFault::Victims(const Cluster& cluster, std::size_t 
   return all;
 }
 
-void StepFault::Begin(const FaultSchedule::Parts& parts, Cluster& cluster, std::size_t leader) {
+void StepFault::Begin(const FaultSchedule::Parts& parts, TortureCluster& cluster, std::size_t leader) {
   start_ = parts.recorder.Now();
   victims_ = Victims(cluster, leader);
   if (kind_.action == StepAction::kKill) cluster.Kill(victims_);
@@ -46,7 +46,7 @@ void StepFault::Begin(const FaultSchedule::Parts& parts, Cluster& cluster, std::
   if (kind_.action == StepAction::kPartition) Isolate(cluster, leader);
 }
 
-absl::Status StepFault::Heal(Cluster& cluster) const {
+absl::Status StepFault::Heal(TortureCluster& cluster) const {
   for (const std::size_t node : victims_) {
     if (kind_.action == StepAction::kKill) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     if (kind_.action == StepAction::kPause) cluster.node(node).Signal(SIGCONT);

@@ -48,10 +48,10 @@ class StepFault {
   const std::string& step() const { return step_; }
   const StepFaultKind& kind() const { return kind_; }
   std::string description() const;  // "kill-all at fence"
-  std::vector<std::size_t> Victims(const Cluster& cluster, std::size_t leader) const;
+  std::vector<std::size_t> Victims(const TortureCluster& cluster, std::size_t leader) const;
 
-  void Begin(const FaultSchedule::Parts& parts, Cluster& cluster, std::size_t leader);
-  absl::Status Heal(Cluster& cluster) const;
+  void Begin(const FaultSchedule::Parts& parts, TortureCluster& cluster, std::size_t leader);
+  absl::Status Heal(TortureCluster& cluster) const;
   // `hit` is the step that was running once the fault was in place.
   void Record(const FaultSchedule::Parts& parts, std::string_view hit) const;
   // Instead of the three above, if the migration had passed the step for good.

@@ -33,7 +33,7 @@ absl::Status CheckSwapFaults(const std::vector<StepFault>& faults) {
 
 class ProgramSwap final : public Migration {
  public:
-  ProgramSwap(Cluster& cluster, std::vector<StepFault> faults)
+  ProgramSwap(TortureCluster& cluster, std::vector<StepFault> faults)
       : cluster_(cluster), faults_(std::move(faults)), cairnd_(cluster.node(0).program()) {}
 
   absl::Status StartEtcd(const std::string& etcd);
@@ -47,9 +47,9 @@ class ProgramSwap final : public Migration {
   absl::Status KillEtcd(const FaultSchedule::Parts& parts);
   absl::Status Inject(const FaultSchedule::Parts& parts, StepFault& fault);
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   std::vector<StepFault> faults_;
-  const Node::Program cairnd_;
+  const ServerNode::Program cairnd_;
   StepLog steps_;
   std::size_t leader_ = 0;  // At first etcd's.
 };
@@ -131,7 +131,8 @@ absl::Status ProgramSwap::Run(const FaultSchedule::Parts& parts) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Migration>> PrepareSwap(const MigrationOptions& options, Cluster& cluster) {
+absl::StatusOr<std::unique_ptr<Migration>> PrepareSwap(const MigrationOptions& options,
+                                                       TortureCluster& cluster) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<StepFault> faults, StepFault::Select(options, kSwapSteps));
   CAIRN_RETURN_IF_ERROR(CheckSwapFaults(faults));
   auto swap = std::make_unique<ProgramSwap>(cluster, std::move(faults));

@@ -39,7 +39,8 @@ absl::Status CheckTakeoverFaults(const std::vector<StepFault>& faults) {
 
 class LiveTakeover final : public Migration {
  public:
-  LiveTakeover(Cluster& cairn, std::vector<StepFault> faults) : cairn_(cairn), faults_(std::move(faults)) {}
+  LiveTakeover(TortureCluster& cairn, std::vector<StepFault> faults)
+      : cairn_(cairn), faults_(std::move(faults)) {}
 
   absl::Status StartEtcd(const std::string& etcd, const std::string& folder);
   absl::Status Diverge() {
@@ -63,7 +64,7 @@ class LiveTakeover final : public Migration {
   absl::Status CutOverUntil(const std::string& step);
   // Returns the step that the fault hit.
   std::string Begin(const FaultSchedule::Parts& parts, StepFault& fault);
-  Cluster& TargetOf(const StepFault& fault) { return fault.kind().on_etcd ? etcd_.cluster() : cairn_; }
+  TortureCluster& TargetOf(const StepFault& fault) { return fault.kind().on_etcd ? etcd_.cluster() : cairn_; }
 
   // Starts cairn if it is down, and waits until both clusters serve the load.
   absl::Status Settle(const FaultSchedule::Parts& parts);
@@ -78,7 +79,7 @@ class LiveTakeover final : public Migration {
   // Also returns if the request ends first. Sets leader_.
   absl::Status AwaitStep(const std::string& step);
 
-  Cluster& cairn_;
+  TortureCluster& cairn_;
   FollowedEtcd etcd_;
   std::vector<StepFault> faults_;
   StepLog steps_;
@@ -285,7 +286,8 @@ absl::Status LiveTakeover::Run(const FaultSchedule::Parts& parts) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Migration>> PrepareTakeover(const MigrationOptions& options, Cluster& cluster,
+absl::StatusOr<std::unique_ptr<Migration>> PrepareTakeover(const MigrationOptions& options,
+                                                           TortureCluster& cluster,
                                                            const std::string& folder) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<StepFault> faults, StepFault::Select(options, kLiveSteps));
   CAIRN_RETURN_IF_ERROR(CheckTakeoverFaults(faults));

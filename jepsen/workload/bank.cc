@@ -93,7 +93,7 @@ absl::Status Bank::Open(LoadClient& client) {
     operation.revision = seen.at(keys[static_cast<std::size_t>(account)]).mod_revision();
   }
   operation.fields["accounts"] = std::move(accounts);
-  operation.outcome = Outcome::kOk;
+  operation.outcome = CallOutcome::kOk;
   operation.end = client.recorder().Now();
   client.recorder().Write(std::move(operation));
   open_ = true;

@@ -36,11 +36,11 @@ absl::Status LoadClient::Invoke(Effect effect, std::string f, nlohmann::json arg
   operation.start = recorder_.Now();
   absl::Status status = invoke(operation);
   operation.end = recorder_.Now();
-  operation.outcome = Outcome::kOk;
+  operation.outcome = CallOutcome::kOk;
   if (!status.ok()) {
     const bool unknown =
         effect == Effect::kWrite && kv::client::OutcomeOf(status) == kv::client::Outcome::kUnknown;
-    operation.outcome = unknown ? Outcome::kUnknown : Outcome::kFail;
+    operation.outcome = unknown ? CallOutcome::kUnknown : CallOutcome::kFail;
     operation.error = MessageOf(status);
     if (unknown) process_ = recorder_.NewProcess();
   }

@@ -71,7 +71,7 @@ class Members final : public Workload {
                               .f = "new-cluster",
                               .start = recovery.start,
                               .end = recovery.end,
-                              .outcome = Outcome::kOk});
+                              .outcome = CallOutcome::kOk});
   }
   void Stop() override { threads_.Stop(); }
   absl::Status FinalRead() override;

@@ -28,7 +28,7 @@ json ToJson(const mvccpb::Event& event) {
   return {kv.key(), value, kv.mod_revision(), kv.create_revision(), kv.version(), std::move(previous)};
 }
 
-pb::WatchRequest CreateRequest(const WatchOptions& options) {
+pb::WatchRequest CreateRequest(const RecordedWatchOptions& options) {
   pb::WatchRequest request;
   pb::WatchCreateRequest& create = *request.mutable_create_request();
   create.set_key(options.key);
@@ -53,7 +53,7 @@ std::shared_ptr<grpc::Channel> NarrowChannel(const kv::client::Endpoint& endpoin
 
 class Recording {
  public:
-  Recording(LoadClient& client, std::int64_t number, const WatchOptions& options)
+  Recording(LoadClient& client, std::int64_t number, const RecordedWatchOptions& options)
       : client_(client), options_(options), since_(client.recorder().Now()), end_{.number = number} {}
 
   const WatchEnd& end() const { return end_; }
@@ -94,7 +94,7 @@ class Recording {
                              {"deletes", options_.deletes},
                              {"prev_kv", options_.prev_kv}});
     if (response.canceled()) {
-      operation.outcome = Outcome::kFail;
+      operation.outcome = CallOutcome::kFail;
       operation.error = response.cancel_reason();
     } else {
       end_.next = options_.from > 0 ? options_.from : response.header().revision() + 1;
@@ -108,7 +108,7 @@ class Recording {
                         .f = std::move(f),
                         .start = since_,
                         .end = now,
-                        .outcome = Outcome::kOk,
+                        .outcome = CallOutcome::kOk,
                         .node = client_.node(),
                         .fields = {{"watch", end_.number}}};
     since_ = now;
@@ -116,14 +116,14 @@ class Recording {
   }
 
   LoadClient& client_;
-  const WatchOptions& options_;
+  const RecordedWatchOptions& options_;
   Nanoseconds since_;  // Time of the previous response.
   WatchEnd end_;
 };
 
 }  // namespace
 
-WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchOptions& options,
+WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const RecordedWatchOptions& options,
                      std::chrono::milliseconds time, const std::stop_token& stop,
                      absl::FunctionRef<bool(std::int64_t next)> enough) {
   const std::unique_ptr<pb::Watch::Stub> stub = pb::Watch::NewStub(

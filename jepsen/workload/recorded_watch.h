@@ -11,7 +11,7 @@
 
 namespace cairn::jepsen {
 
-struct WatchOptions {
+struct RecordedWatchOptions {
   std::string key = {};
   std::string range_end = {};
   std::int64_t from = 0;  // Start revision; 0 means after the current one.
@@ -34,7 +34,7 @@ struct WatchEnd {
 // Runs one watch on its own stream and records the raw responses; kv::client::Watcher would mask the
 // violations under test. Returns when the stream ends, `time` has passed, or `enough` accepts the next
 // revision.
-WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchOptions& options,
+WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const RecordedWatchOptions& options,
                      std::chrono::milliseconds time, const std::stop_token& stop,
                      absl::FunctionRef<bool(std::int64_t next)> enough);
 

@@ -6,13 +6,13 @@ namespace cairn::jepsen {
 
 void Recorder::Write(Operation operation) {
   switch (operation.outcome) {
-    case Outcome::kOk:
+    case CallOutcome::kOk:
       ++ok_;
       break;
-    case Outcome::kFail:
+    case CallOutcome::kFail:
       ++failed_;
       break;
-    case Outcome::kUnknown:
+    case CallOutcome::kUnknown:
       ++unknown_;
       break;
   }

@@ -47,7 +47,7 @@ class WatchWorkload final : public Workload {
                               .f = "compact",
                               .start = recovery.start,
                               .end = recovery.end,
-                              .outcome = Outcome::kOk,
+                              .outcome = CallOutcome::kOk,
                               .fields = {{"at", *recovery.compacted}}});
     compacted_ = std::max<std::int64_t>(compacted_, *recovery.compacted);
   }
@@ -55,8 +55,11 @@ class WatchWorkload final : public Workload {
   void OnSwap() override {
     Recorder& recorder = *context_.recorder;
     const Nanoseconds now = recorder.Now();
-    recorder.Write(
-        {.process = recorder.NewProcess(), .f = "swap", .start = now, .end = now, .outcome = Outcome::kOk});
+    recorder.Write({.process = recorder.NewProcess(),
+                    .f = "swap",
+                    .start = now,
+                    .end = now,
+                    .outcome = CallOutcome::kOk});
   }
 
   void Stop() override {
@@ -78,8 +81,8 @@ class WatchWorkload final : public Workload {
   std::size_t NewClientAt(std::size_t node) const {
     return node + static_cast<std::size_t>(last_watch_) * context_.endpoints.size();
   }
-  WatchOptions RandomOptions(LoadClient& client);
-  WatchOptions Everything(std::int64_t from) const {
+  RecordedWatchOptions RandomOptions(LoadClient& client);
+  RecordedWatchOptions Everything(std::int64_t from) const {
     return {.key = prefix_, .range_end = kv::client::PrefixEnd(prefix_), .from = from, .progress = true};
   }
 
@@ -165,7 +168,7 @@ void WatchWorkload::WatchAll(std::size_t node) {
 void WatchWorkload::WatchSome(std::size_t node) {
   while (!stop_.stop_requested()) {
     LoadClient client(context_, NewClientAt(node));
-    const WatchOptions options = RandomOptions(client);
+    const RecordedWatchOptions options = RandomOptions(client);
     const milliseconds time(client.rng().Between(50, 2000));
     const WatchEnd end = RecordWatch(client, ++last_watch_, options, time, stop_.get_token(),
                                      [](std::int64_t) { return false; });
@@ -173,10 +176,10 @@ void WatchWorkload::WatchSome(std::size_t node) {
   }
 }
 
-WatchOptions WatchWorkload::RandomOptions(LoadClient& client) {
-  WatchOptions options{.key = prefix_ + fmt::to_string(client.rng().Below(kKeys)),
-                       .puts = client.rng().Chance(4, 5),
-                       .prev_kv = client.rng().Chance(1, 2)};
+RecordedWatchOptions WatchWorkload::RandomOptions(LoadClient& client) {
+  RecordedWatchOptions options{.key = prefix_ + fmt::to_string(client.rng().Below(kKeys)),
+                               .puts = client.rng().Chance(4, 5),
+                               .prev_kv = client.rng().Chance(1, 2)};
   options.deletes = !options.puts || client.rng().Chance(4, 5);
   if (client.rng().Chance(1, 2)) options.range_end = kv::client::PrefixEnd(prefix_);
   const std::int64_t now = last_revision_;
@@ -220,7 +223,7 @@ absl::Status WatchWorkload::FinalRead() {
   }
   for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
     LoadClient client(context_, node);
-    WatchOptions everything = Everything(compacted_);
+    RecordedWatchOptions everything = Everything(compacted_);
     everything.progress = false;  // A progress notification must not replace the last event.
     const WatchEnd end = RecordWatch(client, ++last_watch_, everything, kFinalWatchTimeout, {},
                                      [&](std::int64_t next) { return next > last; });

@@ -16,7 +16,7 @@ namespace {
 // Follows a path of nested field numbers, taking the first match at each level. Empty if one is missing.
 std::string_view BytesAt(std::string_view message, std::initializer_list<std::uint32_t> fields) {
   for (const std::uint32_t field : fields) {
-    wire::Reader reader(message);
+    wire::FieldReader reader(message);
     do {
       if (!reader.Next()) return {};
     } while (reader.field() != field || reader.type() != wire::Type::kBytes);

@@ -16,7 +16,7 @@ constexpr int kMaxCountedNesting = 8;
 
 // For a RangeRequest or a DeleteRangeRequest, whose `range_end` has the same number.
 std::size_t EstimateRangeKeys(std::string_view request) {
-  for (wire::Reader fields(request); fields.Next();) {
+  for (wire::FieldReader fields(request); fields.Next();) {
     if (fields.field() == etcdserverpb::RangeRequest::kRangeEndFieldNumber) return kAssumedKeysInRange;
   }
   return 1;
@@ -28,9 +28,9 @@ std::size_t EstimateTxnKeys(std::string_view txn, int depth) {  // NOLINT(misc-n
   using etcdserverpb::TxnRequest;
   std::size_t success = 0;
   std::size_t failure = 0;
-  for (wire::Reader fields(txn); depth < kMaxCountedNesting && fields.Next();) {
+  for (wire::FieldReader fields(txn); depth < kMaxCountedNesting && fields.Next();) {
     if (fields.type() != wire::Type::kBytes || fields.field() == TxnRequest::kCompareFieldNumber) continue;
-    wire::Reader op(fields.bytes());
+    wire::FieldReader op(fields.bytes());
     if (!op.Next()) continue;
     std::size_t& keys = fields.field() == TxnRequest::kSuccessFieldNumber ? success : failure;
     if (op.field() == RequestOp::kRequestTxnFieldNumber) {

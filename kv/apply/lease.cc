@@ -115,7 +115,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context,
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
     // A lease is renewable until an entry removes it, even past its deadline: no client has seen it expire.
-    const std::optional<Lease> lease = context.writer.leases().Find(id);
+    const std::optional<GrantedLease> lease = context.writer.leases().Find(id);
     wire::AppendVarint(ttls, lease ? static_cast<std::uint64_t>(lease->ttl_seconds) : 0);
     if (!lease) continue;
     if (context.wants_response) ++context.leases.renewed;
@@ -144,7 +144,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   absl::flat_hash_set<LeaseId> named;
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
-    const std::optional<Lease> lease = writer.leases().Find(id);
+    const std::optional<GrantedLease> lease = writer.leases().Find(id);
     const bool due = lease && lease->deadline <= context.time;
     if (due && named.insert(id).second) ended.push_back(id);
   }

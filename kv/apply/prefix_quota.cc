@@ -85,7 +85,7 @@ absl::StatusOr<Rejection> PrefixQuotaCheck::Decide() const {
 }
 
 bool IgnoresQuotas(const ApplyContext& context, std::string_view txn) {
-  for (wire::Reader fields(txn); fields.Next();) {
+  for (wire::FieldReader fields(txn); fields.Next();) {
     if (fields.field() != kIgnoreQuotasField || fields.type() != wire::Type::kVarint || fields.varint() == 0)
       continue;
     const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(context.writer.auth(), context.principal);

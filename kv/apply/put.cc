@@ -40,7 +40,7 @@ absl::Status CheckLease(const Writer& writer, const PutFields& put) {
 
 std::optional<PutFields> DecodePut(std::string_view body) {
   PutFields put;
-  wire::Reader reader(body);
+  wire::FieldReader reader(body);
   while (reader.Next()) {
     const wire::Type expected =
         reader.field() == kKey || reader.field() == kValue ? wire::Type::kBytes : wire::Type::kVarint;

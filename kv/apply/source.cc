@@ -59,8 +59,8 @@ void CountCopiedRecords(ApplyContext& context, const std::vector<KeyValueView>& 
 }
 
 void GrantProvisionalLeases(ApplyContext& context, const std::vector<KeyValueView>& records) {
-  const Lease lease{.ttl_seconds = kProvisionalLeaseSeconds,
-                    .deadline = DeadlineAfter(context.time, kProvisionalLeaseSeconds)};
+  const GrantedLease lease{.ttl_seconds = kProvisionalLeaseSeconds,
+                           .deadline = DeadlineAfter(context.time, kProvisionalLeaseSeconds)};
   for (const KeyValueView& record : records) {
     if (record.lease != LeaseId{0} && !context.writer.leases().Find(record.lease))
       context.writer.GrantLease(record.lease, lease);
@@ -74,7 +74,7 @@ void CopyLease(ApplyContext& context, const v1::SourceLeases::Lease& source) {
   const std::int64_t ttl = std::clamp<std::int64_t>(source.ttl(), 0, kMaxLeaseTtlSeconds);
   const ClusterTime deadline =
       DeadlineAfter(context.time, std::clamp<std::int64_t>(source.remaining(), 0, ttl));
-  const std::optional<Lease> lease = writer.leases().Find(id);
+  const std::optional<GrantedLease> lease = writer.leases().Find(id);
   if (lease && lease->ttl_seconds == ttl) {
     if (deadline > lease->deadline) writer.SetLeaseDeadline(id, deadline);
   } else if (EtcdIsAuthority(writer.follow().phase) && id != LeaseId{0}) {

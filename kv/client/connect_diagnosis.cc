@@ -53,7 +53,7 @@ bool ReachedAServer(std::string_view error) {
 
 // Go sends the same alert for most faults, so the certificate itself is checked first.
 std::string WhyClientIsRejected(const X509& own, const tls::ProbeResult& probe) {
-  if (std::optional<tls::Rejection> dates = tls::CheckDates(own)) return std::move(dates->reason);
+  if (std::optional<tls::PathRejection> dates = tls::CheckDates(own)) return std::move(dates->reason);
   if (!tls::AllowsPurpose(own, tls::Purpose::kClient)) return "its extended key usage lacks clientAuth";
   if (!probe.alert)
     return "it closed the connection after the handshake, as etcd does with a revoked certificate";
@@ -79,8 +79,8 @@ std::string ProbeForCause(const Endpoint& endpoint) {
     if (!identity) return "";  // The probe could not present the same certificate.
     if (*identity == nullptr) return kNeedsCertificate;
     const X509& own = *(*identity)->chain.front();
-    const tls::Rejection rejection{.error = X509_V_ERR_CERT_REJECTED,
-                                   .reason = WhyClientIsRejected(own, probe)};
+    const tls::PathRejection rejection{.error = X509_V_ERR_CERT_REJECTED,
+                                       .reason = WhyClientIsRejected(own, probe)};
     return fmt::format("{} {}", kClientRejected, MessageOf(rejection.ToStatus(own)));
   }
   if (probe.alert == SSL_AD_PROTOCOL_VERSION || probe.alert == SSL_AD_HANDSHAKE_FAILURE)

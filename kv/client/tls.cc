@@ -27,7 +27,7 @@ absl::StatusOr<tls::ServerCheck> LoadServerCheck(const TlsOptions& options) {
     if (skip) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(const tls::Certificates chain, tls::ParseCertificates(chain_pem));
     const tls::TrustStore& trust = store != nullptr ? *store : tls::TrustStore::System();
-    const tls::Verdict verdict =
+    const tls::TrustVerdict verdict =
         trust.VerifyServer(tls::AsPresented(chain), name.empty() ? host : name, tls::VerifyMode::kHandshake);
     if (!verdict.rejection) return absl::OkStatus();
     return absl::PermissionDeniedError(

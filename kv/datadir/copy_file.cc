@@ -10,7 +10,7 @@ namespace {
 
 constexpr const char* kCopyFile = "copy";
 
-std::string CopiedIdentityOf(const Identity& identity) {
+std::string CopiedIdentityOf(const DirectoryOwner& identity) {
   return fmt::format("cluster {:016x}\nincarnation {:016x}\n", identity.cluster.value(),
                      identity.incarnation.value());
 }

@@ -37,7 +37,8 @@ absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>&
 }
 
 // An interrupted first start may have stored the members that it was given.
-absl::Status CheckSameMember(const std::string& path, const Identity& recorded, const Identity& requested) {
+absl::Status CheckSameMember(const std::string& path, const DirectoryOwner& recorded,
+                             const DirectoryOwner& requested) {
   if (recorded.cluster == requested.cluster && recorded.member == requested.member) return absl::OkStatus();
   return Reject(
       "{} belongs to member {:016x} of cluster {:016x}, whose first start was interrupted, and the flags "
@@ -112,7 +113,7 @@ absl::Status DataDirectory::LoadOrCreateIdentity(const Options& requested) {
   const std::vector<std::string> parts = {requested.log_path, store_path()};
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, data_->ReadOwner());
   is_new_ = !owner || !owner->complete;
-  Identity identity = requested.identity;
+  DirectoryOwner identity = requested.identity;
   if (requested.fetch_identity && is_new_) {
     CAIRN_ASSIGN_OR_RETURN(identity, requested.fetch_identity());
     CAIRN_RETURN_IF_ERROR(PinnedPaths(data_->pinned()).Check());  // The volume may have come meanwhile.

@@ -22,9 +22,9 @@ class DataDirectory {
   struct Options {
     std::string path;
     std::string log_path;
-    Identity identity;  // For a first start; a complete directory keeps its own.
+    DirectoryOwner identity;  // For a first start; a complete directory keeps its own.
     // Set for a joining member, which gets its identity from the cluster instead of its flags. May block.
-    std::function<absl::StatusOr<Identity>()> fetch_identity = nullptr;
+    std::function<absl::StatusOr<DirectoryOwner>()> fetch_identity = nullptr;
     bool store_may_be_lost = false;  // The caller can repair it.
   };
 
@@ -43,7 +43,7 @@ class DataDirectory {
                                       const std::string& etcd_path);
 
   // The identity recorded on disk, which may differ from Options::identity.
-  [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] const DirectoryOwner& identity() const { return identity_; }
   [[nodiscard]] bool is_new() const { return is_new_; }
   [[nodiscard]] const std::string& path() const { return data_->path(); }
   [[nodiscard]] const std::string& log_path() const { return log_->path(); }
@@ -66,7 +66,7 @@ class DataDirectory {
 
   std::unique_ptr<LockedDirectory> data_;
   std::unique_ptr<LockedDirectory> log_;
-  Identity identity_;
+  DirectoryOwner identity_;
   std::optional<raft::Incarnation> log_incarnation_;  // As OwnerRecord::log.
   bool is_new_ = false;
 };

@@ -60,7 +60,7 @@ absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory,
   DirectoryCheck check;
   const absl::Status owner = locked->ReadOwner().status();
   if (absl::IsDataLoss(owner)) check.damage.emplace_back(MessageOf(owner));
-  const absl::StatusOr<Finding> finding = ReadFinding(directory);
+  const absl::StatusOr<DamageFinding> finding = ReadFinding(directory);
   if (finding.ok() && !finding->text.empty()) {
     check.notes.push_back("the member had quarantined itself: " + finding->text);
   }

@@ -21,7 +21,7 @@ constexpr std::string_view kDivergence = "divergence";
 
 }  // namespace
 
-absl::Status RecordFinding(const std::string& directory, const Finding& finding) {
+absl::Status RecordFinding(const std::string& directory, const DamageFinding& finding) {
   files::Announce(directory);
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   std::string line = finding.text;
@@ -31,18 +31,18 @@ absl::Status RecordFinding(const std::string& directory, const Finding& finding)
                                         finding.kind == CorruptionKind::kDamage ? kDamage : kDivergence));
 }
 
-absl::StatusOr<Finding> ReadFinding(const std::string& directory) {
+absl::StatusOr<DamageFinding> ReadFinding(const std::string& directory) {
   files::Announce(directory);
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   const absl::StatusOr<std::string> text = ReadChecksummed(*disk, kFindingFile);
-  if (absl::IsNotFound(text.status())) return Finding();
+  if (absl::IsNotFound(text.status())) return DamageFinding();
   CAIRN_RETURN_IF_ERROR(text.status());
   CAIRN_ASSIGN_OR_RETURN(const std::string_view rest,
                          FieldsOf(*text, kFindingFormat, directory + "/" + kFindingFile));
   const std::size_t end = std::min(rest.find('\n'), rest.size());
   const bool is_damage = rest.substr(end).starts_with(fmt::format("\n{}\n", kDamage));
-  return Finding{.kind = is_damage ? CorruptionKind::kDamage : CorruptionKind::kDivergence,
-                 .text = std::string(rest.substr(0, end))};
+  return DamageFinding{.kind = is_damage ? CorruptionKind::kDamage : CorruptionKind::kDivergence,
+                       .text = std::string(rest.substr(0, end))};
 }
 
 absl::Status ClearFinding(const std::string& directory) {

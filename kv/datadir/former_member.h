@@ -24,7 +24,9 @@ class FormerMember {
   [[nodiscard]] bool can_start() const { return can_start_; }
   // Whether a member has ever run on either directory.
   [[nodiscard]] bool has_past() const { return has_past_; }
-  [[nodiscard]] const std::vector<Identity>& owners() const { return owners_; }  // Only readable identities.
+  [[nodiscard]] const std::vector<DirectoryOwner>& owners() const {
+    return owners_;
+  }  // Only readable identities.
 
   // Fails with IsStorageReplaced() if a volume was mounted, or a member's files came or went, since Open().
   [[nodiscard]] absl::Status CheckUnchanged() const;
@@ -36,7 +38,7 @@ class FormerMember {
  private:
   std::unique_ptr<LockedDirectory> data_;
   std::unique_ptr<LockedDirectory> log_;  // Null if it is empty, or in its default place.
-  std::vector<Identity> owners_;
+  std::vector<DirectoryOwner> owners_;
   PinnedPaths pinned_;
   bool can_start_ = false;
   bool has_past_ = false;

@@ -11,12 +11,12 @@
 namespace cairn::kv {
 
 // Identifies the member that owns a data directory.
-struct Identity {
+struct DirectoryOwner {
   raft::ClusterId cluster;
   raft::NodeId member;
   raft::Incarnation incarnation;  // Random, made with the directory.
 
-  friend bool operator==(const Identity&, const Identity&) = default;
+  friend bool operator==(const DirectoryOwner&, const DirectoryOwner&) = default;
 };
 
 // The IDs of the initial members and their cluster, derived as in etcd: a member ID from the peer URLs and
@@ -31,7 +31,7 @@ struct Bootstrap {
   Members members;
 };
 // The identity under which a leader has added a self-managed member.
-struct Admission {
+struct AdmittedMember {
   Bootstrap bootstrap;
   raft::Incarnation incarnation;
 };

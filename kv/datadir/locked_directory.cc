@@ -65,7 +65,7 @@ absl::StatusOr<UniqueFd> Lock(const std::string& path, std::string_view flag) {
 }
 
 std::string Encode(const OwnerRecord& owner) {
-  const Identity& identity = owner.identity;
+  const DirectoryOwner& identity = owner.identity;
   std::string text =
       fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n",
                   kIdentityFormat, identity.cluster.value(), identity.member.value(),

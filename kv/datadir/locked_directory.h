@@ -16,7 +16,7 @@ namespace cairn::kv {
 
 // The contents of a directory's `identity` file.
 struct OwnerRecord {
-  Identity identity;
+  DirectoryOwner identity;
   bool complete = false;  // The log and the store were created, so their absence means data loss.
   // The cluster ID derived from the flags, if a restore gave the cluster a different one.
   std::optional<raft::ClusterId> cluster_of_flags{};

@@ -18,7 +18,7 @@ bool Quarantine::CheckIntact() {
 
 void Quarantine::PersistFinding() {
   if (!corruption_state_.is_corrupt() || std::exchange(persisted_, true)) return;
-  const Finding finding{.kind = corruption_state_.kind(), .text = corruption_state_.finding()};
+  const DamageFinding finding{.kind = corruption_state_.kind(), .text = corruption_state_.finding()};
   const std::string_view consequence =
       options_.is_only_voter() && finding.kind == kv::CorruptionKind::kDamage
           ? "the data of this member is damaged, and no other member has a copy: "

@@ -23,7 +23,7 @@ std::vector<LeaseId> ExpiryOrder::Next(const LeaseTable& leases, ClusterTime tim
 std::vector<LeaseId> ExpiryOrder::NextInPass(const LeaseTable& leases, ClusterTime time) {
   std::vector<LeaseId> due;
   for (; !pass_.empty() && due.size() < per_entry_; pass_.pop_back()) {
-    const std::optional<Lease> lease = leases.Find(pass_.back());
+    const std::optional<GrantedLease> lease = leases.Find(pass_.back());
     if (lease && lease->deadline <= time) due.push_back(pass_.back());
   }
   // The entry may fail, or leave some of them for the next one.

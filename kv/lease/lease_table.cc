@@ -6,7 +6,7 @@
 
 namespace cairn::kv {
 
-void LeaseTable::Add(LeaseId id, const Lease& lease) {
+void LeaseTable::Add(LeaseId id, const GrantedLease& lease) {
   absl::MutexLock lock(&mu_);
   const bool added = leases_.try_emplace(id, lease).second;
   CAIRN_ASSERT(added, "lease {} granted twice", id);
@@ -30,7 +30,7 @@ void LeaseTable::Remove(LeaseId id) {
   leases_.erase(found);
 }
 
-std::optional<Lease> LeaseTable::Find(LeaseId id) const {
+std::optional<GrantedLease> LeaseTable::Find(LeaseId id) const {
   absl::MutexLock lock(&mu_);
   const auto found = leases_.find(id);
   if (found == leases_.end()) return std::nullopt;

@@ -16,11 +16,11 @@
 
 namespace cairn::kv {
 
-struct Lease {
+struct GrantedLease {
   std::int64_t ttl_seconds = 0;  // As granted.
   ClusterTime deadline;          // The lease cannot expire earlier.
 
-  friend bool operator==(const Lease&, const Lease&) = default;
+  friend bool operator==(const GrantedLease&, const GrantedLease&) = default;
 };
 
 // All leases, indexed in memory by ID and by deadline. Attached keys are only on disk. The applier writes;
@@ -28,12 +28,12 @@ struct Lease {
 class LeaseTable {
  public:
   // REQUIRES: there is no lease `id`.
-  void Add(LeaseId id, const Lease& lease);
+  void Add(LeaseId id, const GrantedLease& lease);
   // REQUIRES: there is a lease `id`.
   void SetDeadline(LeaseId id, ClusterTime deadline);
   void Remove(LeaseId id);
 
-  [[nodiscard]] std::optional<Lease> Find(LeaseId id) const;
+  [[nodiscard]] std::optional<GrantedLease> Find(LeaseId id) const;
   [[nodiscard]] std::size_t size() const;
   // Returns up to `max` leases with a deadline at or before `time`, earliest first.
   [[nodiscard]] std::vector<LeaseId> DueBy(ClusterTime time, std::size_t max) const;
@@ -42,7 +42,7 @@ class LeaseTable {
 
  private:
   mutable absl::Mutex mu_;
-  absl::flat_hash_map<LeaseId, Lease> leases_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<LeaseId, GrantedLease> leases_ ABSL_GUARDED_BY(mu_);
   // Invariant: one element per lease.
   absl::btree_set<std::pair<ClusterTime, LeaseId>> by_deadline_ ABSL_GUARDED_BY(mu_);
 };

@@ -51,8 +51,8 @@ absl::Status CheckBump(KvDatabase& database, std::int64_t bump) {
 absl::StatusOr<raft::Index> BumpClosedStore(const std::string& path, std::int64_t bump, raft::Term term) {
   DiskStoreDirectory directory(path, {});
   CAIRN_ASSIGN_OR_RETURN(const OpenedStore store, directory.OpenCurrent());
-  CAIRN_ASSIGN_OR_RETURN(schema::State state, schema::ReadMeta(*store.kv, schema::kStateRow,
-                                                               schema::DecodeState, schema::State{}));
+  CAIRN_ASSIGN_OR_RETURN(schema::StateRow state, schema::ReadMeta(*store.kv, schema::kStateRow,
+                                                                  schema::DecodeState, schema::StateRow{}));
   state.applied = {.term = term, .index = Next(state.applied.index)};
   const std::unique_ptr<WriteBatch> batch = store.kv->NewBatch();
   CAIRN_RETURN_IF_ERROR(PutRaisedState(state, bump, *batch).status());
@@ -63,7 +63,7 @@ absl::StatusOr<raft::Index> BumpClosedStore(const std::string& path, std::int64_
 
 absl::Status ForceNewCluster(DataDirectory& directory, const Settings& settings) {
   const raft::NodeId self = directory.identity().member;
-  CAIRN_ASSIGN_OR_RETURN(const Finding finding, ReadFinding(directory.path()));
+  CAIRN_ASSIGN_OR_RETURN(const DamageFinding finding, ReadFinding(directory.path()));
   if (!finding.text.empty()) {
     return absl::FailedPreconditionError(
         fmt::format("this member is quarantined ({}); use another one, or restore a backup", finding.text));

@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* kLineageFile = "lineage";
 
-std::string LineageOwnerOf(const Identity& identity) {
+std::string LineageOwnerOf(const DirectoryOwner& identity) {
   return fmt::format("cluster {:016x}\nincarnation {:016x}\n", identity.cluster.value(),
                      identity.incarnation.value());
 }
@@ -25,7 +25,7 @@ absl::Status RecordLineage(const DataDirectory& directory, const raft::Lineage& 
                      LineageOwnerOf(directory.identity()) + absl::Base64Escape(message.SerializeAsString()));
 }
 
-raft::Lineage ReadLineage(const std::string& directory, const Identity& identity) {
+raft::Lineage ReadLineage(const std::string& directory, const DirectoryOwner& identity) {
   const std::string fields = ReadFields(directory, kLineageFile).value_or("");
   const std::string owner = LineageOwnerOf(identity);
   std::string bytes;

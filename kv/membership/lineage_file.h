@@ -12,7 +12,7 @@ namespace cairn::kv {
 absl::Status RecordLineage(const DataDirectory& directory, const raft::Lineage& lineage);
 
 // Empty if the file is missing, damaged, or was written under another cluster ID or incarnation.
-raft::Lineage ReadLineage(const std::string& directory, const Identity& identity);
+raft::Lineage ReadLineage(const std::string& directory, const DirectoryOwner& identity);
 inline raft::Lineage ReadLineage(const DataDirectory& directory) {
   return ReadLineage(directory.path(), directory.identity());
 }

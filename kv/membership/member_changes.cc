@@ -88,7 +88,7 @@ absl::StatusOr<raft::MembershipChange> MemberChanges::Plan(const v1::MemberChang
       return PlanAdd(view,
                      {.id = new_id,
                       .peer_urls = {change.add().peerurls().begin(), change.add().peerurls().end()},
-                      .as = change.add().islearner() ? NewMember::As::kLearner : NewMember::As::kVoter},
+                      .as = change.add().islearner() ? MemberToAdd::As::kLearner : MemberToAdd::As::kVoter},
                      options_.max_learners);
     case v1::MemberChange::kRemove:
       return PlanRemove(view, raft::NodeId{change.remove().id()});

@@ -81,9 +81,9 @@ absl::StatusOr<MembershipChange> RequireActiveQuorum(const ClusterView& view, Me
   return change;
 }
 
-absl::StatusOr<MembershipChange> PlanAdd(const ClusterView& view, const NewMember& member,
+absl::StatusOr<MembershipChange> PlanAdd(const ClusterView& view, const MemberToAdd& member,
                                          std::size_t max_learners) {
-  const bool votes = member.as == NewMember::As::kVoter;
+  const bool votes = member.as == MemberToAdd::As::kVoter;
   Voters voters = CountVoters(view);
   ++voters.all;
   // A single member may add a second one, or the cluster could never grow.

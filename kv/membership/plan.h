@@ -28,7 +28,7 @@ struct ClusterView {
 absl::StatusOr<raft::MembershipChange> RequireActiveQuorum(const ClusterView& view,
                                                            raft::MembershipChange change);
 
-struct NewMember {
+struct MemberToAdd {
   raft::NodeId id;
   std::vector<std::string> peer_urls;
   enum class As : std::uint8_t { kVoter, kLearner } as = As::kVoter;
@@ -36,7 +36,7 @@ struct NewMember {
 
 // Always adds a Raft learner, so the quorum is unchanged. A new voter is promoted once it has caught up
 // (PlanAutoPromote()). `max_learners` limits only the members that are added as learners.
-absl::StatusOr<raft::MembershipChange> PlanAdd(const ClusterView& view, const NewMember& member,
+absl::StatusOr<raft::MembershipChange> PlanAdd(const ClusterView& view, const MemberToAdd& member,
                                                std::size_t max_learners);
 
 absl::StatusOr<raft::MembershipChange> PlanRemove(const ClusterView& view, raft::NodeId id);

@@ -39,7 +39,7 @@ void AppendClockReading(std::string& out, CommandKind kind, WallTime now) {
 WallTime ClockReadingOf(const Command& command) {
   if (command.body.size() < kClockReadingBytes) return kUnknownTime;
   const std::string_view end = command.body.substr(command.body.size() - kClockReadingBytes);
-  wire::Reader field(end);
+  wire::FieldReader field(end);
   if (!end.starts_with(kClockReadingTag) || !field.Next()) return kUnknownTime;
   const WallTime reading{static_cast<std::int64_t>(field.varint())};
   return ClockReadingSize(command.kind, reading) != 0 ? reading : kUnknownTime;

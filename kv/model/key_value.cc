@@ -39,7 +39,7 @@ std::size_t ValueSizeIn(std::size_t record_bytes, const KeyValueView& without_va
 
 std::optional<KeyValueView> DecodeKeyValue(std::string_view bytes) {
   KeyValueView kv;
-  wire::Reader reader(bytes);
+  wire::FieldReader reader(bytes);
   while (reader.Next()) {
     const wire::Type expected =
         reader.field() == kKey || reader.field() == kValue ? wire::Type::kBytes : wire::Type::kVarint;

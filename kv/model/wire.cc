@@ -60,7 +60,7 @@ std::optional<std::uint64_t> TakeVarint(std::string_view& bytes) {
   return value;
 }
 
-bool Reader::Next() {
+bool FieldReader::Next() {
   if (!ok_ || rest_.empty()) return false;
   std::uint64_t value = 0;
   std::size_t taken = ConsumeVarint(rest_, value);

@@ -53,9 +53,9 @@ inline void AppendBytes(std::string& out, std::uint32_t field, std::string_view 
 }
 
 // Iterates over the fields of an encoded message without copying. Check ok() after Next() returns false.
-class Reader {
+class FieldReader {
  public:
-  explicit Reader(std::string_view bytes) : rest_(bytes) {}
+  explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
 
   // Advances to the next field. Returns false at the end or on malformed input.
   bool Next();

@@ -95,7 +95,7 @@ class Member final : public Node {
     if (!stopped_) Stop(milliseconds(0)).IgnoreError();
   }
 
-  absl::Status Start(const std::optional<Admission>& admission);
+  absl::Status Start(const std::optional<AdmittedMember>& admission);
   absl::Status Step(steady_clock::time_point now) override;
   absl::Status Stop(milliseconds timeout) override;
   [[nodiscard]] bool IsReady() const override {
@@ -152,7 +152,7 @@ class Member final : public Node {
 
 // --- Start ---
 
-absl::Status Member::Start(const std::optional<Admission>& admission) {
+absl::Status Member::Start(const std::optional<AdmittedMember>& admission) {
   if (settings_.pprof) profile::StartHeapSampling();
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
@@ -472,7 +472,7 @@ absl::Status Member::Stop(milliseconds timeout) {
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, const Resources& resources,
                                                   std::shared_ptr<const raft::NodeClock> clock,
                                                   const RepairHistory& repairs,
-                                                  const std::optional<Admission>& admission,
+                                                  const std::optional<AdmittedMember>& admission,
                                                   FatalCallback on_fatal) {
   auto node = std::make_unique<Member>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start(admission));

@@ -31,7 +31,7 @@ class Node {
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
                                                      const RepairHistory& repairs,
-                                                     const std::optional<Admission>& admission,
+                                                     const std::optional<AdmittedMember>& admission,
                                                      FatalCallback on_fatal);
   virtual ~Node() = default;  // Calls Stop() with a zero timeout, unless already stopped.
 

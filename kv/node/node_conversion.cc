@@ -11,11 +11,11 @@ namespace cairn::kv::node {
 absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
                                   const std::function<void()>& on_conversion) {
   NodeTls tls;
-  const auto open_environment = [&]() -> absl::StatusOr<etcd::swap::Environment> {
+  const auto open_environment = [&]() -> absl::StatusOr<etcd::swap::SwapEnvironment> {
     on_conversion();
     CAIRN_RETURN_IF_ERROR(CheckBeforeSwap(settings, Ports::kFree));
     CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
-    return etcd::swap::Environment{
+    return etcd::swap::SwapEnvironment{
         .api = ListeningApiOptionsOf(settings, resources, tls),
         .database = DatabaseOptionsOf(settings, resources),
         .peer_tls = tls.peer(),

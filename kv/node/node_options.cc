@@ -21,7 +21,7 @@ constexpr std::size_t kCommandOverhead = 512 << 10;
 }  // namespace
 
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
-                                      const Identity& identity) {
+                                      const DirectoryOwner& identity) {
   raft::ReplicaOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   options.core.self = identity.member;
@@ -46,7 +46,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
 }
 
 raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,
-                                          const Identity& identity) {
+                                          const DirectoryOwner& identity) {
   raft::TransportOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   options.self = identity.member;
@@ -61,7 +61,7 @@ raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resour
   return options;
 }
 
-ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls) {
+ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::CredentialsSource>& tls) {
   if (url.tls) CAIRN_ASSERT(tls != nullptr, "{} has no credentials", url.text);
   // As in Go, 0.0.0.0 and :: both mean every address of both families.
   return {.host = url.IsWildcard() ? "" : url.host,

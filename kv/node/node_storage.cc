@@ -25,12 +25,13 @@
 namespace cairn::kv::node {
 
 absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials,
-                                        const std::optional<Admission>& admission) {
+                                        const std::optional<AdmittedMember>& admission) {
   if (admission) bootstrap_ = admission->bootstrap;
   const auto new_identity = [&] {
-    return Identity{.cluster = bootstrap_.cluster,
-                    .member = bootstrap_.self,
-                    .incarnation = admission ? admission->incarnation : raft::Incarnation{RandomNonZero()}};
+    return DirectoryOwner{
+        .cluster = bootstrap_.cluster,
+        .member = bootstrap_.self,
+        .incarnation = admission ? admission->incarnation : raft::Incarnation{RandomNonZero()}};
   };
   DataDirectory::Options options{.path = settings_.data_directory,
                                  .log_path = settings_.log_directory,
@@ -38,7 +39,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
                                  .fetch_identity = nullptr,
                                  .store_may_be_lost = settings_.self_repair && !settings_.force_new_cluster};
   if (settings_.joins && !admission) {
-    options.fetch_identity = [this, new_identity, &credentials]() -> absl::StatusOr<Identity> {
+    options.fetch_identity = [this, new_identity, &credentials]() -> absl::StatusOr<DirectoryOwner> {
       absl::StatusOr<Bootstrap> joined = JoinCluster(settings_, credentials);
       if (!joined.ok()) return Annotate(joined.status(), "cannot join the cluster");
       bootstrap_ = *std::move(joined);
@@ -56,11 +57,11 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
-  const absl::StatusOr<Finding> finding = ReadFinding(directory_->path());
+  const absl::StatusOr<DamageFinding> finding = ReadFinding(directory_->path());
   if (!finding.ok()) return recovery::MarkDamage(finding.status(), /*in_store=*/true);
   if (!finding->text.empty()) corruption_state_.MarkCorrupt(finding->kind, finding->text);
   divergence_detector_ = std::make_unique<DivergenceDetector>(directory_->identity().member);
-  const Identity& identity = directory_->identity();
+  const DirectoryOwner& identity = directory_->identity();
   LogInfo("opened the data directory", {{"directory", settings_.data_directory},
                                         {"new", directory_->is_new() ? "true" : "false"},
                                         {"cluster", fmt::format("{:x}", identity.cluster)},

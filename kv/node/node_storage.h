@@ -35,7 +35,7 @@ class NodeStorage {
 
   // Call these four in order. A joining member uses `credentials` to fetch its identity from the cluster.
   absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials,
-                             const std::optional<Admission>& admission);
+                             const std::optional<AdmittedMember>& admission);
   absl::Status OpenStore(DatabaseOptions options);
   absl::StatusOr<raft::LogContents> OpenLog(std::uint64_t segment_bytes);
   // Until this returns, the store is as old as its last flush.
@@ -52,7 +52,7 @@ class NodeStorage {
   [[nodiscard]] bool has_database() const { return database_ != nullptr; }
   [[nodiscard]] KvDatabase& database() const { return *database_; }
   [[nodiscard]] DataDirectory& directory() const { return *directory_; }
-  [[nodiscard]] const Identity& identity() const { return directory_->identity(); }
+  [[nodiscard]] const DirectoryOwner& identity() const { return directory_->identity(); }
   [[nodiscard]] DiskMonitor& disk_monitor() const { return *disk_monitor_; }
   [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
   [[nodiscard]] raft::LineageTracker& lineage() const { return *lineage_; }  // After Replay().

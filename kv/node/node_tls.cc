@@ -44,7 +44,7 @@ absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::
   return tls::WriteKeyPair(stem, issued);
 }
 
-void WarnOfSetup(const tls::Source& source) {
+void WarnOfSetup(const tls::CredentialsSource& source) {
   const std::shared_ptr<const tls::Credentials> current = source.current();
   const tls::Policy& policy = current->policy();
   for (const std::string& suite : policy.cipher_suites) {
@@ -61,11 +61,12 @@ void WarnOfSetup(const tls::Source& source) {
   }
 }
 
-absl::StatusOr<std::shared_ptr<tls::Source>> OpenSource(const std::string& port, const tls::Policy& policy,
-                                                        const std::vector<std::string>& advertised,
-                                                        int days) {
+absl::StatusOr<std::shared_ptr<tls::CredentialsSource>> OpenSource(const std::string& port,
+                                                                   const tls::Policy& policy,
+                                                                   const std::vector<std::string>& advertised,
+                                                                   int days) {
   if (policy.self_signed) CAIRN_RETURN_IF_ERROR(EnsureSelfSigned(policy, advertised, days));
-  auto source = tls::Source::Open(port, policy, [port](const tls::Failure& failure) {
+  auto source = tls::CredentialsSource::Open(port, policy, [port](const tls::HandshakeFailure& failure) {
     LogWarning("rejected a TLS connection", {{"port", port},
                                              {"peer", failure.peer},
                                              {"cause", failure.cause},
@@ -82,7 +83,7 @@ void WarnOfPlainListeners(const std::vector<Url>& urls) {
   }
 }
 
-void WarnOfExpiry(const tls::Source* source) {
+void WarnOfExpiry(const tls::CredentialsSource* source) {
   if (source == nullptr) return;
   const std::shared_ptr<const tls::Credentials> current = source->current();
   for (const auto& [file, expiry] : current->expiries()) {
@@ -94,7 +95,7 @@ void WarnOfExpiry(const tls::Source* source) {
   }
 }
 
-bool Reload(tls::Source* source) {
+bool Reload(tls::CredentialsSource* source) {
   if (source == nullptr) return false;
   const absl::StatusOr<bool> changed = source->Reload();
   if (!changed.ok()) {
@@ -123,7 +124,7 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
                                                   settings.self_signed_days));
     WarnOfPlainListeners(settings.listen_peer_urls);
   }
-  std::shared_ptr<tls::Source> dialling = node.peer_;
+  std::shared_ptr<tls::CredentialsSource> dialling = node.peer_;
   if (dialling == nullptr) {  // Other members may still have https:// URLs.
     tls::Policy policy;
     if (settings.client_tls) {

@@ -19,12 +19,12 @@ class NodeTls {
   static absl::StatusOr<NodeTls> Open(const Settings& settings);
 
   // Null where the port has no TLS flags.
-  [[nodiscard]] const std::shared_ptr<tls::Source>& client() const { return client_; }
-  [[nodiscard]] const std::shared_ptr<tls::Source>& peer() const { return peer_; }
+  [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& client() const { return client_; }
+  [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& peer() const { return peer_; }
   [[nodiscard]] raft::TlsCredentialsFor outbound() const;
 
   // For the connections to a followed etcd. Null without TLS, and outside a takeover.
-  [[nodiscard]] const std::shared_ptr<tls::Source>& etcd() const { return etcd_; }
+  [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& etcd() const { return etcd_; }
   absl::Status OpenEtcd(const Settings& settings);  // REQUIRES: settings.follow.
   void CloseEtcd() { etcd_.reset(); }
 
@@ -32,9 +32,9 @@ class NodeTls {
   [[nodiscard]] bool Step(std::chrono::steady_clock::time_point now);
 
  private:
-  std::shared_ptr<tls::Source> client_;
-  std::shared_ptr<tls::Source> peer_;
-  std::shared_ptr<tls::Source> etcd_;
+  std::shared_ptr<tls::CredentialsSource> client_;
+  std::shared_ptr<tls::CredentialsSource> peer_;
+  std::shared_ptr<tls::CredentialsSource> etcd_;
   std::shared_ptr<PeerCredentials> outbound_;
   std::chrono::steady_clock::time_point reload_at_;
   std::chrono::steady_clock::time_point warn_at_;

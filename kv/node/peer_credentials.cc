@@ -6,7 +6,8 @@
 
 namespace cairn::kv::node {
 
-absl::StatusOr<std::shared_ptr<PeerCredentials>> PeerCredentials::Make(std::shared_ptr<tls::Source> source) {
+absl::StatusOr<std::shared_ptr<PeerCredentials>> PeerCredentials::Make(
+    std::shared_ptr<tls::CredentialsSource> source) {
   CAIRN_ASSIGN_OR_RETURN(const tls::Protocol protocol, tls::ProtocolOf(source->current()->policy()));
   CAIRN_ASSIGN_OR_RETURN(std::string carrier, tls::MakeProtocolCarrier(protocol));
   return std::shared_ptr<PeerCredentials>(new PeerCredentials(std::move(source), std::move(carrier)));

@@ -16,7 +16,8 @@ namespace cairn::kv::node {
 // verifier of our listeners. Thread-safe. Shared with the channels made from it.
 class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
  public:
-  static absl::StatusOr<std::shared_ptr<PeerCredentials>> Make(std::shared_ptr<tls::Source> source);
+  static absl::StatusOr<std::shared_ptr<PeerCredentials>> Make(
+      std::shared_ptr<tls::CredentialsSource> source);
 
   // Returns credentials that present the current certificate.
   std::shared_ptr<grpc::ChannelCredentials> For(const raft::PeerUrl& url);
@@ -26,12 +27,12 @@ class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
  private:
   static constexpr std::size_t kMaxAccepted = 256;
 
-  PeerCredentials(std::shared_ptr<tls::Source> source, std::string protocol_carrier)
+  PeerCredentials(std::shared_ptr<tls::CredentialsSource> source, std::string protocol_carrier)
       : source_(std::move(source)), protocol_carrier_(std::move(protocol_carrier)) {}
 
   absl::Status Verify(const raft::PeerUrl& url, std::string chain_pem);
 
-  const std::shared_ptr<tls::Source> source_;
+  const std::shared_ptr<tls::CredentialsSource> source_;
   const std::string protocol_carrier_;
   absl::Mutex mu_;
   // Hosts with the certificate chains that they have presented.

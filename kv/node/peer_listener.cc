@@ -10,7 +10,8 @@
 
 namespace cairn::kv::node {
 
-api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls) {
+api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls,
+                                      const std::shared_ptr<tls::CredentialsSource>& tls) {
   api::Acceptor::Options options;
   // Half-open connections use descriptors that are set aside for the log and the store.
   options.max_half_open = 64;

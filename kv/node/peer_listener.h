@@ -9,6 +9,7 @@
 namespace cairn::kv::node {
 
 // The addresses of the peer port, and its share of the descriptors.
-api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls);
+api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls,
+                                      const std::shared_ptr<tls::CredentialsSource>& tls);
 
 }  // namespace cairn::kv::node

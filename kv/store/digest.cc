@@ -13,7 +13,7 @@
 
 namespace cairn::kv {
 
-std::uint64_t HashOf(LeaseId id, const Lease& lease) {
+std::uint64_t HashOf(LeaseId id, const GrantedLease& lease) {
   return Checksum(schema::EncodeLease(lease), static_cast<std::uint64_t>(id.value()));
 }
 
@@ -36,7 +36,7 @@ std::uint64_t SumOf(const SessionTable& sessions) {
   return sum;
 }
 
-std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
+std::uint64_t DigestOf(const schema::StateRow& state, const DigestParts& parts) {
   // Term and index are omitted: the log has its own checks, and digests are compared at a given index.
   const std::array<std::uint64_t, 9> numbers = {state.sum,
                                                 static_cast<std::uint64_t>(state.revision.value()),

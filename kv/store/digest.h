@@ -34,7 +34,7 @@ struct StateDigest {
 };
 
 // A lease's contribution to schema::State::sum. A key contributes the checksum of its newest record.
-std::uint64_t HashOf(LeaseId id, const Lease& lease);
+std::uint64_t HashOf(LeaseId id, const GrantedLease& lease);
 
 // The contributions of a session and of one cached response.
 std::uint64_t HashOf(SessionId id, const SessionState& session);
@@ -52,7 +52,7 @@ struct DigestParts {
   std::uint64_t quotas = 0;  // PrefixQuotaLedger::hash().
 };
 
-std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts);
+std::uint64_t DigestOf(const schema::StateRow& state, const DigestParts& parts);
 
 // Recomputes the keys' part of schema::State::sum by reading every live record. REQUIRES: `recent` has all
 // versions above the watermark, and no request is partly written.

@@ -102,7 +102,7 @@ absl::Status Generation::Load() {
   if (state_row == nullptr || members_row == nullptr) {
     return absl::DataLossError("the store has a format but no state: remove the member and add it anew");
   }
-  CAIRN_ASSIGN_OR_RETURN(const schema::State state, schema::DecodeState(state_row->bytes()));
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state, schema::DecodeState(state_row->bytes()));
   CAIRN_ASSIGN_OR_RETURN(Members members, schema::DecodeMembers(members_row->bytes()));
   // Stores that predate membership changes lack this row; their current members are the initial ones.
   CAIRN_ASSIGN_OR_RETURN(const auto genesis_row, kv().Get(Family::kMeta, schema::kGenesisRow));
@@ -203,7 +203,7 @@ absl::Status Generation::LoadSessions() {
 }
 
 absl::Status Generation::LoadDigest() {
-  schema::State state = this->state();
+  schema::StateRow state = this->state();
   if (state.sum == 0 && (state.live_keys > 0 || leases_.size() > 0 || sessions_.size() > 0)) {
     // A version without digests wrote the state row last and omitted the sum.
     CAIRN_PROBE("store_digest_computed");
@@ -256,7 +256,7 @@ DigestParts Generation::digest_parts() const {
           .quotas = quotas_.hash()};
 }
 
-schema::State Generation::state() const {
+schema::StateRow Generation::state() const {
   absl::MutexLock lock(&mu_);
   return state_;
 }
@@ -271,7 +271,7 @@ std::shared_ptr<const Alarms> Generation::alarms() const {
   return alarms_;
 }
 
-void Generation::Publish(const schema::State& state) {
+void Generation::Publish(const schema::StateRow& state) {
   {
     absl::MutexLock lock(&mu_);
     CAIRN_ASSERT(state.applied.index >= state_.applied.index, "applied index fell from {} to {}",

@@ -67,7 +67,7 @@ class Generation {
   // The published state. Thread-safe.
   [[nodiscard]] Revision current() const { return Revision{current_.load(std::memory_order_acquire)}; }
   [[nodiscard]] Revision compacted() const { return Revision{compacted_.load(std::memory_order_acquire)}; }
-  [[nodiscard]] schema::State state() const;
+  [[nodiscard]] schema::StateRow state() const;
   [[nodiscard]] std::shared_ptr<const Members> members() const;
   // The cluster's initial members, before the first log entry.
   [[nodiscard]] const Members& genesis() const { return genesis_; }
@@ -78,7 +78,7 @@ class Generation {
   [[nodiscard]] DigestParts digest_parts() const;
 
   // Called by the applier after it has written the corresponding batch.
-  void Publish(const schema::State& state);
+  void Publish(const schema::StateRow& state);
   void PublishCompacted(Revision compacted) {
     compacted_.store(compacted.value(), std::memory_order_release);
   }
@@ -137,7 +137,7 @@ class Generation {
   std::atomic<bool> retired_{false};
   CloseExecutor close_executor_;
   mutable absl::Mutex mu_;
-  schema::State state_ ABSL_GUARDED_BY(mu_);
+  schema::StateRow state_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Members> members_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Alarms> alarms_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const auth::State> auth_ ABSL_GUARDED_BY(mu_);

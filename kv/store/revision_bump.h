@@ -25,7 +25,8 @@ inline absl::StatusOr<Revision> RaiseRevision(Revision revision, std::int64_t by
 // Adds `state` to `batch`, with its revision raised, and returns that state. Unless `by` is 0, it marks all
 // earlier revisions as compacted. REQUIRES: no request is partly written; the store is reopened before its
 // next use.
-inline absl::StatusOr<schema::State> PutRaisedState(schema::State state, std::int64_t by, WriteBatch& batch) {
+inline absl::StatusOr<schema::StateRow> PutRaisedState(schema::StateRow state, std::int64_t by,
+                                                       WriteBatch& batch) {
   CAIRN_ASSIGN_OR_RETURN(state.revision, RaiseRevision(state.revision, by));
   batch.Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
   if (by > 0) batch.Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(state.revision));

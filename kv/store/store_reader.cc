@@ -25,7 +25,7 @@ constexpr std::uint32_t kResponses = 3;
 constexpr std::uint32_t kResponseRange = 1;
 
 // At least a millisecond has passed since `time`, so even a new lease has less than its full TTL.
-std::int64_t RemainingSeconds(const Lease& lease, ClusterTime time) {
+std::int64_t RemainingSeconds(const GrantedLease& lease, ClusterTime time) {
   if (lease.deadline <= time) return 0;
   return static_cast<std::int64_t>((lease.deadline.value() - time.value() - 1) / 1000);
 }
@@ -160,7 +160,7 @@ absl::StatusOr<std::optional<Reader::LeaseStatus>> StoreReader::FindLease(LeaseI
                                                                           const ReadLimits& limits) {
   const std::shared_ptr<Generation> generation = generation_();
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
-  const std::optional<Lease> lease = generation->leases().Find(id);
+  const std::optional<GrantedLease> lease = generation->leases().Find(id);
   if (!lease) return std::nullopt;
   LeaseStatus status{.granted_ttl = lease->ttl_seconds,
                      .remaining_ttl = RemainingSeconds(*lease, generation->state().time),

@@ -116,7 +116,7 @@ void Writer::Detach(LeaseId lease, std::string_view key) {
   attached_in_batch_.insert(lease);
 }
 
-void Writer::GrantLease(LeaseId id, const Lease& lease) {
+void Writer::GrantLease(LeaseId id, const GrantedLease& lease) {
   if (StoreObserver* observer = generation_->options().observer)
     observer->OnLease(*this, id, lease.ttl_seconds);
   generation_->leases().Add(id, lease);
@@ -125,9 +125,9 @@ void Writer::GrantLease(LeaseId id, const Lease& lease) {
 }
 
 void Writer::SetLeaseDeadline(LeaseId id, ClusterTime deadline) {
-  const std::optional<Lease> before = leases().Find(id);
+  const std::optional<GrantedLease> before = leases().Find(id);
   CAIRN_ASSERT(before.has_value(), "no lease {} to renew", id);
-  const Lease lease{.ttl_seconds = before->ttl_seconds, .deadline = deadline};
+  const GrantedLease lease{.ttl_seconds = before->ttl_seconds, .deadline = deadline};
   generation_->leases().SetDeadline(id, deadline);
   sum_added_ += HashOf(id, lease) - HashOf(id, *before);
   batch_->Put(Family::kLease, schema::LeaseRow(id), schema::EncodeLease(lease));
@@ -135,7 +135,7 @@ void Writer::SetLeaseDeadline(LeaseId id, ClusterTime deadline) {
 
 void Writer::RemoveLease(LeaseId id) {
   unsplittable_ = true;
-  const std::optional<Lease> lease = leases().Find(id);
+  const std::optional<GrantedLease> lease = leases().Find(id);
   CAIRN_ASSERT(lease.has_value(), "no lease {} to end", id);
   sum_added_ -= HashOf(id, *lease);
   if (StoreObserver* observer = generation_->options().observer) observer->OnLease(*this, id, 0);

@@ -61,7 +61,7 @@ class Writer {
   // The current request's revision if it has changed a key, else the previous revision.
   [[nodiscard]] Revision visible_revision() const { return open_ ? Next(state_.revision) : state_.revision; }
   [[nodiscard]] Revision compacted() const { return compacted_; }
-  [[nodiscard]] const schema::State& state() const { return state_; }
+  [[nodiscard]] const schema::StateRow& state() const { return state_; }
   [[nodiscard]] const Members& members() const { return *members_; }
   [[nodiscard]] const Alarms& alarms() const { return *alarms_; }
   [[nodiscard]] const auth::State& auth() const { return *auth_; }
@@ -81,7 +81,7 @@ class Writer {
 
   [[nodiscard]] const LeaseTable& leases() const { return generation_->leases(); }
   // REQUIRES: there is no lease `id`.
-  void GrantLease(LeaseId id, const Lease& lease);
+  void GrantLease(LeaseId id, const GrantedLease& lease);
   // REQUIRES: there is a lease `id`.
   void SetLeaseDeadline(LeaseId id, ClusterTime deadline);
   // REQUIRES: the same entry has deleted the lease's keys, or the followed etcd will. No SplitIfLarge() may
@@ -193,7 +193,7 @@ class Writer {
   RecordArena arena_;
   std::string row_;  // The change being written. Small ones reuse its memory.
 
-  schema::State state_;  // As of the last complete entry.
+  schema::StateRow state_;  // As of the last complete entry.
   Revision compacted_;
   std::shared_ptr<const Members> members_;
   std::shared_ptr<const Alarms> alarms_;

@@ -56,7 +56,7 @@ struct Facts {
 };
 
 // A line for the log.
-struct Event {
+struct SupervisorEvent {
   bool is_warning = false;
   std::string text;
   std::optional<raft::NodeId> member = {};
@@ -91,7 +91,7 @@ struct Acts {
   // After a read barrier, propose Supervisor::PlanChange(). Then call OnChangeEnded().
   bool changes_members = false;
   std::optional<Stop> stop = {};
-  std::vector<Event> events = {};
+  std::vector<SupervisorEvent> events = {};
   Timing::Duration step_again_in = Timing::kTick;  // At the latest.
 };
 

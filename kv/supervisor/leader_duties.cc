@@ -9,9 +9,9 @@
 
 namespace cairn::kv::supervisor {
 
-std::vector<Event> EventsOf(const raft::MembershipChange& change, const std::string& evidence) {
+std::vector<SupervisorEvent> EventsOf(const raft::MembershipChange& change, const std::string& evidence) {
   using enum raft::MembershipStep::Kind;
-  std::vector<Event> events;
+  std::vector<SupervisorEvent> events;
   for (const raft::MembershipStep& step : change.steps) {
     events.push_back({.text = step.kind == kRemove     ? "removed a member"
                               : step.kind == kAddVoter ? "promoted a learner"

@@ -53,6 +53,7 @@ class LeaderDuties {
 };
 
 // The log lines for a change that has been made.
-[[nodiscard]] std::vector<Event> EventsOf(const raft::MembershipChange& change, const std::string& evidence);
+[[nodiscard]] std::vector<SupervisorEvent> EventsOf(const raft::MembershipChange& change,
+                                                    const std::string& evidence);
 
 }  // namespace cairn::kv::supervisor

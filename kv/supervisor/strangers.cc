@@ -16,7 +16,7 @@ using Stranger = Strangers::Stranger;
 constexpr std::size_t kMaxStrangers = 16;
 constexpr std::size_t kMaxStrangerTextBytes = 256;
 
-Event EventOf(const Stranger& stranger, raft::NodeId self) {
+SupervisorEvent EventOf(const Stranger& stranger, raft::NodeId self) {
   const std::string url = stranger.url().empty() ? "an unknown URL" : stranger.url();
   if (stranger.member() == self.value() && stranger.kind() == Stranger::COPY) {
     return {.is_warning = true,
@@ -28,11 +28,12 @@ Event EventOf(const Stranger& stranger, raft::NodeId self) {
                 self, url),
             .evidence = stranger.evidence()};
   }
-  Event event{.is_warning = true,
-              .text =
-                  "a member of another cluster has this cluster's --initial-cluster; it may be a copy or a "
-                  "restored backup, and is ignored",
-              .evidence = fmt::format("it calls as '{}' at {}", stranger.name(), url)};
+  SupervisorEvent event{
+      .is_warning = true,
+      .text =
+          "a member of another cluster has this cluster's --initial-cluster; it may be a copy or a "
+          "restored backup, and is ignored",
+      .evidence = fmt::format("it calls as '{}' at {}", stranger.name(), url)};
   if (stranger.kind() == Stranger::OTHER_CLUSTER) return event;
   if (!stranger.evidence().empty()) event.evidence += ", and " + stranger.evidence();
   event.member = raft::NodeId{stranger.member()};

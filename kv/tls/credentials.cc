@@ -139,7 +139,7 @@ int Credentials::VerifyInHandshake(X509_STORE_CTX* chain, void* credentials) {
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const PresentedChain presented = PresentedByClient(leaf, X509_STORE_CTX_get0_untrusted(chain));
   WithholdTicketIfTooLarge(*session, presented);
-  const std::optional<Rejection> rejection =
+  const std::optional<PathRejection> rejection =
       static_cast<const Credentials*>(credentials)->VerifyClient(presented, VerifyMode::kHandshake);
   if (!rejection) return 1;
   X509_STORE_CTX_set_error(chain, rejection->error);
@@ -150,14 +150,16 @@ int Credentials::VerifyInHandshake(X509_STORE_CTX* chain, void* credentials) {
 absl::Status Credentials::RecheckClient(const SSL& session) const {
   const Certificates chain = ClientChainOf(session);
   if (chain.empty()) return absl::OkStatus();
-  const std::optional<Rejection> rejection = VerifyClient(AsPresented(chain), VerifyMode::kOpenConnection);
+  const std::optional<PathRejection> rejection =
+      VerifyClient(AsPresented(chain), VerifyMode::kOpenConnection);
   return rejection ? rejection->ToStatus(*chain.front()) : absl::OkStatus();
 }
 
-std::optional<Rejection> Credentials::VerifyClient(const PresentedChain& presented, VerifyMode check) const {
-  const Verdict verdict = trust().Verify(presented, Purpose::kClient, check);
+std::optional<PathRejection> Credentials::VerifyClient(const PresentedChain& presented,
+                                                       VerifyMode check) const {
+  const TrustVerdict verdict = trust().Verify(presented, Purpose::kClient, check);
   if (verdict.rejection) return verdict.rejection;
-  if (std::optional<Rejection> revoked = CheckRevocation(presented, verdict.path)) return revoked;
+  if (std::optional<PathRejection> revoked = CheckRevocation(presented, verdict.path)) return revoked;
   return CheckAllowedNames(*presented.front());
 }
 
@@ -165,9 +167,9 @@ absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::st
                                        VerifyMode check) const {
   if (policy_.self_signed) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const Certificates chain, ParseCertificates(chain_pem));
-  const Verdict verdict = trust().VerifyServer(
+  const TrustVerdict verdict = trust().VerifyServer(
       AsPresented(chain), policy_.server_name.empty() ? host : policy_.server_name, check);
-  std::optional<Rejection> rejection = verdict.rejection;
+  std::optional<PathRejection> rejection = verdict.rejection;
   // etcd does not check servers for revocation, so the same serial number from another issuer must not match.
   if (!rejection) rejection = CheckRevocation({}, verdict.path);
   // If members dial with a separate certificate, the allowed names apply only to that certificate.
@@ -175,8 +177,8 @@ absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::st
   return rejection ? rejection->ToStatus(*chain.front()) : absl::OkStatus();
 }
 
-std::optional<Rejection> Credentials::CheckRevocation(const PresentedChain& by_serial,
-                                                      const Path& path) const {
+std::optional<PathRejection> Credentials::CheckRevocation(const PresentedChain& by_serial,
+                                                          const Path& path) const {
   const auto revoked_by_issuer = [&](X509* each) {
     const bool is_root =
         each != path.front() && DerOf(X509_get_subject_name(each)) == DerOf(X509_get_issuer_name(each));
@@ -186,17 +188,17 @@ std::optional<Rejection> Credentials::CheckRevocation(const PresentedChain& by_s
       std::ranges::any_of(by_serial, [this](X509* each) { return revocations_.HasSerialOf(*each); }) ||
       std::ranges::any_of(path, revoked_by_issuer);
   if (!revoked) return std::nullopt;
-  return Rejection{.error = X509_V_ERR_CERT_REVOKED, .reason = "revoked by " + policy_.crl_file};
+  return PathRejection{.error = X509_V_ERR_CERT_REVOKED, .reason = "revoked by " + policy_.crl_file};
 }
 
-std::optional<Rejection> Credentials::CheckAllowedNames(const X509& leaf) const {
+std::optional<PathRejection> Credentials::CheckAllowedNames(const X509& leaf) const {
   const bool allowed = (policy_.allowed_common_names.empty() && policy_.allowed_hosts.empty()) ||
                        std::ranges::count(policy_.allowed_common_names, CommonNameOf(leaf)) > 0 ||
                        std::ranges::any_of(policy_.allowed_hosts, [&](const std::string& host) {
                          return IsValidForHost(leaf, host);
                        });
   if (allowed) return std::nullopt;
-  return Rejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "it has none of the allowed names"};
+  return PathRejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "it has none of the allowed names"};
 }
 
 }  // namespace cairn::kv::tls

@@ -52,11 +52,11 @@ class Credentials {
   absl::Status LoadTrust(const FileContents& files);
 
   [[nodiscard]] const TrustStore& trust() const { return trust_ ? *trust_ : TrustStore::System(); }
-  [[nodiscard]] std::optional<Rejection> VerifyClient(const PresentedChain& presented,
-                                                      VerifyMode check) const;
-  [[nodiscard]] std::optional<Rejection> CheckRevocation(const PresentedChain& by_serial,
-                                                         const Path& path) const;
-  [[nodiscard]] std::optional<Rejection> CheckAllowedNames(const X509& leaf) const;
+  [[nodiscard]] std::optional<PathRejection> VerifyClient(const PresentedChain& presented,
+                                                          VerifyMode check) const;
+  [[nodiscard]] std::optional<PathRejection> CheckRevocation(const PresentedChain& by_serial,
+                                                             const Path& path) const;
+  [[nodiscard]] std::optional<PathRejection> CheckAllowedNames(const X509& leaf) const;
   static int VerifyInHandshake(X509_STORE_CTX* chain, void* credentials);
 
   const Policy policy_;

@@ -94,7 +94,7 @@ absl::StatusOr<Signer> SignerOf(const KeyPair& authority) {
 }
 
 absl::Status CheckCanSign(const Signer& signer) {
-  const std::optional<Rejection> dates = CheckDates(*signer.certificate);
+  const std::optional<PathRejection> dates = CheckDates(*signer.certificate);
   if (!dates || dates->error != X509_V_ERR_CERT_HAS_EXPIRED) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format("the CA's {}; renew it first", dates->reason));
 }

@@ -26,9 +26,11 @@ constexpr std::array kNameConstraintErrors = {X509_V_ERR_PERMITTED_VIOLATION,
                                               X509_V_ERR_UNSUPPORTED_CONSTRAINT_SYNTAX,
                                               X509_V_ERR_UNSUPPORTED_NAME_SYNTAX};
 
-Rejection RejectionOf(int error) { return {.error = error, .reason = X509_verify_cert_error_string(error)}; }
+PathRejection RejectionOf(int error) {
+  return {.error = error, .reason = X509_verify_cert_error_string(error)};
+}
 
-Rejection AtDepth(const Path& path, std::size_t depth, Rejection rejection) {
+PathRejection AtDepth(const Path& path, std::size_t depth, PathRejection rejection) {
   if (depth > 0) {
     rejection.reason =
         fmt::format("its CA {}: {}", Quoted(X509_get_subject_name(path[depth])), rejection.reason);
@@ -58,7 +60,7 @@ class OpenSslValidation {
  public:
   explicit OpenSslValidation(const Path& path) : path_(path) {}
 
-  std::optional<Rejection> Run(VerifyMode check) {
+  std::optional<PathRejection> Run(VerifyMode check) {
     const Owned<STACK_OF(X509)> none(sk_X509_new_null());
     const Owned<X509_STORE_CTX> context(X509_STORE_CTX_new());
     if (none == nullptr || context == nullptr ||
@@ -81,7 +83,7 @@ class OpenSslValidation {
     const int error = X509_STORE_CTX_get_error(context.get());
     const std::size_t depth = DepthOf(*context);
     const bool is_date = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
-    const Rejection plain = RejectionOf(error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error);
+    const PathRejection plain = RejectionOf(error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error);
     return AtDepth(path_, depth, is_date ? CheckDates(*path_[depth]).value_or(plain) : plain);
   }
 
@@ -166,7 +168,7 @@ bool HasWellFormedNames(const AlternativeNames& names) {
          std::ranges::all_of(names.uris, ascii) && std::ranges::all_of(names.addresses, whole);
 }
 
-std::optional<Rejection> CheckExtensions(X509& certificate) {
+std::optional<PathRejection> CheckExtensions(X509& certificate) {
   const AlternativeNames names = AlternativeNamesOf(certificate);
   if ((X509_get_extension_flags(&certificate) & EXFLAG_INVALID) != 0 || !HasWellFormedNames(names))
     return RejectionOf(X509_V_ERR_INVALID_EXTENSION);
@@ -190,7 +192,7 @@ std::optional<Rejection> CheckExtensions(X509& certificate) {
   return std::nullopt;
 }
 
-std::optional<Rejection> CheckAsIssuer(const Path& path, std::size_t depth) {
+std::optional<PathRejection> CheckAsIssuer(const Path& path, std::size_t depth) {
   X509* const issuer = path[depth];
   // For a trusted certificate, OpenSSL accepts key usage in place of basic constraints.
   if (X509_get_version(issuer) == X509_VERSION_3 && (X509_get_extension_flags(issuer) & EXFLAG_CA) == 0)
@@ -201,55 +203,57 @@ std::optional<Rejection> CheckAsIssuer(const Path& path, std::size_t depth) {
   const std::optional<NameConstraints> constraints = NameConstraints::Of(*issuer);
   for (std::size_t below = 0; constraints && below < depth; ++below) {
     if (constraints->Permit(AlternativeNamesOf(*path[below]))) continue;
-    return Rejection{.error = X509_V_ERR_PERMITTED_VIOLATION,
-                     .reason = "its name constraints do not permit a subject alternative name"};
+    return PathRejection{.error = X509_V_ERR_PERMITTED_VIOLATION,
+                         .reason = "its name constraints do not permit a subject alternative name"};
   }
   return std::nullopt;
 }
 
 // Applies the checks that Go makes and that OpenSSL omits when no purpose is set.
-std::optional<Rejection> CheckGoRules(const Path& path, std::size_t depth, Purpose purpose) {
+std::optional<PathRejection> CheckGoRules(const Path& path, std::size_t depth, Purpose purpose) {
   X509& certificate = *path[depth];
-  if (std::optional<Rejection> rejection = CheckExtensions(certificate)) return rejection;
+  if (std::optional<PathRejection> rejection = CheckExtensions(certificate)) return rejection;
   if (!HasSupportedKey(certificate)) {
-    return Rejection{.error = X509_V_ERR_CERT_REJECTED,
-                     .reason = "the key is not RSA, Ed25519 or ECDSA on a NIST curve"};
+    return PathRejection{.error = X509_V_ERR_CERT_REJECTED,
+                         .reason = "the key is not RSA, Ed25519 or ECDSA on a NIST curve"};
   }
   if (depth + 1 < path.size() && !HasSupportedSignature(certificate))
-    return Rejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "the signature algorithm is not supported"};
+    return PathRejection{.error = X509_V_ERR_CERT_REJECTED,
+                         .reason = "the signature algorithm is not supported"};
   if (!AllowsPurpose(certificate, purpose)) {
-    return Rejection{.error = X509_V_ERR_INVALID_PURPOSE,
-                     .reason = fmt::format("wrong purpose: the extended key usage lacks {}",
-                                           purpose == Purpose::kClient ? "clientAuth" : "serverAuth")};
+    return PathRejection{.error = X509_V_ERR_INVALID_PURPOSE,
+                         .reason = fmt::format("wrong purpose: the extended key usage lacks {}",
+                                               purpose == Purpose::kClient ? "clientAuth" : "serverAuth")};
   }
   return depth > 0 ? CheckAsIssuer(path, depth) : std::nullopt;
 }
 
 }  // namespace
 
-absl::Status Rejection::ToStatus(const X509& leaf) const {
+absl::Status PathRejection::ToStatus(const X509& leaf) const {
   return absl::PermissionDeniedError(fmt::format("certificate {}{}: {}",
                                                  CommonNameOf(leaf).empty() ? "" : "with CN ",
                                                  Quoted(X509_get_subject_name(&leaf)), reason));
 }
 
-std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, VerifyMode check) {
-  if (std::optional<Rejection> rejection = OpenSslValidation(path).Run(check)) return rejection;
+std::optional<PathRejection> ValidatePath(const Path& path, Purpose purpose, VerifyMode check) {
+  if (std::optional<PathRejection> rejection = OpenSslValidation(path).Run(check)) return rejection;
   for (std::size_t depth = 0; depth < path.size(); ++depth) {
-    if (std::optional<Rejection> rejection = CheckGoRules(path, depth, purpose))
+    if (std::optional<PathRejection> rejection = CheckGoRules(path, depth, purpose))
       return AtDepth(path, depth, *std::move(rejection));
   }
   return std::nullopt;
 }
 
-std::optional<Rejection> CheckDates(const X509& certificate) {
+std::optional<PathRejection> CheckDates(const X509& certificate) {
   if (const ASN1_TIME* const end = X509_get0_notAfter(&certificate); X509_cmp_current_time(end) < 0) {
-    return Rejection{.error = X509_V_ERR_CERT_HAS_EXPIRED,
-                     .reason = fmt::format("certificate has expired (valid until {})", DateText(end))};
+    return PathRejection{.error = X509_V_ERR_CERT_HAS_EXPIRED,
+                         .reason = fmt::format("certificate has expired (valid until {})", DateText(end))};
   }
   if (const ASN1_TIME* const start = X509_get0_notBefore(&certificate); X509_cmp_current_time(start) > 0) {
-    return Rejection{.error = X509_V_ERR_CERT_NOT_YET_VALID,
-                     .reason = fmt::format("certificate is not yet valid (valid from {})", DateText(start))};
+    return PathRejection{
+        .error = X509_V_ERR_CERT_NOT_YET_VALID,
+        .reason = fmt::format("certificate is not yet valid (valid from {})", DateText(start))};
   }
   return std::nullopt;
 }

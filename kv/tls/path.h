@@ -19,7 +19,7 @@ enum class Purpose : std::uint8_t { kClient, kServer };
 // As in etcd, an open connection survives the expiry of its certificate. It does not survive a loss of trust.
 enum class VerifyMode : std::uint8_t { kHandshake, kOpenConnection };
 
-struct Rejection {
+struct PathRejection {
   int error;  // An X509_V_ERR_ code, which selects the TLS alert.
   std::string reason;
 
@@ -29,10 +29,10 @@ struct Rejection {
 
 // OpenSSL validates exactly this path: signatures, dates, CA flags, constraints, policies and key strength.
 // Where Go's crypto/x509 decides differently, its rule applies. REQUIRES: `path` is not empty.
-std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, VerifyMode check);
+std::optional<PathRejection> ValidatePath(const Path& path, Purpose purpose, VerifyMode check);
 
 // Rejects a certificate that is expired or not yet valid, naming the date.
-std::optional<Rejection> CheckDates(const X509& certificate);
+std::optional<PathRejection> CheckDates(const X509& certificate);
 // Whether the certificate's extended key usage, if it has one, allows the purpose.
 bool AllowsPurpose(const X509& certificate, Purpose purpose);
 

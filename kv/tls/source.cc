@@ -21,18 +21,21 @@ absl::StatusOr<std::shared_ptr<const Credentials>> ParseReloaded(const Credentia
 
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<Source>> Source::Open(std::string port, const Policy& policy, Report report) {
+absl::StatusOr<std::shared_ptr<CredentialsSource>> CredentialsSource::Open(std::string port,
+                                                                           const Policy& policy,
+                                                                           Report report) {
   CAIRN_ASSIGN_OR_RETURN(const FileContents files, ReadPolicyFiles(policy));
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> first, Credentials::Parse(policy, files));
-  return std::shared_ptr<Source>(new Source(std::move(port), std::move(report), files, std::move(first)));
+  return std::shared_ptr<CredentialsSource>(
+      new CredentialsSource(std::move(port), std::move(report), files, std::move(first)));
 }
 
-std::shared_ptr<const Credentials> Source::current() const {
+std::shared_ptr<const Credentials> CredentialsSource::current() const {
   const absl::MutexLock lock(&mu_);
   return current_;
 }
 
-absl::StatusOr<bool> Source::Reload() {
+absl::StatusOr<bool> CredentialsSource::Reload() {
   const std::shared_ptr<const Credentials> before = current();
   const absl::StatusOr<FileContents> previous = std::exchange(last_read_, ReadPolicyFiles(before->policy()));
   if (last_read_ != previous || last_read_ == last_tried_) return false;
@@ -46,10 +49,10 @@ absl::StatusOr<bool> Source::Reload() {
   return true;
 }
 
-void Source::RecordFailure(std::string peer, std::string_view cause,
-                           std::chrono::steady_clock::time_point now) {
+void CredentialsSource::RecordFailure(std::string peer, std::string_view cause,
+                                      std::chrono::steady_clock::time_point now) {
   ++failures_;
-  Failure failure{.peer = std::move(peer), .cause = std::string(cause)};
+  HandshakeFailure failure{.peer = std::move(peer), .cause = std::string(cause)};
   {
     const absl::MutexLock lock(&mu_);
     if (now >= window_end_) {

@@ -14,7 +14,7 @@
 
 namespace cairn::kv::tls {
 
-struct Failure {
+struct HandshakeFailure {
   std::string peer;
   std::string cause;
   std::uint64_t suppressed = 0;  // Failures since the last one reported.
@@ -22,13 +22,14 @@ struct Failure {
 
 // Holds the current credentials of the client or peer port, reloads them, and counts handshake failures.
 // Thread-safe, except that calls to Reload() must not overlap.
-class Source {
+class CredentialsSource {
  public:
   static constexpr int kReportsPerWindow = 10;
   static constexpr std::chrono::seconds kReportWindow{10};
-  using Report = std::function<void(const Failure&)>;  // Called on any thread.
+  using Report = std::function<void(const HandshakeFailure&)>;  // Called on any thread.
 
-  static absl::StatusOr<std::shared_ptr<Source>> Open(std::string port, const Policy& policy, Report report);
+  static absl::StatusOr<std::shared_ptr<CredentialsSource>> Open(std::string port, const Policy& policy,
+                                                                 Report report);
 
   [[nodiscard]] const std::string& port() const { return port_; }  // "client" or "peer".
   [[nodiscard]] std::shared_ptr<const Credentials> current() const;
@@ -44,7 +45,8 @@ class Source {
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
 
  private:
-  Source(std::string port, Report report, const FileContents& files, std::shared_ptr<const Credentials> first)
+  CredentialsSource(std::string port, Report report, const FileContents& files,
+                    std::shared_ptr<const Credentials> first)
       : port_(std::move(port)),
         report_(std::move(report)),
         last_read_(files),

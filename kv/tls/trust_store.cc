@@ -41,13 +41,13 @@ class TrustStore::Search {
   Search(const TrustStore& store, const PresentedChain& presented, Purpose purpose, VerifyMode check)
       : store_(store), presented_(presented), purpose_(purpose), check_(check), path_{presented.front()} {}
 
-  Verdict Run() && {
+  TrustVerdict Run() && {
     if (store_.Contains(*path_.front()) ? IsValid() : Extend())
       return {.rejection = std::nullopt, .path = std::move(path_)};
     if (invalid_) return {.rejection = std::move(invalid_), .path = {}};
-    return {
-        .rejection = Rejection{.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, .reason = untrusted_},
-        .path = {}};
+    return {.rejection =
+                PathRejection{.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, .reason = untrusted_},
+            .path = {}};
   }
 
  private:
@@ -98,7 +98,7 @@ class TrustStore::Search {
   }
 
   bool IsValid() {
-    std::optional<Rejection> rejection = ValidatePath(path_, purpose_, check_);
+    std::optional<PathRejection> rejection = ValidatePath(path_, purpose_, check_);
     if (!rejection) return true;
     // Errors about a CA that did not sign the certificate would be misleading.
     for (std::size_t i = path_.size() - 1; i > 0; --i) {
@@ -122,7 +122,7 @@ class TrustStore::Search {
   const VerifyMode check_;
   Path path_;
   int tried_ = 0;
-  std::optional<Rejection> invalid_;  // Why the first path to a trusted certificate failed validation.
+  std::optional<PathRejection> invalid_;  // Why the first path to a trusted certificate failed validation.
   std::string untrusted_;
 };
 
@@ -150,21 +150,21 @@ bool TrustStore::Contains(const X509& certificate) const {
   return std::any_of(first, last, [&](const auto& each) { return X509_cmp(each.second, &certificate) == 0; });
 }
 
-Verdict TrustStore::Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const {
-  Verdict verdict = Search(*this, presented, purpose, check).Run();
+TrustVerdict TrustStore::Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const {
+  TrustVerdict verdict = Search(*this, presented, purpose, check).Run();
   ERR_clear_error();  // A leftover error would fail another connection on this thread.
   return verdict;
 }
 
-Verdict TrustStore::VerifyServer(const PresentedChain& presented, const std::string& host,
-                                 VerifyMode check) const {
-  Verdict verdict = Verify(presented, Purpose::kServer, check);
+TrustVerdict TrustStore::VerifyServer(const PresentedChain& presented, const std::string& host,
+                                      VerifyMode check) const {
+  TrustVerdict verdict = Verify(presented, Purpose::kServer, check);
   if (verdict.rejection || IsValidForHost(*presented.front(), host)) return verdict;
   const AlternativeNames names = AlternativeNamesOf(*presented.front());
   const std::string reason = fmt::format(
       "no subject alternative name matches {}; {}", host,
       names.has_hosts() ? "it is valid for " + names.HostList() : "it has none, and the CN does not count");
-  return {.rejection = Rejection{.error = X509_V_ERR_HOSTNAME_MISMATCH, .reason = reason}, .path = {}};
+  return {.rejection = PathRejection{.error = X509_V_ERR_HOSTNAME_MISMATCH, .reason = reason}, .path = {}};
 }
 
 }  // namespace cairn::kv::tls

@@ -15,9 +15,9 @@ namespace cairn::kv::tls {
 using PresentedChain = std::vector<X509*>;
 PresentedChain AsPresented(const Certificates& certificates);
 
-struct Verdict {
-  std::optional<Rejection> rejection;  // Unset if the certificate is trusted.
-  Path path;                           // The valid path, if there is one.
+struct TrustVerdict {
+  std::optional<PathRejection> rejection;  // Unset if the certificate is trusted.
+  Path path;                               // The valid path, if there is one.
 };
 
 // The trusted certificates, and the one verifier behind listeners, dialling members and clients. It finds
@@ -30,10 +30,10 @@ class TrustStore {
   static const TrustStore& System();
 
   // REQUIRES for both: `presented` is not empty.
-  [[nodiscard]] Verdict Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const;
+  [[nodiscard]] TrustVerdict Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const;
   // Also requires that the certificate names `host`.
-  [[nodiscard]] Verdict VerifyServer(const PresentedChain& presented, const std::string& host,
-                                     VerifyMode check) const;
+  [[nodiscard]] TrustVerdict VerifyServer(const PresentedChain& presented, const std::string& host,
+                                          VerifyMode check) const;
 
   [[nodiscard]] const Certificates& certificates() const { return trusted_; }
 

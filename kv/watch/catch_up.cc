@@ -15,7 +15,7 @@ namespace {
 // The granularity of charges, which avoids updating the shared budget for every event.
 constexpr std::size_t kChargeStep = 1 << 20;
 
-bool Matches(const Watcher& watcher, const Event& event) {
+bool Matches(const WatcherState& watcher, const Event& event) {
   return (event.deletion ? watcher.deletions : watcher.puts) && watcher.group->range.Contains(event.key);
 }
 
@@ -86,7 +86,7 @@ absl::Status KeepInFile(WatchResponseBuilder& builder, const WatchScanLimits& li
 
 absl::StatusOr<WatchScanResult> SelectEvents(WatchResponseBuilder& builder, const WatchScan& scan,
                                              Reader& reader, const WatchScanLimits& limits) {
-  const Watcher& watcher = builder.watcher();
+  const WatcherState& watcher = builder.watcher();
   std::size_t added = 0;
   for (const WatchScan::Part& part : scan.parts) {
     const Revision revision = part.slot->revision();

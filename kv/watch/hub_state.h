@@ -49,7 +49,7 @@ struct HubState {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     return next <= group.floor || next < ring.first();
   }
-  [[nodiscard]] bool IsBehind(const Watcher& watcher) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
+  [[nodiscard]] bool IsBehind(const WatcherState& watcher) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     return IsBehind(*watcher.group, watcher.next);
   }
 

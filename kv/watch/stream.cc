@@ -32,7 +32,7 @@ constexpr std::size_t kScanSlots = 512;
 // more expensive and uses the whole budget.
 constexpr int kTakeBudget = 512;
 
-// Memory per watch: the Watcher, its map entries, and possibly a range group and a tree node.
+// Memory per watch: the WatcherState, its map entries, and possibly a range group and a tree node.
 constexpr std::size_t kWatchOverhead = 512;
 
 constexpr int kFirstPauseTicks = 5;
@@ -44,7 +44,7 @@ KeyRange RangeOf(const etcdserverpb::WatchCreateRequest& request) {
   return KeyRange::FromRequest(key, request.range_end());
 }
 
-void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, Watcher& watcher) {
+void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, WatcherState& watcher) {
   for (const int filter : request.filters()) {
     if (filter == etcdserverpb::WatchCreateRequest::NOPUT) watcher.puts = false;
     if (filter == etcdserverpb::WatchCreateRequest::NODELETE) watcher.deletions = false;
@@ -134,7 +134,7 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
   }
 
   const std::int64_t id = request.watch_id() != 0 ? request.watch_id() : watchers_.ChooseId();
-  auto watcher = std::make_unique<Watcher>(*this, id, std::move(charge));
+  auto watcher = std::make_unique<WatcherState>(*this, id, std::move(charge));
   ApplyFilters(request, *watcher);
   watcher->previous_records = request.prev_kv();
   watcher->fragment = request.fragment();
@@ -142,9 +142,9 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
   Register(std::move(watcher), range, readable, start);
 }
 
-void Stream::Register(std::unique_ptr<Watcher> owned, const KeyRange& range, Revision readable,
+void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range, Revision readable,
                       Revision start) {
-  Watcher& watcher = *owned;
+  WatcherState& watcher = *owned;
   const Revision compacted = hub_.reader.compacted_revision();
   const bool too_old = start.value() != 0 && start < compacted;
   Revision now;
@@ -171,7 +171,7 @@ void Stream::Register(std::unique_ptr<Watcher> owned, const KeyRange& range, Rev
 }
 
 void Stream::Cancel(std::int64_t watch_id) {
-  Watcher* const watcher = watchers_.Find(watch_id);
+  WatcherState* const watcher = watchers_.Find(watch_id);
   if (watcher == nullptr) return;  // No response, as in etcd.
   Revision now = hub_.reader.current_revision();
   {
@@ -186,7 +186,7 @@ void Stream::Cancel(std::int64_t watch_id) {
 }
 
 void Stream::Reauthorize() {
-  std::vector<std::pair<Watcher*, absl::Status>> denied;
+  std::vector<std::pair<WatcherState*, absl::Status>> denied;
   for (const auto& [id, watcher] : watchers_.all()) {
     if (watcher->group == nullptr) continue;
     if (absl::Status status = Authorize(watcher->group->range); !status.ok())
@@ -272,7 +272,7 @@ Stream::Action Stream::NextAction() {
       parked_ = true;
       return action;
     }
-    Watcher* const watcher = &ready_.front();
+    WatcherState* const watcher = &ready_.front();
     ready_.pop_front();
     if (std::exchange(watcher->notify, false) && watcher->waiting_hook.is_linked()) {
       action.kind = Action::Kind::kNotify;
@@ -354,7 +354,7 @@ bool Stream::MaybeWaitForSpace() {
   const bool alone = hub_.response_budget->used() == builder_->charge().bytes() &&
                      hub_.files.bytes() == builder_->spilled().bytes;
   if (alone) return false;
-  Watcher& watcher = builder_->watcher();
+  WatcherState& watcher = builder_->watcher();
   builder_.reset();
   absl::MutexLock lock(&hub_.mu);
   progress_.RemoveBlocker(watcher.next);  // Reschedule() adds it again.
@@ -363,7 +363,7 @@ bool Stream::MaybeWaitForSpace() {
   return true;
 }
 
-EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher, FragmentPosition piece,
+EncodedMessage Stream::Encode(const WatchHeader& header, const WatcherState& watcher, FragmentPosition piece,
                               const SelectedEvents& selected) {
   hub_.events_sent.fetch_add(selected.events.size(), std::memory_order_relaxed);
   return EncodeEvents(header, watcher.id, piece, selected.events);
@@ -372,7 +372,7 @@ EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher,
 std::optional<EncodedMessage> Stream::FinishResponse() {
   WatchResponseBuilder builder = *std::move(builder_);
   builder_.reset();
-  Watcher& watcher = builder.watcher();
+  WatcherState& watcher = builder.watcher();
   const RevisionId next = builder.next();
   Revision revision = builder.newest().value_or(Revision{0});
   {
@@ -406,7 +406,7 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
 }
 
 // Cancels a watch that cannot continue. After a compaction, the notice has the revision to resume from.
-EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status) {
+EncodedMessage Stream::CancelFailed(WatcherState& watcher, const absl::Status& status) {
   if (builder_ && &builder_->watcher() == &watcher) builder_.reset();
   const std::int64_t id = watcher.id;
   Revision now = hub_.reader.current_revision();
@@ -430,7 +430,7 @@ EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status
 // --- Under the hub's lock ---
 
 // Moves a watcher's cursor to `next`, and makes it waiting or ready. REQUIRES: it is in no list.
-void Stream::Reschedule(Watcher& watcher, RevisionId next) {
+void Stream::Reschedule(WatcherState& watcher, RevisionId next) {
   const RevisionId before{.main = watcher.next, .sub = watcher.next_sub};
   CAIRN_ASSERT(next >= before, "the cursor moves backwards: from={}.{} to={}.{}", before.main, before.sub,
                next.main, next.sub);
@@ -450,13 +450,13 @@ void Stream::Reschedule(Watcher& watcher, RevisionId next) {
   Enqueue(watcher, at);
 }
 
-void Stream::MakeReady(Watcher& watcher, Revision revision) {
+void Stream::MakeReady(WatcherState& watcher, Revision revision) {
   hub_.mu.AssertHeld();
   watcher.group->waiting.erase(watcher.group->waiting.iterator_to(watcher));
   Enqueue(watcher, revision);
 }
 
-void Stream::Enqueue(Watcher& watcher, Revision next) {
+void Stream::Enqueue(WatcherState& watcher, Revision next) {
   if (watcher.next != next) watcher.next_sub = 0;
   watcher.next = next;
   if (!watcher.ready_hook.is_linked())
@@ -465,7 +465,7 @@ void Stream::Enqueue(Watcher& watcher, Revision next) {
 }
 
 // Takes a watcher out of its group and all lists.
-void Stream::Detach(Watcher& watcher) {
+void Stream::Detach(WatcherState& watcher) {
   if (watcher.group == nullptr) return;
   RangeGroup& group = *std::exchange(watcher.group, nullptr);
   if (!watcher.waiting_hook.is_linked()) progress_.RemoveBlocker(watcher.next);
@@ -518,7 +518,7 @@ std::optional<Revision> Stream::MaybeFinishProgress() {
 void Stream::PreferProgressBlocker() {
   const std::optional<Revision> limit = progress_.event_limit();
   if (!limit) return;
-  const auto blocker = std::find_if(ready_.begin(), ready_.end(), [&limit](const Watcher& watcher) {
+  const auto blocker = std::find_if(ready_.begin(), ready_.end(), [&limit](const WatcherState& watcher) {
     return !watcher.waiting_hook.is_linked() && watcher.next <= *limit;
   });
   if (blocker == ready_.end()) return;
@@ -576,7 +576,7 @@ std::vector<WatchStream::Lag> Stream::Lags() const {
   constexpr int kMaxExamined = 64;  // The applier needs the lock.
   std::vector<Lag> lags;
   absl::MutexLock lock(&hub_.mu);
-  const auto add = [&lags, last = hub_.ring.last()](const Watcher& watcher) {
+  const auto add = [&lags, last = hub_.ring.last()](const WatcherState& watcher) {
     if (watcher.waiting_hook.is_linked() || watcher.next > last) return;
     lags.push_back({.key = watcher.group->range.begin,
                     .revisions = static_cast<std::uint64_t>(last.value() - watcher.next.value() + 1)});
@@ -590,7 +590,7 @@ std::vector<WatchStream::Lag> Stream::Lags() const {
 std::size_t Stream::CountBehind() const {
   hub_.mu.AssertHeld();
   std::size_t count = 0;
-  for (const Watcher& watcher : ready_) {
+  for (const WatcherState& watcher : ready_) {
     if (!watcher.waiting_hook.is_linked() && hub_.IsBehind(watcher)) ++count;
   }
   return count;

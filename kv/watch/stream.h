@@ -45,7 +45,7 @@ class Stream final : public WatchStream {
   void SetCatchUpGate(CatchUpGate gate) override { may_catch_up_ = std::move(gate); }
 
   // Hub: a waiting watcher of this stream has something to send at `revision`.
-  void MakeReady(Watcher& watcher, Revision revision);
+  void MakeReady(WatcherState& watcher, Revision revision);
   // Hub: queues the progress notifications that are due.
   void Tick(std::chrono::steady_clock::time_point now);
   // Hub: the gate to call once the lock is released, if Take() returned nothing and now would not.
@@ -61,25 +61,26 @@ class Stream final : public WatchStream {
   void Cancel(std::int64_t watch_id);
   void RequestProgress();
   void QueueNotice(Revision revision, const WatchNotice& notice);
-  void Register(std::unique_ptr<Watcher> watcher, const KeyRange& range, Revision readable, Revision start);
+  void Register(std::unique_ptr<WatcherState> watcher, const KeyRange& range, Revision readable,
+                Revision start);
 
   // One step of Take(), chosen under the lock and performed without it.
   struct Action;
   Action NextAction();
   std::optional<EncodedMessage> Deliver(const WatchScan& scan);
   std::optional<EncodedMessage> FinishResponse();
-  EncodedMessage Encode(const WatchHeader& header, const Watcher& watcher, FragmentPosition piece,
+  EncodedMessage Encode(const WatchHeader& header, const WatcherState& watcher, FragmentPosition piece,
                         const SelectedEvents& selected);
   bool MaybeWaitForSpace();
-  EncodedMessage CancelFailed(Watcher& watcher, const absl::Status& status);
+  EncodedMessage CancelFailed(WatcherState& watcher, const absl::Status& status);
   [[nodiscard]] absl::Status Authorize(const KeyRange& range) const {
     return authorizer_ ? authorizer_(range) : absl::OkStatus();
   }
 
   void FillParts(WatchScan& scan) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void Reschedule(Watcher& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void Enqueue(Watcher& watcher, Revision next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void Detach(Watcher& watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  void Reschedule(WatcherState& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  void Enqueue(WatcherState& watcher, Revision next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  void Detach(WatcherState& watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void StartProgress(Revision readable) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   std::optional<Revision> MaybeFinishProgress() ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void PreferProgressBlocker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
@@ -100,7 +101,7 @@ class Stream final : public WatchStream {
   // Modified only by Handle() and Take(), under hub_.mu, so they may read it without the lock.
   WatcherTable watchers_;
 
-  WatcherList<&Watcher::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
+  WatcherList<&WatcherState::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
   // The transport waits for `wake`: Take() returned nothing, or was never called.
   bool parked_ ABSL_GUARDED_BY(hub_.mu) = true;
   ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu);

@@ -20,7 +20,7 @@ namespace cairn::kv {
 class WatchResponseBuilder {
  public:
   // Starts at the watcher's cursor. `charge` accounts for responses larger than a fragment.
-  WatchResponseBuilder(Watcher& watcher, bool behind, ByteCharge charge)
+  WatchResponseBuilder(WatcherState& watcher, bool behind, ByteCharge charge)
       : watcher_(&watcher),
         behind_(behind),
         charge_(std::move(charge)),
@@ -46,7 +46,7 @@ class WatchResponseBuilder {
   [[nodiscard]] const Spilled& spilled() const { return spilled_; }
   [[nodiscard]] const absl::Status& spill_failure() const { return spill_failure_; }
 
-  [[nodiscard]] Watcher& watcher() const { return *watcher_; }
+  [[nodiscard]] WatcherState& watcher() const { return *watcher_; }
   // Whether the watcher is catching up, so that the response may span many revisions.
   [[nodiscard]] bool behind() const { return behind_; }
   [[nodiscard]] RevisionId next() const { return next_; }
@@ -69,7 +69,7 @@ class WatchResponseBuilder {
     std::size_t bytes = 0;
   };
 
-  Watcher* watcher_;
+  WatcherState* watcher_;
   bool behind_;
   ByteCharge charge_;
   RevisionId next_;

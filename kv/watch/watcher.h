@@ -25,8 +25,8 @@ struct RangeGroup;
 //   cancelled  by the server; `group` is null, and the ID stays reserved until the client cancels too
 //
 // A waiting watcher is also in its stream's queue while a progress notification is due.
-struct Watcher {
-  Watcher(Stream& in_stream, std::int64_t with_id, SharedLimit::Share with_charge)
+struct WatcherState {
+  WatcherState(Stream& in_stream, std::int64_t with_id, SharedLimit::Share with_charge)
       : stream(in_stream), id(with_id), charge(std::move(with_charge)) {}
 
   Stream& stream;
@@ -50,9 +50,9 @@ struct Watcher {
 };
 
 // Intrusive, so that moving a watcher between lists allocates nothing. Does not own its elements.
-template <boost::intrusive::list_member_hook<> Watcher::* kHook>
+template <boost::intrusive::list_member_hook<> WatcherState::* kHook>
 using WatcherList = boost::intrusive::list<
-    Watcher, boost::intrusive::member_hook<Watcher, boost::intrusive::list_member_hook<>, kHook>>;
+    WatcherState, boost::intrusive::member_hook<WatcherState, boost::intrusive::list_member_hook<>, kHook>>;
 
 // A revision that changed a range, and the span of its events that may match.
 struct Hit {
@@ -75,7 +75,7 @@ struct RangeGroup {
   const KeyRange range;
   Revision floor;         // Every revision above it that changed the range is in `hits`.
   std::vector<Hit> hits;  // Ascending, bounded. A watcher whose cursor is not above `floor` has to search.
-  WatcherList<&Watcher::waiting_hook> waiting;
+  WatcherList<&WatcherState::waiting_hook> waiting;
   std::size_t watcher_count = 0;
 };
 

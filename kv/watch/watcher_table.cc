@@ -11,7 +11,7 @@ constexpr std::size_t kMaxRetired = 1024;
 
 }  // namespace
 
-Watcher* WatcherTable::Find(std::int64_t id) const {
+WatcherState* WatcherTable::Find(std::int64_t id) const {
   const auto found = watchers_.find(id);
   return found == watchers_.end() ? nullptr : found->second.get();
 }
@@ -21,26 +21,26 @@ std::int64_t WatcherTable::ChooseId() {
   return next_id_++;
 }
 
-Watcher& WatcherTable::Insert(std::unique_ptr<Watcher> owned) {
-  Watcher& watcher = *owned;
+WatcherState& WatcherTable::Insert(std::unique_ptr<WatcherState> owned) {
+  WatcherState& watcher = *owned;
   const bool inserted = watchers_.emplace(watcher.id, std::move(owned)).second;
   CAIRN_ASSERT(inserted, "the id is taken: {}", watcher.id);
   if (watcher.progress_notify) ++progress_watchers_;
   return watcher;
 }
 
-void WatcherTable::Erase(Watcher& watcher) {
+void WatcherTable::Erase(WatcherState& watcher) {
   CAIRN_ASSERT(watcher.group == nullptr, "watch {} is still in its group", watcher.id);
   if (watcher.progress_notify) --progress_watchers_;
   std::erase(retired_, watcher.id);
   watchers_.erase(watcher.id);
 }
 
-void WatcherTable::Retire(Watcher& watcher) {
+void WatcherTable::Retire(WatcherState& watcher) {
   CAIRN_ASSERT(watcher.group == nullptr, "watch {} is still in its group", watcher.id);
   retired_.push_back(watcher.id);
   if (retired_.size() <= kMaxRetired) return;
-  Watcher* const oldest = Find(retired_.front());
+  WatcherState* const oldest = Find(retired_.front());
   CAIRN_ASSERT(oldest != nullptr, "id={}", retired_.front());
   Erase(*oldest);
 }

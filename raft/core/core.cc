@@ -122,7 +122,7 @@ Core::Core(const CoreOptions& options, RestoredState restored)
 
 Core::~Core() = default;
 
-void Core::Step(NodeId from, Message message) {
+void Core::Step(NodeId from, RaftMessage message) {
   if (!IsWellFormed(state_->self(), from, message)) return;
   std::visit([&](auto& body) { StepInTerm(*state_, from, message.term, std::move(body)); }, message.body);
 }

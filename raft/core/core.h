@@ -60,7 +60,7 @@ class Core {
   Core& operator=(const Core&) = delete;
 
   // Handles a peer's message. Invalid messages are ignored and never fail an assertion.
-  void Step(NodeId from, Message message);
+  void Step(NodeId from, RaftMessage message);
 
   void Tick();
   // How many of the next ticks send nothing, so that the owner may deliver them late, before the next input.

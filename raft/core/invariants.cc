@@ -139,7 +139,7 @@ void CheckRole(const CoreState& state) {
   }
 }
 
-bool RequiresSync(const Message& message) {
+bool RequiresSync(const RaftMessage& message) {
   if (const auto* vote = std::get_if<VoteReply>(&message.body)) return vote->granted && !vote->pre_vote;
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) return !request->pre_vote;
   const auto* append = std::get_if<AppendReply>(&message.body);

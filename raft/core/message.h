@@ -87,7 +87,7 @@ struct InstallSnapshot {
   SnapshotMeta meta;
 };
 
-struct Message {
+struct RaftMessage {
   Term term;
   std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, HeartbeatRequest, HeartbeatReply,
                ReadIndexRequest, ReadIndexReply, TimeoutNow, InstallSnapshot>
@@ -97,7 +97,7 @@ struct Message {
 struct Envelope {
   NodeId from;
   NodeId to;
-  Message message;
+  RaftMessage message;
 };
 
 }  // namespace cairn::raft

@@ -40,7 +40,7 @@ bool IsWellFormed(Term, const Body&) {
 
 }  // namespace
 
-bool IsWellFormed(NodeId self, NodeId from, const Message& message) {
+bool IsWellFormed(NodeId self, NodeId from, const RaftMessage& message) {
   if (from == NodeId{} || from == self || message.term == Term{} || message.term > kMaxTerm) return false;
   return std::visit([&](const auto& body) { return IsWellFormed(message.term, body); }, message.body);
 }

@@ -6,6 +6,6 @@
 namespace cairn::raft {
 
 // Stateless validation of a peer's message. The core ignores messages that fail, and trusts the others.
-[[nodiscard]] bool IsWellFormed(NodeId self, NodeId from, const Message& message);
+[[nodiscard]] bool IsWellFormed(NodeId self, NodeId from, const RaftMessage& message);
 
 }  // namespace cairn::raft

@@ -73,7 +73,7 @@ struct ReplicaMetrics {
 
   DurationHistogram log_write;    // One SegmentedLog::Write(): a writev and an fdatasync.
   DurationHistogram apply_batch;  // One StateMachine::Apply().
-  Timeline timeline;
+  EntryTimeline timeline;
 };
 
 }  // namespace cairn::raft

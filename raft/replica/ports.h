@@ -143,7 +143,7 @@ struct ForwardRejected {
   std::vector<ProposalId> proposals;  // Certainly not in the log, and never will be.
   bool overloaded = false;
 };
-using PeerMessage = std::variant<Message, ForwardedProposals, ForwardRejected>;
+using PeerMessage = std::variant<RaftMessage, ForwardedProposals, ForwardRejected>;
 
 // The streams to the other members. Best effort: messages that cannot be sent are dropped and reported.
 class PeerPort {

@@ -249,7 +249,7 @@ void Replica::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
 }
 
 void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
-  if (auto* raft_message = std::get_if<Message>(&message)) {
+  if (auto* raft_message = std::get_if<RaftMessage>(&message)) {
     if (IsBarredCandidacy(*raft_message) || IsOfAnotherHistory(from, *raft_message)) return;
     if (!MayStep(*raft_message)) {
       metrics_.peer_messages_dropped.fetch_add(1, std::memory_order_relaxed);
@@ -266,14 +266,14 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
   }
 }
 
-bool Replica::IsBarredCandidacy(const Message& message) const {
+bool Replica::IsBarredCandidacy(const RaftMessage& message) const {
   const auto* request = std::get_if<VoteRequest>(&message.body);
   return request != nullptr && options_.lineage != nullptr && !options_.lineage->MayElect(*request);
 }
 
 // The handshake compares histories, but they can split while a stream is open. A leader of an earlier term
 // may conflict for ordinary reasons, and the core has to tell it the current term.
-bool Replica::IsOfAnotherHistory(NodeId from, const Message& message) {
+bool Replica::IsOfAnotherHistory(NodeId from, const RaftMessage& message) {
   if (options_.lineage == nullptr || message.term < core_.term()) return false;
   const auto* append = std::get_if<AppendRequest>(&message.body);
   if (append == nullptr && !std::holds_alternative<HeartbeatRequest>(message.body)) return false;
@@ -295,7 +295,7 @@ bool Replica::Advances(const AppendRequest& append) const {
          (last > status.last.index || std::min(append.commit, last) > status.commit);
 }
 
-bool Replica::MayStep(const Message& message) const {
+bool Replica::MayStep(const RaftMessage& message) const {
   // Snapshots arrive with their data through OnSnapshotReceived(). A bare message has nothing to install.
   if (std::holds_alternative<InstallSnapshot>(message.body)) return false;
   const auto* append = std::get_if<AppendRequest>(&message.body);
@@ -331,7 +331,7 @@ void Replica::OnSnapshotSent(NodeId to, std::optional<Index> index) {
 
 void Replica::OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) {
   if (!failure_.ok()) return ports_.apply.Discard(std::move(sink));
-  Message message{.term = term, .body = InstallSnapshot{.meta = sink->meta()}};
+  RaftMessage message{.term = term, .body = InstallSnapshot{.meta = sink->meta()}};
   received_.Add(std::move(sink));
   core_.Step(from, std::move(message));
 }
@@ -480,7 +480,7 @@ void Replica::Send(std::vector<Envelope> envelopes) {
 
 // Detects the response to an append that only carried the commit index. It must be sent in case the previous
 // one was lost, but can wait for the next frame, which at the latest is a heartbeat's response.
-bool Replica::RepeatsAcknowledgement(const Message& message) {
+bool Replica::RepeatsAcknowledgement(const RaftMessage& message) {
   const auto* reply = std::get_if<AppendReply>(&message.body);
   if (reply == nullptr || !reply->accepted) return false;
   const EntryId acknowledged{.term = message.term, .index = reply->match};

@@ -117,13 +117,13 @@ class Replica final : public ReplicaEvents {
   void Install(const SnapshotMeta& meta);
   void StartWrite(WriteNumber write, std::optional<HardState> hard_state, std::vector<Entry> entries);
   void Send(std::vector<Envelope> envelopes);
-  [[nodiscard]] bool RepeatsAcknowledgement(const Message& message);
+  [[nodiscard]] bool RepeatsAcknowledgement(const RaftMessage& message);
   void Apply(std::vector<Entry> committed);
 
   void HandlePeerMessage(NodeId from, PeerMessage message);
-  [[nodiscard]] bool MayStep(const Message& message) const;
-  [[nodiscard]] bool IsBarredCandidacy(const Message& message) const;
-  [[nodiscard]] bool IsOfAnotherHistory(NodeId from, const Message& message);
+  [[nodiscard]] bool MayStep(const RaftMessage& message) const;
+  [[nodiscard]] bool IsBarredCandidacy(const RaftMessage& message) const;
+  [[nodiscard]] bool IsOfAnotherHistory(NodeId from, const RaftMessage& message);
   void InstalledAndReset(const SnapshotMeta& meta);
   bool ReportCongestion();  // Tells the core of congested links, and returns whether requests need one.
   void SetThrottle();

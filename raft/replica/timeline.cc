@@ -4,7 +4,7 @@
 
 namespace cairn::raft {
 
-void Timeline::Record(Stage stage, Index first, Index last, Time time) {
+void EntryTimeline::Record(Stage stage, Index first, Index last, Time time) {
   auto& [mutex, recent] = stages_[stage];
   const std::lock_guard lock(mutex);
   while (!recent.empty() && recent.back().first >= first) recent.pop_back();
@@ -13,7 +13,7 @@ void Timeline::Record(Stage stage, Index first, Index last, Time time) {
   recent.push_back({.first = first, .last = last, .time = time});
 }
 
-std::optional<Timeline::Time> Timeline::Find(Stage stage, Index index) const {
+std::optional<EntryTimeline::Time> EntryTimeline::Find(Stage stage, Index index) const {
   const auto& [mutex, recent] = stages_[stage];
   const std::lock_guard lock(mutex);
   const auto found = std::partition_point(recent.begin(), recent.end(),
@@ -22,7 +22,7 @@ std::optional<Timeline::Time> Timeline::Find(Stage stage, Index index) const {
   return found->time;
 }
 
-std::optional<Index> Timeline::FirstSince(Stage stage, Time time) const {
+std::optional<Index> EntryTimeline::FirstSince(Stage stage, Time time) const {
   const auto& [mutex, recent] = stages_[stage];
   const std::lock_guard lock(mutex);
   const auto found = std::partition_point(recent.begin(), recent.end(),

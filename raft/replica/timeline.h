@@ -14,7 +14,7 @@ namespace cairn::raft {
 
 // Records when recent log entries reached each stage on this member, for traces and the slow request log. One
 // record per batch and stage is cheap enough to cover all entries. Thread-safe.
-class Timeline {
+class EntryTimeline {
  public:
   using Time = std::chrono::steady_clock::time_point;
   enum Stage : std::uint8_t { kAppended, kSyncing, kSynced, kCommitted, kApplying, kApplied, kStages };

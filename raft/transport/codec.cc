@@ -85,7 +85,7 @@ class FrameWriter {
   [[nodiscard]] const std::vector<const Payload*>& payloads() const { return payloads_; }
 
  private:
-  void Write(const Message& message, wire::PeerMessage& out) {
+  void Write(const RaftMessage& message, wire::PeerMessage& out) {
     out.set_term(message.term.value());
     std::visit([&](const auto& body) { WriteBody(body, out); }, message.body);
   }
@@ -245,7 +245,7 @@ class MessageReader {
 
   template <typename T>
   [[nodiscard]] PeerMessage Core(T body) const {
-    return Message{.term = term(), .body = std::move(body)};
+    return RaftMessage{.term = term(), .body = std::move(body)};
   }
 
   static VoteRequest Body(const wire::VoteRequest& in) {
@@ -411,7 +411,7 @@ std::size_t EstimateBytes(const PeerMessage& message) {
   constexpr std::size_t kMessage = 128;  // Tags and a few numbers.
   constexpr std::size_t kProposal = 56;  // All columns of an entry at their longest; usually 15.
   std::size_t bytes = kMessage;
-  if (const auto* core = std::get_if<Message>(&message)) {
+  if (const auto* core = std::get_if<RaftMessage>(&message)) {
     if (const auto* append = std::get_if<AppendRequest>(&core->body)) {
       for (const Entry& entry : append->entries) bytes += kProposal + entry.payload.size();
     }

@@ -13,7 +13,7 @@ namespace cairn::raft {
 struct Environment {
   TransportOptions options;
   TransportHooks hooks;
-  Identity self;
+  HandshakeIdentity self;
   ReplicaEvents* events = nullptr;  // Null before Start().
 
   using Severity = TransportHooks::Severity;

@@ -17,7 +17,7 @@ absl::Status LostItsData(NodeId member, Incarnation actual, NodeId witness, Inca
 
 }  // namespace
 
-Hello MakeHello(const Identity& self, NodeId receiver) {
+Hello MakeHello(const HandshakeIdentity& self, NodeId receiver) {
   return {.protocol = Hello::kProtocol,
           .cluster = self.cluster,
           .member = self.self,
@@ -30,7 +30,7 @@ Hello MakeHello(const Identity& self, NodeId receiver) {
           .token_checksum = self.token_checksum};
 }
 
-absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMember& known) {
+absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known) {
   if (hello.protocol != Hello::kProtocol) {
     return absl::FailedPreconditionError(fmt::format(
         "member {:x} speaks version {} of the peer protocol and member {:x} version {}: run versions of "

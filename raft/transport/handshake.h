@@ -13,7 +13,7 @@
 namespace cairn::raft {
 
 // This member's identity in the peer handshake.
-struct Identity {
+struct HandshakeIdentity {
   ClusterId cluster;
   NodeId self;
   Incarnation incarnation;
@@ -34,12 +34,12 @@ struct KnownMember {
 // Part of the error for a second process with a connected member's identity.
 inline constexpr std::string_view kConnectedElsewhere = "is connected from another process";
 
-Hello MakeHello(const Identity& self, NodeId receiver);
+Hello MakeHello(const HandshakeIdentity& self, NodeId receiver);
 
 // Validates `hello`; both sides can log the error. PermissionDenied: the sender was removed.
 // FailedPrecondition: a wrong protocol, cluster or receiver, this member's own ID, a second process of a
 // connected member, another history, or a changed incarnation, which means that the sender has lost its votes
 // and acknowledged entries. On success, `self.lineage` has adopted the sender's knowledge.
-absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMember& known);
+absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known);
 
 }  // namespace cairn::raft

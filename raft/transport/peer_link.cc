@@ -19,7 +19,7 @@ std::uint64_t Get(const std::atomic<std::uint64_t>& counter) {
 }
 
 bool IsAppend(const PeerMessage& message) {
-  const auto* core = std::get_if<Message>(&message);
+  const auto* core = std::get_if<RaftMessage>(&message);
   return core != nullptr && std::holds_alternative<AppendRequest>(core->body);
 }
 

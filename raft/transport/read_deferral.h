@@ -26,7 +26,7 @@ class ReadDeferral {
   [[nodiscard]] bool ShouldDefer(const Frame& frame, std::size_t bytes, Time now) {
     const bool quiet = now - std::exchange(last_frame_, now) >= kQuietTime;
     if (!quiet || now < resume_at_ || bytes > kMaxFrameBytes || frame.messages.size() != 1) return false;
-    const auto* message = std::get_if<Message>(&frame.messages.front());
+    const auto* message = std::get_if<RaftMessage>(&frame.messages.front());
     const auto* append = message == nullptr ? nullptr : std::get_if<AppendRequest>(&message->body);
     return append != nullptr && !append->entries.empty();
   }

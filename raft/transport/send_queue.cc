@@ -14,7 +14,7 @@ constexpr std::size_t kReserveBytes = 1 << 20;
 
 template <typename Body>
 const Body* BodyOf(const PeerMessage& message) {
-  const auto* core = std::get_if<Message>(&message);
+  const auto* core = std::get_if<RaftMessage>(&message);
   return core == nullptr ? nullptr : std::get_if<Body>(&core->body);
 }
 
@@ -44,7 +44,7 @@ std::optional<SendQueue::Kind> SendQueue::KindOf(const PeerMessage& message) {
 
 bool SendQueue::Supersedes(Kind kind, const PeerMessage& newer, const PeerMessage& older) {
   // Within one term, a later round or a higher match index implies the earlier ones.
-  if (std::get<Message>(newer).term != std::get<Message>(older).term) return false;
+  if (std::get<RaftMessage>(newer).term != std::get<RaftMessage>(older).term) return false;
   switch (kind) {
     case kHeartbeat:
       return BodyOf<HeartbeatRequest>(newer)->round >= BodyOf<HeartbeatRequest>(older)->round;

@@ -58,7 +58,7 @@ absl::Status DeleteStoredDigest(const std::string& directory) {
   CAIRN_ASSIGN_OR_RETURN(const std::string current, DiskStoreDirectory::CurrentIn(directory));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<OrderedKv> kv, OpenRocksKv(current, {}));
   CAIRN_ASSIGN_OR_RETURN(const auto row, kv->Get(Family::kMeta, schema::kStateRow));
-  CAIRN_ASSIGN_OR_RETURN(schema::State state, schema::DecodeState(row->bytes()));
+  CAIRN_ASSIGN_OR_RETURN(schema::StateRow state, schema::DecodeState(row->bytes()));
   state.sum = 0;
   const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
   batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));

@@ -20,7 +20,7 @@ Frame FrameOf(std::int64_t entries, std::int64_t bytes) {
          .payload = Payload::FromString(std::string(static_cast<std::size_t>(bytes), 'v'))});
   }
   Frame frame;
-  frame.messages.emplace_back(Message{.term = Term{3}, .body = std::move(append)});
+  frame.messages.emplace_back(RaftMessage{.term = Term{3}, .body = std::move(append)});
   return frame;
 }
 

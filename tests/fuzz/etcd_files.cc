@@ -21,7 +21,7 @@ bool RunEtcdDatabase(std::string_view bytes) {
   if (!snapshot.ok() || !snapshot->Summarize().ok() || !kv::etcd::ReadAuthBuckets(*snapshot).ok())
     return false;
   kv::RevisionId last{};
-  const auto current = snapshot->ScanChanges([&last](const kv::etcd::Change& change) {
+  const auto current = snapshot->ScanChanges([&last](const kv::etcd::EtcdChange& change) {
     CAIRN_ASSERT(change.id > last, "changes are out of order");
     last = change.id;
     const kv::etcd::Row row = kv::etcd::EncodeChange(change);

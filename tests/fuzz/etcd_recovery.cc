@@ -11,7 +11,7 @@ namespace {
 // Each field of `bytes` becomes a record of that type, with a valid checksum.
 bool RecoverEtcdLog(std::string_view bytes, kv::etcd::swap::EtcdMembers& members) {
   kv::test::WalBuilder wal;
-  for (kv::wire::Reader records(bytes); records.Next();)
+  for (kv::wire::FieldReader records(bytes); records.Next();)
     wal.Record(static_cast<int>(records.field()), records.bytes());
   const auto log = kv::etcd::swap::ReadLog({wal.bytes()});
   if (!log.ok()) return false;

@@ -38,19 +38,19 @@ std::optional<std::string> ParseHttpInSteps(std::string_view bytes, std::size_t 
 }
 
 bool RunFirstBytes(std::string_view bytes) {
-  using kv::api::Protocol;
-  const Protocol whole = kv::api::ClassifyFirstBytes(bytes);
+  using kv::api::DetectedProtocol;
+  const DetectedProtocol whole = kv::api::ClassifyFirstBytes(bytes);
   if (bytes.size() >= kv::api::kFirstBytesNeeded)
-    CAIRN_ASSERT(whole != Protocol::kNeedMore, "still in doubt");
+    CAIRN_ASSERT(whole != DetectedProtocol::kNeedMore, "still in doubt");
   for (std::size_t length = 0; length <= std::min(bytes.size(), kv::api::kFirstBytesNeeded); ++length) {
-    const Protocol part = kv::api::ClassifyFirstBytes(bytes.substr(0, length));
-    if (part != Protocol::kNeedMore)
+    const DetectedProtocol part = kv::api::ClassifyFirstBytes(bytes.substr(0, length));
+    if (part != DetectedProtocol::kNeedMore)
       CAIRN_ASSERT(part == whole, "settled after {} bytes, and differently", length);
   }
 
   const std::optional<std::string> body = ParseHttpInSteps(bytes, bytes.size());
   CAIRN_ASSERT(body == ParseHttpInSteps(bytes, 1), "parsed differently byte by byte");
-  return body.has_value() || whole == Protocol::kHttp2;
+  return body.has_value() || whole == DetectedProtocol::kHttp2;
 }
 
 std::vector<std::string> FirstBytesSeeds() {

@@ -34,7 +34,7 @@ std::vector<std::string> ObjectSettingsSeeds() {
 }
 
 bool RunAwsResponses(std::string_view bytes) {
-  const kv::recovery::s3::HttpResponse response{.status = 200, .body = std::string(bytes)};
+  const kv::recovery::s3::HttpClientResponse response{.status = 200, .body = std::string(bytes)};
   if (const auto error = kv::recovery::s3::ErrorIn(response, "ListBucketResult")) {
     const absl::Status status = error->ToStatus("t");
     CAIRN_ASSERT(!status.ok() && !kv::HasControlCharacter(MessageOf(status)), "the error is not printable");

@@ -145,7 +145,7 @@ bool RunIndexRow(std::string_view bytes) {
   return kv::schema::UserKeyOf(bytes, scratch).ok();
 }
 
-absl::StatusOr<kv::Lease> DecodeLease(std::string_view value) {
+absl::StatusOr<kv::GrantedLease> DecodeLease(std::string_view value) {
   const absl::StatusOr<kv::schema::DecodedLease> named =
       kv::schema::DecodeLease(kv::schema::LeaseRow(LeaseId{7}), value);
   if (!named.ok()) return named.status();
@@ -188,7 +188,7 @@ bool RunStoredBytes(std::string_view input) {
     case Decoder::kIndexRow:
       return RunIndexRow(bytes);
     case Decoder::kLease:
-      return RoundTrips<kv::Lease>(DecodeLease(bytes), kv::schema::EncodeLease, DecodeLease);
+      return RoundTrips<kv::GrantedLease>(DecodeLease(bytes), kv::schema::EncodeLease, DecodeLease);
   }
   CAIRN_ASSERT(false, "no decoder {}", static_cast<int>(decoder));
 }

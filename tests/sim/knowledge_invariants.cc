@@ -11,7 +11,7 @@ namespace cairn::sim {
 KnowledgeInvariants::KnowledgeInvariants(const raft::Core& started)
     : reported_commit_(raft::Inspect(started).log.commit()) {}
 
-void KnowledgeInvariants::OnReceive(raft::NodeId from, const raft::Message& message) {
+void KnowledgeInvariants::OnReceive(raft::NodeId from, const raft::RaftMessage& message) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
     const raft::Index last{append->previous.index.value() + append->entries.size()};
     reported_commit_ = std::max(reported_commit_, std::min(append->commit, last));

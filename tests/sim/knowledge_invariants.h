@@ -17,7 +17,7 @@ class KnowledgeInvariants {
   explicit KnowledgeInvariants(const raft::Core& started);
 
   // Call before the core receives the message.
-  void OnReceive(raft::NodeId from, const raft::Message& message);
+  void OnReceive(raft::NodeId from, const raft::RaftMessage& message);
   void OnOutput(const raft::Core& core, const raft::Output& output);
 
  private:

@@ -18,7 +18,7 @@ constexpr std::uint64_t kTicksBeforeDisplacement = 800;
 
 }  // namespace
 
-void MembershipInvariants::OnReceive(raft::NodeId id, raft::NodeId from, const raft::Message& message) {
+void MembershipInvariants::OnReceive(raft::NodeId id, raft::NodeId from, const raft::RaftMessage& message) {
   Process& process = running_[id];
   const auto* reply = std::get_if<raft::AppendReply>(&message.body);
   if (message.term != process.led ||

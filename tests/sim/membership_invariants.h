@@ -18,7 +18,7 @@ class MembershipInvariants {
   void Started(raft::NodeId id) { running_[id] = {}; }
   void Stopped(raft::NodeId id) { running_.erase(id); }
   void OnTick(raft::NodeId id) { ++running_[id].ticks; }
-  void OnReceive(raft::NodeId id, raft::NodeId from, const raft::Message& message);
+  void OnReceive(raft::NodeId id, raft::NodeId from, const raft::RaftMessage& message);
   // Call before a plan's read barrier. The plan need not know what is committed later.
   void PlanBegins(raft::NodeId id, std::uint64_t committed);
   void PlanMade(raft::NodeId id, const raft::MemberConfig& seen, bool by_operator) {

@@ -55,7 +55,8 @@ void Repairer::Step(const std::vector<kv::repair::Response>& responses) {
   Rng& rng = cluster_.rng();
   const bool crashes = rng.Chance(1, 25);
   if (crashes) member.disk().CrashAt(member.disk().operations_begun() + rng.Below(12));
-  absl::StatusOr<kv::repair::Call> call = recovery_ ? recovery_->Step(responses) : search_->Step(responses);
+  absl::StatusOr<kv::repair::RepairCall> call =
+      recovery_ ? recovery_->Step(responses) : search_->Step(responses);
   if (crashes) {
     ++counts_.crashes;
     member.LosePower();
@@ -81,7 +82,7 @@ void Repairer::Restart(absl::Status why) {
   cluster_.clock().After(cluster_.rng().Below(50 * kMillisecond), [this] { StartMember(); });
 }
 
-void Repairer::Send(kv::repair::Call call) {
+void Repairer::Send(kv::repair::RepairCall call) {
   call.request.set_cluster(1);
   call.request.set_member(member_);
   call.request.set_incarnation(member_);

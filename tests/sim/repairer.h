@@ -42,7 +42,7 @@ class Repairer {
 
   void StartMember();
   void Step(const std::vector<kv::repair::Response>& responses);
-  void Send(kv::repair::Call call);
+  void Send(kv::repair::RepairCall call);
   void Deliver(std::uint64_t peer, const kv::v1::RepairRequest& request,
                const std::function<void(kv::repair::Response)>& done);
   void Restart(absl::Status why);

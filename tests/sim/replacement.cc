@@ -57,8 +57,8 @@ void Replacement::Advance(std::uint64_t leader) {
   const kv::ClusterView view{.members = *members, .raft = status};
   const bool votes = members->config.IsVoter(NodeId{fresh_});
   if (members->Find(NodeId{fresh_}) == nullptr) {
-    kv::NewMember member{.id = NodeId{fresh_}, .peer_urls = {fmt::format("http://m{}:2380", fresh_)}};
-    if (joint_) member.as = kv::NewMember::As::kLearner;
+    kv::MemberToAdd member{.id = NodeId{fresh_}, .peer_urls = {fmt::format("http://m{}:2380", fresh_)}};
+    if (joint_) member.as = kv::MemberToAdd::As::kLearner;
     absl::StatusOr<raft::MembershipChange> change = kv::PlanAdd(view, member, 1);
     // Beside one that never started there may be no further voter; one in its place there may.
     if (!change.ok()) joint_ = true;

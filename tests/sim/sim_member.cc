@@ -133,11 +133,11 @@ void SimMember::LoseStore() {
   store_lost_ = true;
 }
 
-kv::repair::Target SimMember::RepairTarget() {
-  kv::repair::Target target{.store_directory = store_directory_,
-                            .store_options = options_.database.store,
-                            .log = disk_,
-                            .open_store = nullptr};
+kv::repair::RepairedFiles SimMember::RepairTarget() {
+  kv::repair::RepairedFiles target{.store_directory = store_directory_,
+                                   .store_options = options_.database.store,
+                                   .log = disk_,
+                                   .open_store = nullptr};
   if (!store_lost_)
     target.open_store = [this] {
       return kv::KvDatabase::OpenInMemory(store_directory_, options_.database, genesis_);

@@ -42,7 +42,7 @@ class SimMember {
   void LosePower();
   void LoseStore();  // Its content is gone, and Start() reports that until StoreWasRepaired().
   void StoreWasRepaired() { store_lost_ = false; }
-  [[nodiscard]] kv::repair::Target RepairTarget();
+  [[nodiscard]] kv::repair::RepairedFiles RepairTarget();
   // As a snapshot of the block device: the store is at its last flush. REQUIRES: the member has run before.
   [[nodiscard]] Volume CopyVolume();
   // REQUIRES, for these two: !up().

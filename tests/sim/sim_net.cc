@@ -4,13 +4,13 @@ namespace cairn::sim {
 
 void SimNet::Send(raft::NodeId from, raft::NodeId to, raft::PeerMessage message) {
   if (!Connected(from, to) || rng_.Chance(quality_.lost_per_mille, 1000)) return;
-  const bool may_double = std::holds_alternative<raft::Message>(message);
-  if (may_double && replays_votes_) RecordOrReplayVote(from, to, std::get<raft::Message>(message));
+  const bool may_double = std::holds_alternative<raft::RaftMessage>(message);
+  if (may_double && replays_votes_) RecordOrReplayVote(from, to, std::get<raft::RaftMessage>(message));
   if (may_double && rng_.Chance(quality_.duplicated_per_mille, 1000)) ScheduleDelivery(from, to, message);
   ScheduleDelivery(from, to, std::move(message));
 }
 
-void SimNet::RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::Message& message) {
+void SimNet::RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::RaftMessage& message) {
   const auto* reply = std::get_if<raft::VoteReply>(&message.body);
   if (reply != nullptr && !reply->pre_vote) last_votes_.insert_or_assign(Link{from, to}, message);
   if (!std::holds_alternative<raft::VoteRequest>(message.body)) return;

@@ -62,7 +62,7 @@ class SimNet {
  private:
   using Link = std::pair<raft::NodeId, raft::NodeId>;
 
-  void RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::Message& message);
+  void RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::RaftMessage& message);
   void ScheduleDelivery(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
   [[nodiscard]] bool HasPeer(raft::NodeId self, raft::NodeId peer) const {
     const auto found = peers_.find(self);
@@ -78,7 +78,7 @@ class SimNet {
   Deliver deliver_;
   LinkQuality quality_;
   bool replays_votes_ = false;
-  std::map<Link, raft::Message> last_votes_;
+  std::map<Link, raft::RaftMessage> last_votes_;
   std::multiset<Link> cuts_;
   std::map<Link, SimClock::Micros> slow_;
   std::map<Link, std::uint64_t> streams_;  // Stream generation; a break increments it.

@@ -47,7 +47,7 @@ class SimPeerPort {
   MemberFiles& files_;
   const kv::KvDatabase& database_;
   raft::LineageTracker lineage_;
-  const raft::Identity identity_;
+  const raft::HandshakeIdentity identity_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // A stream ends with either process.
   std::map<raft::NodeId, std::weak_ptr<bool>> streams_;
 };

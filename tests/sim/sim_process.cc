@@ -400,7 +400,8 @@ void SimProcess::ReportDigests(std::uint64_t first, std::uint64_t last) {
 // ---- The streams ----
 
 void SimProcess::Send(NodeId to, raft::PeerMessage message) {
-  if (const auto* output = std::get_if<raft::Message>(&message); output != nullptr && env_.oracle.enabled())
+  if (const auto* output = std::get_if<raft::RaftMessage>(&message);
+      output != nullptr && env_.oracle.enabled())
     env_.oracle.storage().Sent(id_, to, *output);
   outbox_.emplace_back(to, std::move(message));
 }
@@ -430,7 +431,7 @@ bool SimProcess::Passes(const absl::Status& handshake) const {
 
 void SimProcess::Receive(NodeId from, raft::PeerMessage message) {
   Post([this, from, kept = std::move(message)](Replica& replica) mutable {
-    if (const auto* output = std::get_if<raft::Message>(&kept)) {
+    if (const auto* output = std::get_if<raft::RaftMessage>(&kept)) {
       env_.oracle.knowledge(id_).OnReceive(from, *output);
       env_.oracle.membership().OnReceive(id_, from, *output);
     }

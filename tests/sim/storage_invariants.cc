@@ -108,7 +108,7 @@ void StorageInvariants::CheckRestart(NodeId id, const Disk& disk, const raft::Co
   }
 }
 
-void StorageInvariants::Sent(NodeId from, NodeId to, const raft::Message& message) {
+void StorageInvariants::Sent(NodeId from, NodeId to, const raft::RaftMessage& message) {
   if (const auto* reply = std::get_if<raft::AppendReply>(&message.body)) {
     if (!reply->accepted) return;
     Disk& disk = disks_[from];

@@ -31,7 +31,7 @@ class StorageInvariants {
   void Stopped(raft::NodeId id, const raft::Core& core);
   // Asserts that votes and acknowledgements are durable, and that a vote goes only to a candidate whose log
   // is up to date (Raft §5.4.1).
-  void Sent(raft::NodeId from, raft::NodeId to, const raft::Message& message);
+  void Sent(raft::NodeId from, raft::NodeId to, const raft::RaftMessage& message);
   // Asserts that a leader's votes and committed entries are durable on a majority, and that entries
   // acknowledged to a leader are not replaced in its term.
   void OnOutput(raft::NodeId id, const raft::Core& core, const raft::Output& output);

@@ -44,13 +44,13 @@ class Cluster final : public Servers {
   static absl::StatusOr<std::unique_ptr<Servers>> Start(const std::string& server, std::size_t nodes,
                                                         const CompareOptions& options,
                                                         const std::string& directory) {
-    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster,
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::TortureCluster> cluster,
                            StartCluster(server, nodes, options, directory));
     CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kServerTimeout));
     return std::make_unique<Cluster>(std::move(cluster), leader);
   }
 
-  Cluster(std::unique_ptr<jepsen::Cluster> cluster, std::size_t leader)
+  Cluster(std::unique_ptr<jepsen::TortureCluster> cluster, std::size_t leader)
       : cluster_(std::move(cluster)), leader_(leader), endpoints_(cluster_->endpoints()) {
     std::swap(endpoints_[0], endpoints_[leader]);
   }
@@ -58,7 +58,7 @@ class Cluster final : public Servers {
   const std::vector<kv::client::Endpoint>& endpoints() const override { return endpoints_; }
 
   absl::StatusOr<Clock::duration> Restart() override {
-    jepsen::Node& node = cluster_->node(leader_);
+    jepsen::ServerNode& node = cluster_->node(leader_);
     const jepsen::ExitStatus end = node.Stop(kServerTimeout);
     if (!end.graceful()) return absl::InternalError(fmt::format("the server {}", end.description()));
     const auto began = Clock::now();
@@ -74,7 +74,7 @@ class Cluster final : public Servers {
   }
 
  private:
-  const std::unique_ptr<jepsen::Cluster> cluster_;
+  const std::unique_ptr<jepsen::TortureCluster> cluster_;
   const std::size_t leader_;
   std::vector<kv::client::Endpoint> endpoints_;
 };
@@ -156,9 +156,10 @@ absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const 
   return Cluster::Start(options.etcd, 3, options, directory);
 }
 
-absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string& server, std::size_t nodes,
-                                                              const CompareOptions& options,
-                                                              const std::string& directory) {
+absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::string& server,
+                                                                     std::size_t nodes,
+                                                                     const CompareOptions& options,
+                                                                     const std::string& directory) {
   std::vector<std::string> environment = {
       fmt::format("ETCD_QUOTA_BACKEND_BYTES={}", std::int64_t{256} << 30)};
   if (options.tuned) environment.emplace_back("GOGC=400");
@@ -170,7 +171,8 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string&
                                       .bare = true,
                                       .sync_delay = options.sync_delay,
                                       .secure = options.secure || options.tls};
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster, jepsen::Cluster::Create(wanted));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::TortureCluster> cluster,
+                         jepsen::TortureCluster::Create(wanted));
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
   CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kServerTimeout));
   if (options.secure) {

@@ -41,8 +41,9 @@ absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const 
                                                       const std::string& directory);
 
 // Like StartServers(), but exposes the cluster. Its quota does not limit any load.
-absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string& server, std::size_t nodes,
-                                                              const CompareOptions& options,
-                                                              const std::string& directory);
+absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::string& server,
+                                                                     std::size_t nodes,
+                                                                     const CompareOptions& options,
+                                                                     const std::string& directory);
 
 }  // namespace cairn::bench

@@ -16,38 +16,38 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array kLoads = {Load::kPut,
-                               Load::kPutOneClient,
-                               Load::kPutPaced,
-                               Load::kPipeline,
-                               Load::kTxn,
-                               Load::kPutTxnBaseline,
-                               Load::kGet,
-                               Load::kGetSerializable,
-                               Load::kRange,
-                               Load::kWatchMany,
-                               Load::kWatchOften,
-                               Load::kFillMany,
-                               Load::kPutWithoutMaintenance,
-                               Load::kPutDuringMaintenance,
-                               Load::kPutSmall,
-                               Load::kPutGrown,
-                               Load::kKubernetes,
-                               Load::kNodeLeases,
-                               Load::kPutInSession,
-                               Load::kPutWithoutSession,
-                               Load::kPutSecure,
-                               Load::kPutPlain,
-                               Load::kQuietBesideLargePuts,
-                               Load::kQuietBesideSmallPuts,
-                               Load::kQuietBesideRanges,
-                               Load::kPutPeak,
-                               Load::kGetPeak,
-                               Load::kPutLowRate,
-                               Load::kNodeLeasesSustained,
-                               Load::kPutFirstPart,
-                               Load::kPutLastPart,
-                               Load::kPutLargeStore};
+constexpr std::array kLoads = {ComparedLoad::kPut,
+                               ComparedLoad::kPutOneClient,
+                               ComparedLoad::kPutPaced,
+                               ComparedLoad::kPipeline,
+                               ComparedLoad::kTxn,
+                               ComparedLoad::kPutTxnBaseline,
+                               ComparedLoad::kGet,
+                               ComparedLoad::kGetSerializable,
+                               ComparedLoad::kRange,
+                               ComparedLoad::kWatchMany,
+                               ComparedLoad::kWatchOften,
+                               ComparedLoad::kFillMany,
+                               ComparedLoad::kPutWithoutMaintenance,
+                               ComparedLoad::kPutDuringMaintenance,
+                               ComparedLoad::kPutSmall,
+                               ComparedLoad::kPutGrown,
+                               ComparedLoad::kKubernetes,
+                               ComparedLoad::kNodeLeases,
+                               ComparedLoad::kPutInSession,
+                               ComparedLoad::kPutWithoutSession,
+                               ComparedLoad::kPutSecure,
+                               ComparedLoad::kPutPlain,
+                               ComparedLoad::kQuietBesideLargePuts,
+                               ComparedLoad::kQuietBesideSmallPuts,
+                               ComparedLoad::kQuietBesideRanges,
+                               ComparedLoad::kPutPeak,
+                               ComparedLoad::kGetPeak,
+                               ComparedLoad::kPutLowRate,
+                               ComparedLoad::kNodeLeasesSustained,
+                               ComparedLoad::kPutFirstPart,
+                               ComparedLoad::kPutLastPart,
+                               ComparedLoad::kPutLargeStore};
 
 std::string FormatMetric(double value, Metric metric) {
   switch (metric) {
@@ -80,7 +80,7 @@ const Measurement& MedianRound(const std::vector<Measurement>& measurements) {
   return *sorted[sorted.size() / 2];
 }
 
-std::vector<NamedRun> RunsOf(const Comparison& comparison, Load load) {
+std::vector<NamedRun> RunsOf(const BenchComparison& comparison, ComparedLoad load) {
   std::vector<NamedRun> runs;
   for (const BenchTarget target : {BenchTarget::kCairn, BenchTarget::kEtcd, BenchTarget::kEcho,
                                    BenchTarget::kCairnSingle, BenchTarget::kEtcdSingle}) {
@@ -91,7 +91,7 @@ std::vector<NamedRun> RunsOf(const Comparison& comparison, Load load) {
   return runs;
 }
 
-std::string LoadText(const Comparison& comparison, Load load) {
+std::string LoadText(const BenchComparison& comparison, ComparedLoad load) {
   const std::vector<NamedRun> runs = RunsOf(comparison, load);
   if (runs.empty()) return {};
   std::string text = fmt::format("{}\n", NameOf(load));
@@ -134,7 +134,7 @@ Json GoalResultData(const GoalResult& result) {
 }
 
 // Every measurement as numbers, by load and target, for scripts that compute their own statistics.
-Json RoundsData(const Comparison& comparison) {
+Json RoundsData(const BenchComparison& comparison) {
   Json data = Json::object();
   for (const auto& [key, measurements] : comparison.measurements) {
     Json& rounds = data[std::string(NameOf(key.second))][std::string(NameOf(key.first))];
@@ -157,9 +157,9 @@ Json RoundsData(const Comparison& comparison) {
 
 }  // namespace
 
-std::string CompareText(const Comparison& comparison) {
+std::string CompareText(const BenchComparison& comparison) {
   std::string text;
-  for (const Load load : kLoads) text += LoadText(comparison, load);
+  for (const ComparedLoad load : kLoads) text += LoadText(comparison, load);
   text += fmt::format("etcd version: {}\n\n", comparison.etcd_version);
   text += fmt::format("{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}\n", "", "cairn", "baseline", "ratio",
                       "rounds", "at least", "aim");
@@ -177,12 +177,12 @@ std::string CompareText(const Comparison& comparison) {
   return text;
 }
 
-Json CompareData(const Comparison& comparison) {
+Json CompareData(const BenchComparison& comparison) {
   const std::vector<GoalResult> results = EvaluateGoals(comparison);
   Json goals = Json::array();
   for (const GoalResult& result : results) goals.push_back(GoalResultData(result));
   Json loads = Json::array();
-  for (const Load load : kLoads) {
+  for (const ComparedLoad load : kLoads) {
     const std::vector<NamedRun> runs = RunsOf(comparison, load);
     if (!runs.empty()) loads.push_back(LoadData(std::string(NameOf(load)), runs));
   }

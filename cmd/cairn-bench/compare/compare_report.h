@@ -8,9 +8,9 @@
 namespace cairn::bench {
 
 // Formats each target's results, the goals and the warnings for a terminal.
-std::string CompareText(const Comparison& comparison);
+std::string CompareText(const BenchComparison& comparison);
 
 // The same results as JSON, for the HTML report and --json.
-nlohmann::ordered_json CompareData(const Comparison& comparison);
+nlohmann::ordered_json CompareData(const BenchComparison& comparison);
 
 }  // namespace cairn::bench

@@ -13,8 +13,8 @@
 namespace cairn::bench {
 
 // The results of `cairn-bench compare`.
-struct Comparison {
-  using Key = std::pair<BenchTarget, Load>;
+struct BenchComparison {
+  using Key = std::pair<BenchTarget, ComparedLoad>;
 
   std::map<Key, std::vector<Measurement>> measurements;  // One for each round, or turn.
   bool in_memory = false;                                // The data directory was on tmpfs.

@@ -16,13 +16,13 @@ constexpr double kMaxExternalCpu = 0.1;
 constexpr double kMaxSpread = 0.2;
 
 // Describes the load whose rate varies most between rounds; empty if within the limit.
-std::string VarianceWarning(const Comparison& comparison) {
+std::string VarianceWarning(const BenchComparison& comparison) {
   double worst = kMaxSpread;
   std::string text;
   for (const auto& [key, measurements] : comparison.measurements) {
     // These turns are so short that background maintenance alone makes them vary.
-    if (key.second == Load::kPutInSession || key.second == Load::kPutWithoutSession) continue;
-    if (key.second == Load::kPutEachPart) continue;  // A slowdown is that trial's result.
+    if (key.second == ComparedLoad::kPutInSession || key.second == ComparedLoad::kPutWithoutSession) continue;
+    if (key.second == ComparedLoad::kPutEachPart) continue;  // A slowdown is that trial's result.
     std::vector<double> rates;
     for (const Measurement& measurement : measurements) rates.push_back(measurement.PerSecond());
     const RoundStats rounds = Summarize(rates);
@@ -47,7 +47,7 @@ std::vector<std::string> MostWarnings(const std::vector<Measurement>& rounds) {
 
 }  // namespace
 
-std::vector<std::string> ComparisonWarnings(const Comparison& comparison) {
+std::vector<std::string> ComparisonWarnings(const BenchComparison& comparison) {
   std::vector<std::string> warnings;
   if (!comparison.rounds_status.ok()) {
     warnings.push_back(

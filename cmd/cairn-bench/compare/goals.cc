@@ -7,7 +7,7 @@ namespace cairn::bench {
 namespace {
 
 using enum BenchTarget;
-using enum Load;
+using enum ComparedLoad;
 
 constexpr std::array kGoals = {
     Goal{.name = "puts, three nodes ÷ etcd",
@@ -267,7 +267,8 @@ constexpr std::array kGoals = {
          .aim = 4},
 };
 
-std::vector<double> Values(const Comparison& comparison, const Comparison::Key& key, Metric metric) {
+std::vector<double> Values(const BenchComparison& comparison, const BenchComparison::Key& key,
+                           Metric metric) {
   std::vector<double> values;
   const auto found = comparison.measurements.find(key);
   if (found == comparison.measurements.end()) return values;
@@ -322,7 +323,7 @@ bool ReachedRate(const std::vector<Measurement>& rounds) {
   return std::ranges::all_of(rounds, &Measurement::ReachedRate);
 }
 
-std::vector<GoalResult> EvaluateGoals(const Comparison& comparison) {
+std::vector<GoalResult> EvaluateGoals(const BenchComparison& comparison) {
   std::vector<GoalResult> results;
   for (const Goal& goal : kGoals) {
     const std::vector<double> ours = Values(comparison, goal.ours, goal.metric);

@@ -17,8 +17,8 @@ struct Goal {
   std::string_view name;
   std::string_view json_name = {};  // Overrides `name` in JSON, for compatibility.
   Metric metric = Metric::kRate;
-  Comparison::Key ours;
-  std::optional<Comparison::Key> theirs;  // Unset: the goal is absolute.
+  BenchComparison::Key ours;
+  std::optional<BenchComparison::Key> theirs;  // Unset: the goal is absolute.
   double threshold = 0;
   double aim = 0;  // If below `threshold`, lower values are better.
 };
@@ -39,7 +39,7 @@ struct GoalResult {
 bool ReachedRate(const std::vector<Measurement>& rounds);
 
 // Evaluates every goal whose two sides were measured and are comparable.
-std::vector<GoalResult> EvaluateGoals(const Comparison& comparison);
+std::vector<GoalResult> EvaluateGoals(const BenchComparison& comparison);
 
 double ValueOf(const Measurement& measurement, Metric metric);
 

@@ -15,7 +15,7 @@
 namespace cairn::bench {
 
 LoadDriver::LoadDriver(std::string stage, BenchTarget target, std::vector<kv::client::Endpoint> endpoints,
-                       Comparison& comparison)
+                       BenchComparison& comparison)
     : stage_(std::move(stage)), target_(target), endpoints_(std::move(endpoints)), comparison_(comparison) {}
 
 absl::StatusOr<Measurement> LoadDriver::Run(std::string_view what, LoadOptions options) {
@@ -40,7 +40,7 @@ absl::StatusOr<Measurement> LoadDriver::Run(std::string_view what, LoadOptions o
       fmt::format("{}: no request succeeded{}", title, texts.empty() ? "" : ": " + texts.begin()->first));
 }
 
-absl::Status LoadDriver::Measure(Load load, LoadOptions options) {
+absl::Status LoadDriver::Measure(ComparedLoad load, LoadOptions options) {
   CAIRN_ASSIGN_OR_RETURN(Measurement measurement, Run(NameOf(load), std::move(options)));
   Record(load, std::move(measurement));
   return absl::OkStatus();
@@ -58,7 +58,7 @@ absl::StatusOr<Measurement> LoadDriver::Fill(LoadOptions options) {
   return absl::UnavailableError(fmt::format("{} stored only {} of {} keys", NameOf(target_), written, keys));
 }
 
-void LoadDriver::Record(Load load, Measurement measurement) {
+void LoadDriver::Record(ComparedLoad load, Measurement measurement) {
   comparison_.measurements[{target_, load}].push_back(std::move(measurement));
 }
 

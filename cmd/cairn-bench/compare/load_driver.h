@@ -11,26 +11,26 @@
 
 namespace cairn::bench {
 
-// Runs loads against one target and records the results in a Comparison. Not thread-safe.
+// Runs loads against one target and records the results in a BenchComparison. Not thread-safe.
 class LoadDriver {
  public:
   // `stage` labels the progress line: "round 1 of 3". `comparison` outlives this.
   LoadDriver(std::string stage, BenchTarget target, std::vector<kv::client::Endpoint> endpoints,
-             Comparison& comparison);
+             BenchComparison& comparison);
 
   // Runs a load without recording it. Fails if no request succeeds.
   absl::StatusOr<Measurement> Run(std::string_view what, LoadOptions options);
-  absl::Status Measure(Load load, LoadOptions options);
+  absl::Status Measure(ComparedLoad load, LoadOptions options);
   // Writes each key of options.key_space once, or fails.
   absl::StatusOr<Measurement> Fill(LoadOptions options);
 
-  void Record(Load load, Measurement measurement);
+  void Record(ComparedLoad load, Measurement measurement);
 
  private:
   const std::string stage_;
   const BenchTarget target_;
   const std::vector<kv::client::Endpoint> endpoints_;
-  Comparison& comparison_;
+  BenchComparison& comparison_;
 };
 
 // A rate for a paced load; never 0.

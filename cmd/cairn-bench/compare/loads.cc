@@ -9,16 +9,18 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It needs no prefill.
-constexpr std::array kEmptyStoreLoads = {Load::kTxn, Load::kPutTxnBaseline};
-constexpr std::array kSingleMemberLoads = {Load::kPut};
-constexpr std::array kClusterLoads = {
-    Load::kPut, Load::kPutPeak, Load::kPutOneClient,    Load::kPutPaced,  Load::kGetPeak,
-    Load::kGet, Load::kRange,   Load::kGetSerializable, Load::kWatchMany, Load::kWatchOften};
+constexpr std::array kEchoLoads = {ComparedLoad::kPut, ComparedLoad::kGet};  // It needs no prefill.
+constexpr std::array kEmptyStoreLoads = {ComparedLoad::kTxn, ComparedLoad::kPutTxnBaseline};
+constexpr std::array kSingleMemberLoads = {ComparedLoad::kPut};
+constexpr std::array kClusterLoads = {ComparedLoad::kPut,          ComparedLoad::kPutPeak,
+                                      ComparedLoad::kPutOneClient, ComparedLoad::kPutPaced,
+                                      ComparedLoad::kGetPeak,      ComparedLoad::kGet,
+                                      ComparedLoad::kRange,        ComparedLoad::kGetSerializable,
+                                      ComparedLoad::kWatchMany,    ComparedLoad::kWatchOften};
 
 // How a load differs from puts of 256 clients.
 struct LoadSpec {
-  Load load;
+  ComparedLoad load;
   std::string_view name;
   std::string_view operation = "put";
   int clients = 256;
@@ -32,7 +34,7 @@ struct LoadSpec {
   std::int64_t range_size = 1000;
 };
 
-using enum Load;
+using enum ComparedLoad;
 
 constexpr std::array kLoadSpecs = {
     LoadSpec{
@@ -118,7 +120,7 @@ constexpr std::array kLoadSpecs = {
 constexpr std::array kLeanLoads = {kPutPeak,    kGetPeak,       kPutPaced, kPutLowRate,
                                    kNodeLeases, kPutLargeStore, kFillMany};
 
-const LoadSpec& LoadSpecOf(Load load) {
+const LoadSpec& LoadSpecOf(ComparedLoad load) {
   const auto* const spec = std::ranges::find(kLoadSpecs, load, &LoadSpec::load);
   CAIRN_ASSERT(spec != kLoadSpecs.end(), "load {} has no spec", static_cast<int>(load));
   return *spec;
@@ -126,9 +128,9 @@ const LoadSpec& LoadSpecOf(Load load) {
 
 }  // namespace
 
-std::string_view NameOf(Load load) { return LoadSpecOf(load).name; }
+std::string_view NameOf(ComparedLoad load) { return LoadSpecOf(load).name; }
 
-std::span<const Load> EmptyStoreLoadsOf(BenchTarget target) {
+std::span<const ComparedLoad> EmptyStoreLoadsOf(BenchTarget target) {
   switch (target) {
     case BenchTarget::kEcho:
       return kEchoLoads;
@@ -142,7 +144,7 @@ std::span<const Load> EmptyStoreLoadsOf(BenchTarget target) {
   return kEmptyStoreLoads;
 }
 
-std::span<const Load> LoadsOf(BenchTarget target) {
+std::span<const ComparedLoad> LoadsOf(BenchTarget target) {
   switch (target) {
     case BenchTarget::kEcho:
       return {};
@@ -163,7 +165,7 @@ LoadOptions Pipelined(LoadOptions puts) {
   return puts;
 }
 
-LoadOptions OptionsOf(Load load, const CompareOptions& options) {
+LoadOptions OptionsOf(ComparedLoad load, const CompareOptions& options) {
   const LoadSpec& spec = LoadSpecOf(load);
   LoadOptions wanted{.operation = std::string(spec.operation),
                      .target = spec.target,

@@ -10,7 +10,7 @@
 
 namespace cairn::bench {
 
-enum class Load {
+enum class ComparedLoad {
   kTxn,
   kPutTxnBaseline,  // With as many clients as kTxn.
   kPut,
@@ -59,16 +59,16 @@ enum class Load {
   kPutEachPart,
 };
 
-std::string_view NameOf(Load load);
+std::string_view NameOf(ComparedLoad load);
 
 // The loads of a target: those that run on an empty store, and those that run after all keys are written.
-std::span<const Load> EmptyStoreLoadsOf(BenchTarget target);
-std::span<const Load> LoadsOf(BenchTarget target);
+std::span<const ComparedLoad> EmptyStoreLoadsOf(BenchTarget target);
+std::span<const ComparedLoad> LoadsOf(BenchTarget target);
 
 // Converts a put load to pipelined sessions.
 LoadOptions Pipelined(LoadOptions puts);
 
 // The caller sets the endpoints, and any rate that derives from another measurement.
-LoadOptions OptionsOf(Load load, const CompareOptions& options);
+LoadOptions OptionsOf(ComparedLoad load, const CompareOptions& options);
 
 }  // namespace cairn::bench

@@ -147,7 +147,7 @@ absl::Status CheckPrograms(const CompareOptions& options) {
 
 absl::Status CompareAndReport(const CompareOptions& options, const std::string& html, bool json) {
   CAIRN_RETURN_IF_ERROR(CheckPrograms(options));
-  CAIRN_ASSIGN_OR_RETURN(const Comparison comparison, Compare(options));
+  CAIRN_ASSIGN_OR_RETURN(const BenchComparison comparison, Compare(options));
   const std::string text = CompareText(comparison);
   const nlohmann::ordered_json data = CompareData(comparison);
   fmt::print("{}", json ? JsonLine(data) : text);

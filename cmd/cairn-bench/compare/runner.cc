@@ -39,7 +39,7 @@ std::vector<Item> OrderForRound(std::span<const Item> items, int round) {
 class Round {
  public:
   // `number` counts from 1. `directory` holds the servers' data.
-  Round(int number, const CompareOptions& options, std::string directory, Comparison& comparison)
+  Round(int number, const CompareOptions& options, std::string directory, BenchComparison& comparison)
       : number_(number), options_(options), directory_(std::move(directory)), comparison_(comparison) {}
 
   absl::Status Run() {
@@ -58,25 +58,26 @@ class Round {
     LoadDriver driver(fmt::format("round {} of {}", number_, options_.rounds), target, servers->endpoints(),
                       comparison_);
     CAIRN_RETURN_IF_ERROR(MeasureLoads(EmptyStoreLoadsOf(target), driver));
-    const std::span<const Load> loads = LoadsOf(target);
+    const std::span<const ComparedLoad> loads = LoadsOf(target);
     if (loads.empty()) return absl::OkStatus();
-    CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(Load::kPut, options_)).status());
+    CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(ComparedLoad::kPut, options_)).status());
     CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, driver));
     // Runs last: it writes as much as all other loads together, and they need a store as large as etcd's.
     if (target != BenchTarget::kCairn) return absl::OkStatus();
-    LoadOptions pipelined = OptionsOf(Load::kPipeline, options_);
+    LoadOptions pipelined = OptionsOf(ComparedLoad::kPipeline, options_);
     pipelined.duration *= options_.pipeline_duration_factor;
-    return driver.Measure(Load::kPipeline, std::move(pipelined));
+    return driver.Measure(ComparedLoad::kPipeline, std::move(pipelined));
   }
 
-  absl::Status MeasureLoads(std::span<const Load> loads, LoadDriver& driver) {
-    for (const Load load : OrderForRound(loads, number_)) {
+  absl::Status MeasureLoads(std::span<const ComparedLoad> loads, LoadDriver& driver) {
+    for (const ComparedLoad load : OrderForRound(loads, number_)) {
       LoadOptions wanted = OptionsOf(load, options_);
-      if (load == Load::kPut || load == Load::kPutPeak) wanted.duration *= options_.put_duration_factor;
-      if (load == Load::kPutPaced) {
+      if (load == ComparedLoad::kPut || load == ComparedLoad::kPutPeak)
+        wanted.duration *= options_.put_duration_factor;
+      if (load == ComparedLoad::kPutPaced) {
         // All targets use cairn's rate: from this round, or in reversed order from the previous one.
-        wanted.rate =
-            ShareOfRate(comparison_.measurements.at({BenchTarget::kCairn, Load::kPutPeak}).back(), 0.5);
+        wanted.rate = ShareOfRate(
+            comparison_.measurements.at({BenchTarget::kCairn, ComparedLoad::kPutPeak}).back(), 0.5);
       }
       CAIRN_RETURN_IF_ERROR(driver.Measure(load, std::move(wanted)));
     }
@@ -86,7 +87,7 @@ class Round {
   const int number_;
   const CompareOptions& options_;
   const std::string directory_;
-  Comparison& comparison_;
+  BenchComparison& comparison_;
 };
 
 struct Trial {
@@ -125,9 +126,9 @@ void RunTrials(const TrialContext& context) {
 
 }  // namespace
 
-absl::StatusOr<Comparison> Compare(const CompareOptions& options) {
+absl::StatusOr<BenchComparison> Compare(const CompareOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory folder, ScopedDirectory::MakeForProcess(options.data));
-  Comparison comparison;
+  BenchComparison comparison;
   CAIRN_ASSIGN_OR_RETURN(comparison.etcd_version, VersionOf(options.etcd, folder.path()));
   comparison.secure = options.secure;
   comparison.in_memory = IsInMemory(folder.path());

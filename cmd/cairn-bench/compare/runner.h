@@ -9,6 +9,6 @@ namespace cairn::bench {
 
 // Measures each target once per round, then runs the trials. An error after the first round still returns the
 // completed rounds. Stops all servers before it returns. Main thread only.
-absl::StatusOr<Comparison> Compare(const CompareOptions& options);
+absl::StatusOr<BenchComparison> Compare(const CompareOptions& options);
 
 }  // namespace cairn::bench

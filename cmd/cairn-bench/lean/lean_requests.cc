@@ -37,7 +37,7 @@ class LeanPuts final : public LeanRequests {
   }
 
  private:
-  Workload workload_;
+  WorkloadGenerator workload_;
   pb::PutRequest request_;
   pb::PutResponse response_;
 };
@@ -62,7 +62,7 @@ class LeanGets final : public LeanRequests {
   }
 
  private:
-  Workload workload_;
+  WorkloadGenerator workload_;
   pb::RangeRequest request_;
   pb::RangeResponse response_;
 };

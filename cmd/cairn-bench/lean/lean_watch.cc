@@ -18,7 +18,7 @@ namespace pb = kv::client::pb;
 std::optional<std::int64_t> RevisionOfEvent(std::string_view event) {
   std::optional<kv::KeyValueView> now;
   std::optional<kv::KeyValueView> before;
-  kv::wire::Reader fields(event);
+  kv::wire::FieldReader fields(event);
   while (fields.Next()) {
     if (fields.field() == mvccpb::Event::kKvFieldNumber) now = kv::DecodeKeyValue(fields.bytes());
     if (fields.field() == mvccpb::Event::kPrevKvFieldNumber) before = kv::DecodeKeyValue(fields.bytes());
@@ -43,7 +43,7 @@ LeanWatch::LeanWatch(ControlPlane& plane, std::size_t number, LeanConnection& co
 // Reads the fields in place, because a parsed message would copy every value.
 absl::Status LeanWatch::OnMessage(std::string_view message) {
   std::int64_t events = 0;
-  kv::wire::Reader fields(message);
+  kv::wire::FieldReader fields(message);
   while (fields.Next()) {
     if (fields.field() == pb::WatchResponse::kCanceledFieldNumber && fields.varint() != 0)
       return absl::UnavailableError("the server cancelled the watch");

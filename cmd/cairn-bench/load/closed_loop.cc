@@ -34,7 +34,7 @@ bool ClosedLoop::BeginPause(Pause& pause) {
   return true;
 }
 
-bool ClosedLoop::OnEvent(const Event& event, bool ok) {
+bool ClosedLoop::OnEvent(const OperationTag& event, bool ok) {
   Client& client = clients()[event.client];
   if (event.step == kPauseOver) return StartNext(client);
   if (!HandleEvent(event, ok)) return true;
@@ -50,7 +50,7 @@ void ClosedLoop::Run() {
   void* tag = nullptr;
   bool ok = false;
   while (running > 0 && queue().Next(&tag, &ok)) {
-    if (!OnEvent(*static_cast<Event*>(tag), ok)) --running;
+    if (!OnEvent(*static_cast<OperationTag*>(tag), ok)) --running;
   }
   utilization().End();
 }

@@ -22,14 +22,14 @@ class ClosedLoop final : public LoadLoop {
  private:
   struct Pause {
     kv::client::Backoff backoff;
-    Event over;
+    OperationTag over;
     std::optional<grpc::Alarm> alarm = {};
   };
 
   // Each returns whether another completion is pending for the client.
   bool StartNext(Client& client);
   bool BeginPause(Pause& pause);
-  bool OnEvent(const Event& event, bool ok);
+  bool OnEvent(const OperationTag& event, bool ok);
 
   std::vector<Pause> pauses_;  // One per client.
 };

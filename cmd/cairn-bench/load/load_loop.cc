@@ -38,13 +38,13 @@ void LoadLoop::Start(Client& client, Clock::time_point from, Phase::Admission ad
   client.operation->Start();
 }
 
-bool LoadLoop::HandleEvent(const Event& event, bool ok) {
+bool LoadLoop::HandleEvent(const OperationTag& event, bool ok) {
   Client& client = clients_[event.client];
   const std::optional<Clock::time_point> completed_at = client.operation->OnEvent(event.step, ok);
   if (!completed_at) return false;
   if (login_ != nullptr) login_->OnError(client.operation->status(), client.from);
   if (!client.measured) return true;
-  const Operation& operation = *client.operation;
+  const LoadOperation& operation = *client.operation;
   if (operation.status().ok()) {
     RecordSuccesses(client.from, *completed_at, operation.count(), operation.found());
   } else {

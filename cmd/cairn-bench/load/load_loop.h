@@ -20,7 +20,7 @@ class LoadLoop : public LoadThread {
 
  protected:
   struct Client {
-    std::unique_ptr<Operation> operation;
+    std::unique_ptr<LoadOperation> operation;
     Clock::time_point from;  // Latency is measured from here.
     bool measured = false;
   };
@@ -28,7 +28,7 @@ class LoadLoop : public LoadThread {
   // REQUIRES: the client is idle, and the request was admitted.
   void Start(Client& client, Clock::time_point from, Phase::Admission admission);
   // Returns whether the event completes the client's request, and if so records the result.
-  bool HandleEvent(const Event& event, bool ok);
+  bool HandleEvent(const OperationTag& event, bool ok);
 
   grpc::CompletionQueue& queue() { return queue_; }
   std::vector<Client>& clients() { return clients_; }
@@ -36,7 +36,7 @@ class LoadLoop : public LoadThread {
  private:
   LoadLogin* const login_;
   const std::vector<std::shared_ptr<grpc::Channel>> channels_;
-  Workload workload_;
+  WorkloadGenerator workload_;
   grpc::CompletionQueue queue_;
   std::vector<Client> clients_;
 };

@@ -75,7 +75,7 @@ void OpenLoop::RunPacer() {
 }
 
 void OpenLoop::Run() {
-  Event end{.step = kEnd};
+  OperationTag end{.step = kEnd};
   grpc::Alarm alarm;
   std::thread pace([&] {
     RunPacer();
@@ -85,7 +85,7 @@ void OpenLoop::Run() {
   void* tag = nullptr;
   bool ok = false;
   while (queue().Next(&tag, &ok)) {
-    const Event& event = *static_cast<Event*>(tag);
+    const OperationTag& event = *static_cast<OperationTag*>(tag);
     if (event.step == kEnd) break;
     if (HandleEvent(event, ok)) ReturnIdle(clients()[event.client]);
   }

@@ -40,9 +40,9 @@ struct WatcherGroup::Stream {
   explicit Stream(std::size_t number)
       : opened{number, kOpened}, written{number, kWritten}, read{number, kRead} {}
 
-  Event opened;
-  Event written;
-  Event read;
+  OperationTag opened;
+  OperationTag written;
+  OperationTag read;
   int to_create = 0;
   grpc::ClientContext context;  // No deadline: it lasts as long as the load, and WaitFor() has one.
   std::unique_ptr<grpc::ClientAsyncReaderWriter<pb::WatchRequest, pb::WatchResponse>> call;
@@ -89,7 +89,7 @@ void WatcherGroup::Run() {
   void* tag = nullptr;
   bool ok = false;
   for (std::size_t pending = streams_.size(); pending > 0 && queue_.Next(&tag, &ok); --pending) {
-    const Event& event = *static_cast<Event*>(tag);
+    const OperationTag& event = *static_cast<OperationTag*>(tag);
     Stream& stream = *streams_[event.client];
     if (!ok) {
       Fail(absl::UnavailableError("a stream of watches broke"));

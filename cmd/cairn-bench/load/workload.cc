@@ -11,7 +11,8 @@ constexpr std::size_t kSlack = 64 << 10;  // Values begin anywhere in the first 
 
 }  // namespace
 
-Workload::Workload(const LoadOptions& options, int thread, std::atomic<std::int64_t>& sequence)
+WorkloadGenerator::WorkloadGenerator(const LoadOptions& options, int thread,
+                                     std::atomic<std::int64_t>& sequence)
     : key_space_(options.key_space),
       value_size_(options.value_size),
       rng_(options.seed + static_cast<std::uint64_t>(thread)),
@@ -22,7 +23,7 @@ Workload::Workload(const LoadOptions& options, int thread, std::atomic<std::int6
   for (char& byte : bytes_) byte = static_cast<char>(rng_.Next());
 }
 
-std::string_view Workload::KeyOf(std::int64_t number) {
+std::string_view WorkloadGenerator::KeyOf(std::int64_t number) {
   for (std::size_t i = key_.size(); i > key_.size() - digits_; --i) {
     key_[i - 1] = static_cast<char>('0' + number % 10);
     number /= 10;
@@ -30,13 +31,13 @@ std::string_view Workload::KeyOf(std::int64_t number) {
   return key_;
 }
 
-std::string_view Workload::NextKey() { return KeyOf(chooser_.Next(rng_)); }
+std::string_view WorkloadGenerator::NextKey() { return KeyOf(chooser_.Next(rng_)); }
 
-std::string_view Workload::NextValue() {
+std::string_view WorkloadGenerator::NextValue() {
   return std::string_view(bytes_).substr(rng_.Below(kSlack), value_size_);
 }
 
-KeyRange Workload::NextRange(std::int64_t size) {
+WorkloadRange WorkloadGenerator::NextRange(std::int64_t size) {
   // Clamp the start so that the range is always full.
   const std::int64_t first = std::min(chooser_.Next(rng_), key_space_ - size);
   std::string first_key(KeyOf(first));

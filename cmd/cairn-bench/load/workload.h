@@ -10,17 +10,17 @@
 
 namespace cairn::bench {
 
-struct KeyRange {
+struct WorkloadRange {
   std::string first;
   std::string end;  // Exclusive.
 };
 
 // Generates keys and values for one thread. Values are slices of a random block, so that the server gains
 // nothing from compression or a shared buffer.
-class Workload {
+class WorkloadGenerator {
  public:
   // `sequence`: see KeyChooser.
-  Workload(const LoadOptions& options, int thread, std::atomic<std::int64_t>& sequence);
+  WorkloadGenerator(const LoadOptions& options, int thread, std::atomic<std::int64_t>& sequence);
 
   std::int64_t NextKeyNumber() { return chooser_.Next(rng_); }
 
@@ -30,7 +30,7 @@ class Workload {
   std::string_view NextValue();
 
   // Returns a range of `size` consecutive keys. REQUIRES: size <= key_space.
-  KeyRange NextRange(std::int64_t size);
+  WorkloadRange NextRange(std::int64_t size);
 
  private:
   const std::int64_t key_space_;

@@ -21,6 +21,6 @@ class Get final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &pb:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeGet(const OperationEnv& env) { return std::make_unique<Get>(env); }
+std::unique_ptr<LoadOperation> MakeGet(const OperationEnv& env) { return std::make_unique<Get>(env); }
 
 }  // namespace cairn::bench

@@ -17,6 +17,6 @@ class Grant final : public Unary<pb::Lease, pb::LeaseGrantRequest, pb::LeaseGran
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeGrant(const OperationEnv& env) { return std::make_unique<Grant>(env); }
+std::unique_ptr<LoadOperation> MakeGrant(const OperationEnv& env) { return std::make_unique<Grant>(env); }
 
 }  // namespace cairn::bench

@@ -54,6 +54,8 @@ class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, p
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeKeepAlive(const OperationEnv& env) { return std::make_unique<KeepAlive>(env); }
+std::unique_ptr<LoadOperation> MakeKeepAlive(const OperationEnv& env) {
+  return std::make_unique<KeepAlive>(env);
+}
 
 }  // namespace cairn::bench

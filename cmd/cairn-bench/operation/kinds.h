@@ -22,29 +22,29 @@ struct OperationEnv {
   const LoadOptions& options;
   const std::shared_ptr<grpc::Channel>& channel;
   grpc::CompletionQueue& queue;
-  Workload& workload;      // Shared between clients: use it only in Start().
-  std::size_t client = 0;  // Index within its thread.
+  WorkloadGenerator& workload;  // Shared between clients: use it only in Start().
+  std::size_t client = 0;       // Index within its thread.
   int thread = 0;
   LoadLogin* login = nullptr;             // Null: the load has no user.
   ControlPlane* control_plane = nullptr;  // Kubernetes mix only.
 };
 
-std::unique_ptr<Operation> MakePut(const OperationEnv& env);
-std::unique_ptr<Operation> MakePutPipeline(const OperationEnv& env);
-std::unique_ptr<Operation> MakeGet(const OperationEnv& env);
-std::unique_ptr<Operation> MakeRange(const OperationEnv& env);
-std::unique_ptr<Operation> MakeTxn(const OperationEnv& env);
-std::unique_ptr<Operation> MakeMixed(const OperationEnv& env);
-std::unique_ptr<Operation> MakeWatch(const OperationEnv& env);
-std::unique_ptr<Operation> MakeGrant(const OperationEnv& env);
-std::unique_ptr<Operation> MakeKeepAlive(const OperationEnv& env);
-std::unique_ptr<Operation> MakeKubernetes(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakePut(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakePutPipeline(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeGet(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeRange(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeTxn(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeMixed(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeWatch(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeGrant(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeKeepAlive(const OperationEnv& env);
+std::unique_ptr<LoadOperation> MakeKubernetes(const OperationEnv& env);
 
 // An operation's subcommand and factory.
 struct OperationKind {
   std::string_view name;
   std::string_view summary;
-  std::unique_ptr<Operation> (*make)(const OperationEnv& env);
+  std::unique_ptr<LoadOperation> (*make)(const OperationEnv& env);
 };
 
 std::span<const OperationKind> OperationKinds();

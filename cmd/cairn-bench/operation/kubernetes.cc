@@ -12,7 +12,7 @@ namespace pb = kv::client::pb;
 
 // The requests of kube-apiserver's storage layer; docs/reference/benchmarking.md explains the mix. A list or
 // a conflicting write takes several calls, which share one deadline.
-class Kubernetes final : public Operation {
+class Kubernetes final : public LoadOperation {
  public:
   explicit Kubernetes(const OperationEnv& env)
       : plane_(*env.control_plane),
@@ -193,7 +193,7 @@ class Kubernetes final : public Operation {
 
   absl::Mutex mu_;  // Guards the rest: a response may arrive while another thread is in Start().
   Rng rng_;
-  Event done_;
+  OperationTag done_;
   Action action_ = Action::kGet;
   std::size_t object_ = 0;
   std::int64_t unlisted_ = 0;
@@ -208,7 +208,7 @@ class Kubernetes final : public Operation {
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeKubernetes(const OperationEnv& env) {
+std::unique_ptr<LoadOperation> MakeKubernetes(const OperationEnv& env) {
   return std::make_unique<Kubernetes>(env);
 }
 

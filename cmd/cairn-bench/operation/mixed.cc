@@ -7,7 +7,7 @@ namespace cairn::bench {
 namespace {
 
 // A get or a put, chosen at random: with a fixed pattern, clients in lockstep would all read at once.
-class Mixed final : public Operation {
+class Mixed final : public LoadOperation {
  public:
   explicit Mixed(const OperationEnv& env)
       : reads_per_million_(static_cast<std::uint64_t>(std::llround(env.options.read_ratio * kMillion))),
@@ -30,13 +30,13 @@ class Mixed final : public Operation {
 
   const std::uint64_t reads_per_million_;
   Rng rng_;
-  const std::unique_ptr<Operation> get_;
-  const std::unique_ptr<Operation> put_;
-  Operation* current_;  // get_ or put_, whichever ran last.
+  const std::unique_ptr<LoadOperation> get_;
+  const std::unique_ptr<LoadOperation> put_;
+  LoadOperation* current_;  // get_ or put_, whichever ran last.
 };
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeMixed(const OperationEnv& env) { return std::make_unique<Mixed>(env); }
+std::unique_ptr<LoadOperation> MakeMixed(const OperationEnv& env) { return std::make_unique<Mixed>(env); }
 
 }  // namespace cairn::bench

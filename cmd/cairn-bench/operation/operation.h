@@ -13,7 +13,7 @@ namespace cairn::bench {
 using Clock = std::chrono::steady_clock;
 
 // A completion queue tag: identifies a client and a step of its request.
-struct Event {
+struct OperationTag {
   std::size_t client = 0;
   int step = 0;  // Negative steps are reserved for the load loop.
 };
@@ -22,9 +22,9 @@ struct Event {
 //
 // Start() and OnEvent() may run on different threads, and an event may arrive before its Start() returns. A
 // lock orders the next Start() after the event that completed the request.
-class Operation {
+class LoadOperation {
  public:
-  virtual ~Operation() = default;
+  virtual ~LoadOperation() = default;
 
   // Called before each Start() with the time from which latency is measured.
   virtual void SetStartTime(Clock::time_point /*from*/) {}

@@ -53,7 +53,7 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakePut(const OperationEnv& env) {
+std::unique_ptr<LoadOperation> MakePut(const OperationEnv& env) {
   if (env.options.pipeline > 0) return MakePutPipeline(env);
   return std::make_unique<Put>(env);
 }

@@ -69,7 +69,7 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
     RecordResponseTime();
   }
 
-  Workload& workload_;
+  WorkloadGenerator& workload_;
   const std::int64_t batch_;
   const std::unique_ptr<SessionService::Stub> stub_;
   OpenSessionResponse opened_;
@@ -83,7 +83,7 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
 
 }  // namespace
 
-std::unique_ptr<Operation> MakePutPipeline(const OperationEnv& env) {
+std::unique_ptr<LoadOperation> MakePutPipeline(const OperationEnv& env) {
   return std::make_unique<PutPipeline>(env);
 }
 

@@ -17,7 +17,7 @@ class Range final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &p
 
  private:
   void Fill(pb::RangeRequest& request) override {
-    const KeyRange range = workload().NextRange(size_);
+    const WorkloadRange range = workload().NextRange(size_);
     request.set_key(range.first);
     request.set_range_end(range.end);
   }
@@ -27,6 +27,6 @@ class Range final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &p
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeRange(const OperationEnv& env) { return std::make_unique<Range>(env); }
+std::unique_ptr<LoadOperation> MakeRange(const OperationEnv& env) { return std::make_unique<Range>(env); }
 
 }  // namespace cairn::bench

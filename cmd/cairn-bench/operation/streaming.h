@@ -17,7 +17,7 @@ namespace cairn::bench {
 // An operation on a stream that stays open, and idle, between requests. An error or a timeout closes the
 // stream. The next request reopens it, which counts in its latency as it would for a real client.
 template <typename Service, typename Request, typename Response, auto kCall>
-class Streaming : public Operation {
+class Streaming : public LoadOperation {
  public:
   explicit Streaming(const OperationEnv& env)
       : login_(env.login),
@@ -117,7 +117,7 @@ class Streaming : public Operation {
   // Guards the fields below and those of subclasses: a request's first event may arrive while another thread
   // is still in Start().
   absl::Mutex mu_;
-  Event events_[kSteps];
+  OperationTag events_[kSteps];
   int pending_ = 0;  // Outstanding completions.
   bool broken_ = false;
   grpc::Status failure_;  // Set by Fail().

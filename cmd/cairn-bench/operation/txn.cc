@@ -34,6 +34,6 @@ class Txn final : public Unary<pb::KV, pb::TxnRequest, pb::TxnResponse, &pb::KV:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeTxn(const OperationEnv& env) { return std::make_unique<Txn>(env); }
+std::unique_ptr<LoadOperation> MakeTxn(const OperationEnv& env) { return std::make_unique<Txn>(env); }
 
 }  // namespace cairn::bench

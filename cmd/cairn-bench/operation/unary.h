@@ -16,7 +16,7 @@ namespace cairn::bench {
 // An operation that is one unary call. `kCall` is the stub's method, such as &pb::KV::Stub::AsyncPut. The
 // request message is reused; gRPC requires a new context per call.
 template <typename Service, typename Request, typename Response, auto kCall>
-class Unary : public Operation {
+class Unary : public LoadOperation {
  public:
   explicit Unary(const OperationEnv& env)
       : login_(env.login),
@@ -48,17 +48,17 @@ class Unary : public Operation {
 
   virtual void AddMetadata(grpc::ClientContext& /*context*/) {}
 
-  Workload& workload() { return workload_; }
+  WorkloadGenerator& workload() { return workload_; }
   Request& request() { return request_; }  // For the fields that never change.
   const Response& response() const { return response_; }
 
  private:
   LoadLogin* const login_;
-  Workload& workload_;
+  WorkloadGenerator& workload_;
   const std::chrono::milliseconds timeout_;
   grpc::CompletionQueue& queue_;
   const std::unique_ptr<typename Service::Stub> stub_;
-  Event done_;
+  OperationTag done_;
   Request request_;
   Response response_;
   grpc::Status status_;

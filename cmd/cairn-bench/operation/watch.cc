@@ -51,7 +51,7 @@ class Watch final
     RecordResponseTime();
   }
 
-  Workload& workload_;
+  WorkloadGenerator& workload_;
   const std::unique_ptr<pb::KV::Stub> kv_;
   pb::WatchRequest create_;
   pb::PutRequest put_;
@@ -63,6 +63,6 @@ class Watch final
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeWatch(const OperationEnv& env) { return std::make_unique<Watch>(env); }
+std::unique_ptr<LoadOperation> MakeWatch(const OperationEnv& env) { return std::make_unique<Watch>(env); }
 
 }  // namespace cairn::bench

@@ -16,13 +16,13 @@ void Destination::AddFlags(FlagSet& flags) {
            "as --insecure-transport, for the destination");
 }
 
-absl::StatusOr<kv::etcd::compare::Access> Destination::Resolve(CommandContext& context,
-                                                               const std::string& addresses) const {
+absl::StatusOr<kv::etcd::compare::EtcdEndpoints> Destination::Resolve(CommandContext& context,
+                                                                      const std::string& addresses) const {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
   auto endpoints = kv::client::ParseEndpoints(addresses, tls);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
   CAIRN_ASSIGN_OR_RETURN(const auto channel, context.DestinationOptions({user_, password_}));
-  kv::etcd::compare::Access access{
+  kv::etcd::compare::EtcdEndpoints access{
       .urls = {}, .tls = tls, .channel = channel, .call = context.call_options()};
   for (const kv::client::Endpoint& endpoint : *endpoints) access.urls.push_back(endpoint.name);
   return access;
@@ -30,12 +30,12 @@ absl::StatusOr<kv::etcd::compare::Access> Destination::Resolve(CommandContext& c
 
 absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(CommandContext& context,
                                                                          const std::string& addresses) const {
-  CAIRN_ASSIGN_OR_RETURN(const kv::etcd::compare::Access access, Resolve(context, addresses));
+  CAIRN_ASSIGN_OR_RETURN(const kv::etcd::compare::EtcdEndpoints access, Resolve(context, addresses));
   return Connect(access);
 }
 
 absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(
-    const kv::etcd::compare::Access& access) {
+    const kv::etcd::compare::EtcdEndpoints& access) {
   std::vector<kv::client::Endpoint> endpoints;
   for (const std::string& url : access.urls) {
     CAIRN_ASSIGN_OR_RETURN(endpoints.emplace_back(), kv::client::ParseEndpoint(url, access.tls));

@@ -16,11 +16,12 @@ class Destination {
  public:
   void AddFlags(FlagSet& flags);
   // This and the next may ask for the password.
-  absl::StatusOr<kv::etcd::compare::Access> Resolve(CommandContext& context,
-                                                    const std::string& addresses) const;
+  absl::StatusOr<kv::etcd::compare::EtcdEndpoints> Resolve(CommandContext& context,
+                                                           const std::string& addresses) const;
   absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(CommandContext& context,
                                                               const std::string& addresses) const;
-  static absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(const kv::etcd::compare::Access& access);
+  static absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(
+      const kv::etcd::compare::EtcdEndpoints& access);
 
  private:
   TlsFlags tls_;
@@ -29,7 +30,7 @@ class Destination {
 };
 
 // The cluster of --endpoints. REQUIRES: CommandContext::PrepareClient() returned OK.
-inline kv::etcd::compare::Access AccessOf(const CommandContext& context) {
+inline kv::etcd::compare::EtcdEndpoints AccessOf(const CommandContext& context) {
   return {.urls = absl::StrSplit(context.options().endpoints, ',', absl::SkipEmpty()),
           .tls = context.tls(),
           .channel = context.channel_options(),

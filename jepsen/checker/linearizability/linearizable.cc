@@ -21,8 +21,9 @@ constexpr std::string_view kName = "linearizable";
 
 using Operations = std::span<const KeyOperation>;
 
-Verdict VerdictOf(const KeyVerdict& found, std::string reason, const TextPool& texts) {
-  Verdict verdict{.check = std::string(kName), .validity = found.validity, .reason = std::move(reason)};
+HistoryVerdict VerdictOf(const KeyVerdict& found, std::string reason, const TextPool& texts) {
+  HistoryVerdict verdict{
+      .check = std::string(kName), .validity = found.validity, .reason = std::move(reason)};
   verdict.explanation = found.explanation;
   for (const KeyOperation& operation : found.operations) {
     verdict.operations.push_back(ToOperation(operation, texts));
@@ -50,7 +51,7 @@ class Tally {
 
   bool any_invalid() const { return invalid_ > 0; }
 
-  Verdict Sum(const TextPool& texts, const char* exhausted_resource) const {
+  HistoryVerdict Sum(const TextPool& texts, const char* exhausted_resource) const {
     if (invalid_ > 0) {
       std::string reason = "the history is not linearizable";
       if (keys_ > 1) reason = fmt::format("{} of {} keys are not linearizable", invalid_, keys_);
@@ -72,7 +73,7 @@ class Tally {
 
 }  // namespace
 
-Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
+HistoryVerdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
   Budget budget(Budget::Clock::now() + limits.time, limits.bytes);
   std::vector<KeyOperation>& operations = history.operations;
   if (HasRevisions(operations)) {
@@ -114,7 +115,7 @@ Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
   return tally.Sum(history.texts, exhausted_resource);
 }
 
-Verdict CheckRegister(const History& history) {
+HistoryVerdict CheckRegister(const History& history) {
   absl::StatusOr<KeyHistory> keys = ToKeyHistory(history);
   if (!keys.ok()) {
     return {.check = std::string(kName),

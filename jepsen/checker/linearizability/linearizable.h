@@ -16,9 +16,9 @@ struct CheckLimits {
 
 // Checks linearizability: each operation must appear to take effect atomically between its invocation and its
 // completion. Keys are checked independently. Reorders the history.
-Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits);
+HistoryVerdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits);
 
 // The Checker of the `register` workload (registry.h).
-Verdict CheckRegister(const History& history);
+HistoryVerdict CheckRegister(const History& history);
 
 }  // namespace cairn::jepsen

@@ -53,7 +53,7 @@ class PendingCalls {
   using Set = SlotSet<kWords>;
 
   struct Pending {
-    Step step = {};
+    RegisterStep step = {};
     bool required = true;
     std::uint32_t call = 0;
     std::uint32_t begun = 0;  // Event index of the invocation.
@@ -87,7 +87,7 @@ class PendingCalls {
   Set BlindBefore(std::uint32_t event) const;
 
  private:
-  std::vector<Pending>& ListOf(const Step& step) {
+  std::vector<Pending>& ListOf(const RegisterStep& step) {
     if (step.observes()) return observers_;
     return step.blind() ? blind_writes_ : transitions_;
   }
@@ -96,7 +96,7 @@ class PendingCalls {
   std::vector<Pending> observers_;
   std::vector<Pending> blind_writes_;
   std::vector<Pending> transitions_;
-  std::array<Step, kWords * 64> steps_ = {};  // By place.
+  std::array<RegisterStep, kWords * 64> steps_ = {};  // By place.
   Set observing_;
   Set needing_;
   Set optional_;

@@ -38,10 +38,10 @@ class Demand {
 
  private:
   // Returns true if the demand was extended.
-  bool Need(const Step& step, Nanoseconds end) {
-    if (step.guard == Step::Guard::kNone) return false;
+  bool Need(const RegisterStep& step, Nanoseconds end) {
+    if (step.guard == RegisterStep::Guard::kNone) return false;
     // Any write may satisfy a kDiffers guard.
-    Nanoseconds& until = step.guard == Step::Guard::kDiffers
+    Nanoseconds& until = step.guard == RegisterStep::Guard::kDiffers
                              ? others_
                              : until_.try_emplace(step.expected, kNotNeeded).first->second;
     if (end <= until) return false;

@@ -13,7 +13,7 @@ namespace cairn::jepsen {
 struct RegisterCall {
   Nanoseconds start = 0;
   Nanoseconds end = KeyOperation::kNever;  // The call takes effect before this, if at all.
-  Step step = {};
+  RegisterStep step = {};
   bool required = true;         // False if the call may not have taken effect.
   std::uint32_t operation = 0;  // Caller-defined ID.
 };

@@ -35,9 +35,9 @@ class Groups {
   explicit Groups(const History& history) : accesses_(history.operations.size()) {
     for (std::size_t i = 0; i < history.operations.size(); ++i) {
       const Operation& operation = history.operations[i];
-      if (operation.outcome == Outcome::kFail) continue;
+      if (operation.outcome == CallOutcome::kFail) continue;
       for (const Json& op : operation.fields.at("ops")) {
-        accesses_[i].push_back(AccessOf(op, operation.outcome == Outcome::kOk));
+        accesses_[i].push_back(AccessOf(op, operation.outcome == CallOutcome::kOk));
         Union(accesses_[i].front().key, accesses_[i].back().key);
       }
     }
@@ -90,7 +90,7 @@ Found Search(const History& history, const Groups& groups, const Group& group, B
   for (const std::size_t position : group.operations) {
     const Operation& operation = history.operations[position];
     const RegisterAccesses& accesses = groups.Of(position);
-    const bool known = operation.outcome == Outcome::kOk;
+    const bool known = operation.outcome == CallOutcome::kOk;
     const bool reads = std::none_of(accesses.begin(), accesses.end(),
                                     [](const RegisterAccess& access) { return access.writes; });
     if (reads && !known) continue;
@@ -110,8 +110,8 @@ Found Search(const History& history, const Groups& groups, const Group& group, B
 
 }  // namespace
 
-Verdict CheckRegisterTransactions(const History& history) {
-  Verdict verdict{.check = "strictly serializable registers"};
+HistoryVerdict CheckRegisterTransactions(const History& history) {
+  HistoryVerdict verdict{.check = "strictly serializable registers"};
   try {
     const Groups groups(history);
     const CheckLimits limits;

@@ -9,6 +9,6 @@ namespace cairn::jepsen {
 //
 // Values do not reveal their version order, so an exact check needs a search. Groups of registers that share
 // no transaction are searched separately.
-Verdict CheckRegisterTransactions(const History& history);
+HistoryVerdict CheckRegisterTransactions(const History& history);
 
 }  // namespace cairn::jepsen

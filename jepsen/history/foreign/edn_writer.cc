@@ -41,9 +41,9 @@ bool IsRegister(std::string_view f) { return f == "get" || f == "put" || f == "c
 
 // Jepsen records a CAS that did not swap as :fail.
 std::string_view TypeOf(const Operation& operation) {
-  if (operation.outcome == Outcome::kUnknown) return "info";
+  if (operation.outcome == CallOutcome::kUnknown) return "info";
   const bool rejected = operation.f == "cas" && operation.fields.value("swapped", true) == false;
-  return operation.outcome == Outcome::kFail || rejected ? "fail" : "ok";
+  return operation.outcome == CallOutcome::kFail || rejected ? "fail" : "ok";
 }
 
 // Elle's notation: [[:append "x" 1] [:r "x" [1]]]. Reads are nil until the completion.
@@ -62,7 +62,7 @@ std::string ValueOf(const Operation& operation, bool end) {
   const auto field = [&operation](const char* name) { return Edn(operation.fields.value(name, Json())); };
   if (operation.f == "txn") {
     return TransactionOf(operation.fields.value("ops", Json::array()),
-                         end && operation.outcome == Outcome::kOk);
+                         end && operation.outcome == CallOutcome::kOk);
   }
   if (!IsRegister(operation.f)) return Edn(operation.fields);
   if (operation.f == "cas") return fmt::format("[{} {}]", field("from"), field("value"));

@@ -20,10 +20,10 @@ absl::StatusOr<std::uint32_t> ProcessOf(const std::string& text) {
   return absl::InvalidArgumentError(fmt::format("\"{}\" is not a process number", text));
 }
 
-absl::StatusOr<Outcome> OutcomeOf(const std::string& type) {
-  if (type == "ok") return Outcome::kOk;
-  if (type == "fail") return Outcome::kFail;
-  if (type == "info") return Outcome::kUnknown;
+absl::StatusOr<CallOutcome> OutcomeOf(const std::string& type) {
+  if (type == "ok") return CallOutcome::kOk;
+  if (type == "fail") return CallOutcome::kFail;
+  if (type == "info") return CallOutcome::kUnknown;
   return absl::InvalidArgumentError(
       fmt::format("the type is \"{}\", none of invoke, ok, fail and info", type));
 }
@@ -55,7 +55,7 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
                       .argument = std::move(event.value)};
     return std::nullopt;
   }
-  CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, OutcomeOf(event.type));
+  CAIRN_ASSIGN_OR_RETURN(const CallOutcome outcome, OutcomeOf(event.type));
   JepsenCall call{.process = process, .f = event.f, .key = std::move(event.key), .argument = event.value};
   if (waiting != open_.end()) {
     call = std::move(waiting->second);

@@ -19,7 +19,7 @@ struct JepsenCall {
   std::uint32_t process = 0;
   Nanoseconds start = 0;
   std::optional<Nanoseconds> end = {};  // Unset if it never completed.
-  Outcome outcome = Outcome::kUnknown;
+  CallOutcome outcome = CallOutcome::kUnknown;
   bool error = false;  // The completion carries an error.
   std::string f = {};
   std::string key = {};  // Empty in a single-key history.

@@ -55,7 +55,7 @@ bool ContainsEvent(std::string_view text) {
 }
 
 absl::Status ReadLog(const std::string& path, absl::FunctionRef<absl::Status(JepsenEvent)> take) {
-  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   while (reader.Next()) {
     std::string_view line = FromProcessOn(reader.line());
     if (reader.line().find('\0') != std::string_view::npos) {

@@ -86,7 +86,7 @@ KeyHistory KeyHistoryOf(JepsenModel model) {
 absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history) {
   CAIRN_ASSIGN_OR_RETURN(KeyOperation operation, InvocationOf(call, model, history.texts));
   const bool reads = operation.call == KeyCall::kGet;
-  if (call.outcome == Outcome::kUnknown) {
+  if (call.outcome == CallOutcome::kUnknown) {
     if (!reads) history.operations.push_back(operation);
     return absl::OkStatus();
   }
@@ -94,7 +94,7 @@ absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history)
   operation.known = true;
   operation.applied = !reads;
   operation.version = VersionIn(call.result, model);
-  if (call.outcome == Outcome::kFail) {
+  if (call.outcome == CallOutcome::kFail) {
     // A CAS that found another value fails with its pair; a rejected one fails with an error.
     const bool found_another = model == JepsenModel::kEtcdRegister && operation.call == KeyCall::kCas &&
                                call.result.IsPair() && !call.error;

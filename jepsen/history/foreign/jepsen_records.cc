@@ -77,7 +77,7 @@ absl::Status JepsenRecords::Add(const JepsenCall& call) {
   if (model_ == JepsenModel::kQueue) {
     operation.fields = {{"queue", call.key}, {"elements", ElementsOf(call)}};
   } else if (model_ == JepsenModel::kBank) {
-    if (call.f == "read" && call.outcome == Outcome::kOk) {
+    if (call.f == "read" && call.outcome == CallOutcome::kOk) {
       CAIRN_ASSIGN_OR_RETURN(operation.fields["balances"], BalancesOf(call.result));
     }
   } else if (model_ != JepsenModel::kSet) {
@@ -86,7 +86,7 @@ absl::Status JepsenRecords::Add(const JepsenCall& call) {
     operation.fields["set"] = call.key;
     if (call.f == "add") {
       CAIRN_ASSIGN_OR_RETURN(operation.fields["element"], IntegerOf(call.argument));
-    } else if (call.outcome == Outcome::kOk) {
+    } else if (call.outcome == CallOutcome::kOk) {
       CAIRN_ASSIGN_OR_RETURN(operation.fields["elements"], IntegersOf(call.result));
     }
   }
@@ -95,7 +95,7 @@ absl::Status JepsenRecords::Add(const JepsenCall& call) {
 }
 
 absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields) {
-  const bool completed = call.outcome == Outcome::kOk;
+  const bool completed = call.outcome == CallOutcome::kOk;
   Json& ops = fields["ops"] = Json::array();
   for (const EdnValue& op : (completed ? call.result : call.argument).items) {
     if (op.kind != Kind::kList || op.items.size() != 3) {
@@ -128,7 +128,7 @@ History JepsenRecords::Finish() && {
     // One initial write per register, so that the registers stay independent.
     for (const std::string& key : registers_) {
       history_.operations.push_back(
-          {.f = "txn", .end = 0, .outcome = Outcome::kOk, .fields = {{"ops", {{"write", key, "0"}}}}});
+          {.f = "txn", .end = 0, .outcome = CallOutcome::kOk, .fields = {{"ops", {{"write", key, "0"}}}}});
     }
   }
   return std::move(history_);

@@ -22,7 +22,7 @@ constexpr char kSecondHistoryKey[] = "second-history";
 constexpr std::chrono::seconds kUntilFounded{6};
 
 // The members are hidden, so that no workload writes to a cluster that they found.
-absl::Status StartEmpty(Cluster& cluster, const std::vector<std::size_t>& nodes) {
+absl::Status StartEmpty(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
   for (const std::size_t node : nodes) {
     CAIRN_RETURN_IF_ERROR(cluster.node(node).Wipe());
     cluster.node(node).SetMembership({.initial_cluster = cluster.initial_cluster()});
@@ -33,7 +33,7 @@ absl::Status StartEmpty(Cluster& cluster, const std::vector<std::size_t>& nodes)
 }
 
 // A serializable read of kSecondHistoryKey.
-absl::StatusOr<pb::RangeResponse> ReadMarker(Cluster& cluster, std::size_t node) {
+absl::StatusOr<pb::RangeResponse> ReadMarker(TortureCluster& cluster, std::size_t node) {
   pb::RangeRequest request;
   request.set_key(kSecondHistoryKey);
   request.set_serializable(true);
@@ -45,7 +45,8 @@ absl::StatusOr<pb::RangeResponse> ReadMarker(Cluster& cluster, std::size_t node)
 
 // The survivors are reachable, so the empty members must refuse to serve.
 class LostDisks final : public LostMajority {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, const Casualties& casualties, Rng& /*rng*/) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, const Casualties& casualties,
+                                     Rng& /*rng*/) override {
     cluster.Kill(casualties.lost);
     std::vector<ServerLog> logs = cluster.FollowLogs();
     CAIRN_RETURN_IF_ERROR(StartEmpty(cluster, casualties.lost));
@@ -71,7 +72,7 @@ class LostDisks final : public LostMajority {
   }
 
   // It may exit with an error, or keep running without a leader.
-  static absl::Status CheckRefuses(Cluster& cluster, std::size_t node) {
+  static absl::Status CheckRefuses(TortureCluster& cluster, std::size_t node) {
     if (const std::optional<ExitStatus> end = cluster.node(node).PollExit();
         end && (end->graceful() || WIFSIGNALED(end->status)))
       return absl::InternalError(fmt::format("n{} lost its disk and {}", node + 1, end->description()));
@@ -85,7 +86,7 @@ class LostDisks final : public LostMajority {
 // The survivors are unreachable, so the majority begins a second history, on empty disks or older copies.
 // Then the two sides meet.
 class SplitHistory final : public LostMajority {
-  absl::Status Prepare(Cluster& cluster, const Casualties& casualties, Rng& rng) override {
+  absl::Status Prepare(TortureCluster& cluster, const Casualties& casualties, Rng& rng) override {
     old_copies_ = rng.Chance(1, 2);
     if (!old_copies_) return absl::OkStatus();
     for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node));
@@ -94,7 +95,8 @@ class SplitHistory final : public LostMajority {
     return cluster.RunFor(kMaxRollback);
   }
 
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, const Casualties& casualties, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, const Casualties& casualties,
+                                     Rng& rng) override {
     const bool crashed = rng.Chance(1, 2);
     cluster.Kill(casualties.lost);
     if (crashed) {
@@ -123,7 +125,7 @@ class SplitHistory final : public LostMajority {
                                old_copies_ ? "older copies" : "empty disks", crashed ? "down" : "isolated"));
   }
 
-  static absl::Status StartOnCopies(Cluster& cluster, const std::vector<std::size_t>& nodes) {
+  static absl::Status StartOnCopies(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
     for (const std::size_t node : nodes) {
       CAIRN_RETURN_IF_ERROR(PutVolumeBack(cluster.node(node)));
       cluster.node(node).set_hidden(true);
@@ -132,7 +134,7 @@ class SplitHistory final : public LostMajority {
     return absl::OkStatus();
   }
 
-  absl::Status FoundSecondHistory(Cluster& cluster, const std::vector<std::size_t>& nodes) const {
+  absl::Status FoundSecondHistory(TortureCluster& cluster, const std::vector<std::size_t>& nodes) const {
     CAIRN_RETURN_IF_ERROR(old_copies_ ? StartOnCopies(cluster, nodes) : StartEmpty(cluster, nodes));
     pb::PutRequest request;
     request.set_key(kSecondHistoryKey);
@@ -147,13 +149,13 @@ class SplitHistory final : public LostMajority {
     return absl::OkStatus();
   }
 
-  static absl::Status AwaitLine(Cluster& cluster, std::size_t node, ServerLog& log,
+  static absl::Status AwaitLine(TortureCluster& cluster, std::size_t node, ServerLog& log,
                                 bool (*matches)(std::string_view)) {
     return cluster.Await(fmt::format("n{} to log the split history", node + 1), kDisasterTimeout,
                          [&] { return std::ranges::any_of(log.NewLines(), matches); });
   }
 
-  static absl::Status AwaitFinding(Cluster& cluster, std::size_t node) {
+  static absl::Status AwaitFinding(TortureCluster& cluster, std::size_t node) {
     return cluster.Retry([&]() -> absl::Status {
       CAIRN_ASSIGN_OR_RETURN(const std::string findings,
                              Cairnctl(cluster, node).Output({"doctor", "-w", "json"}));
@@ -163,8 +165,8 @@ class SplitHistory final : public LostMajority {
   }
 
   // Returns the side's cluster ID.
-  static absl::StatusOr<std::uint64_t> CheckSide(Cluster& cluster, const std::vector<std::size_t>& nodes,
-                                                 int markers) {
+  static absl::StatusOr<std::uint64_t> CheckSide(TortureCluster& cluster,
+                                                 const std::vector<std::size_t>& nodes, int markers) {
     absl::StatusOr<pb::RangeResponse> marker;
     for (const std::size_t node : nodes) {
       CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {

@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-absl::StatusOr<FaultRecord> LostMajority::Begin(Cluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> LostMajority::Begin(TortureCluster& cluster, Rng& rng) {
   casualties_ = DrawCasualties(cluster, rng);
   restores_ = rng.Chance(1, 2);
   token_ = fmt::format("restored-{:x}", rng.Next());
@@ -20,17 +20,17 @@ absl::StatusOr<FaultRecord> LostMajority::Begin(Cluster& cluster, Rng& rng) {
 }
 
 // Leaves a bare majority running, so that every commit needs the log of each survivor. The load continues.
-absl::Status LostMajority::PrepareSurvivorLogs(Cluster& cluster) const {
+absl::Status LostMajority::PrepareSurvivorLogs(TortureCluster& cluster) const {
   for (std::size_t i = 0; i < casualties_.survivors.size(); ++i) cluster.node(casualties_.lost[i]).Kill();
   return AwaitWrite(cluster, casualties_.survivors.front());
 }
 
-absl::Status LostMajority::End(Cluster& cluster) {
+absl::Status LostMajority::End(TortureCluster& cluster) {
   CAIRN_RETURN_IF_ERROR(StopAndUnhideAll(cluster));
   return restores_ ? Restore(cluster) : ForceNewCluster(cluster);
 }
 
-absl::Status LostMajority::ForceNewCluster(Cluster& cluster) const {
+absl::Status LostMajority::ForceNewCluster(TortureCluster& cluster) const {
   const std::size_t survivor = casualties_.survivors.front();
   CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor));
   for (std::size_t node = 0; node < cluster.size(); ++node) {
@@ -39,7 +39,7 @@ absl::Status LostMajority::ForceNewCluster(Cluster& cluster) const {
   return absl::OkStatus();
 }
 
-absl::Status LostMajority::Restore(Cluster& cluster) {
+absl::Status LostMajority::Restore(TortureCluster& cluster) {
   CAIRN_RETURN_IF_ERROR(RestoreCluster(cluster, {snapshot_, "--initial-cluster-token=" + token_}));
   return cluster.Retry([&] {
     const auto status = cluster.StatusOf(0);

@@ -14,8 +14,8 @@ namespace cairn::jepsen {
 // client has seen, so the checkers need to excuse no loss.
 class LostMajority : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) final;
-  absl::Status End(Cluster& cluster) final;
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) final;
+  absl::Status End(TortureCluster& cluster) final;
   std::string outcome() const final {
     return restores_ ? "survivor's snapshot restored" : "new cluster forced";
   }
@@ -23,15 +23,16 @@ class LostMajority : public Nemesis {
 
  private:
   // Runs first, in a healthy cluster.
-  virtual absl::Status Prepare(Cluster& /*cluster*/, const Casualties& /*casualties*/, Rng& /*rng*/) {
+  virtual absl::Status Prepare(TortureCluster& /*cluster*/, const Casualties& /*casualties*/, Rng& /*rng*/) {
     return absl::OkStatus();
   }
   // Injects the fault and checks the reaction. Some of the lost members may be down already.
-  virtual absl::StatusOr<FaultRecord> Inject(Cluster& cluster, const Casualties& casualties, Rng& rng) = 0;
+  virtual absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, const Casualties& casualties,
+                                             Rng& rng) = 0;
 
-  absl::Status PrepareSurvivorLogs(Cluster& cluster) const;
-  absl::Status ForceNewCluster(Cluster& cluster) const;
-  absl::Status Restore(Cluster& cluster);
+  absl::Status PrepareSurvivorLogs(TortureCluster& cluster) const;
+  absl::Status ForceNewCluster(TortureCluster& cluster) const;
+  absl::Status Restore(TortureCluster& cluster);
 
   Casualties casualties_;
   bool restores_ = false;

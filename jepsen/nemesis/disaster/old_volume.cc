@@ -15,9 +15,9 @@ namespace {
 // The member must catch up, or a log must ask to replace it.
 class OldVolume final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node_));
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(std::chrono::milliseconds(rng.Below(3000))));
     // Only a leader that saw the member's acknowledgements can miss them, so sometimes none is left.
@@ -30,7 +30,7 @@ class OldVolume final : public Nemesis {
     return FaultAt({node_}, "runs on an older copy of its volume");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     const absl::Status reacted = cluster.Retry([&] {
       const absl::Status serves =
           cluster.client().maintenance().Health(node_, {.timeout = std::chrono::seconds(1)});
@@ -49,7 +49,7 @@ class OldVolume final : public Nemesis {
 
  private:
   // The member forgets its acknowledgements and votes. That is safe only once the others depend on none.
-  absl::Status AwaitOthers(Cluster& cluster) const {
+  absl::Status AwaitOthers(TortureCluster& cluster) const {
     for (std::size_t other = 0; other < cluster.size(); ++other) {
       if (other != node_) CAIRN_RETURN_IF_ERROR(cluster.Start(other));
     }
@@ -65,7 +65,7 @@ class OldVolume final : public Nemesis {
 // lost.
 class OldMajority final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const Casualties casualties = DrawCasualties(cluster, rng);
     for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node));
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(std::chrono::milliseconds(rng.Below(3000))));
@@ -80,7 +80,7 @@ class OldMajority final : public Nemesis {
     CAIRN_RETURN_IF_ERROR(cluster.StartAll());
     return FaultAt(casualties.lost, "run on older copies of their volumes");
   }
-  absl::Status End(Cluster& cluster) override { return cluster.WaitAllServing(kDisasterTimeout); }
+  absl::Status End(TortureCluster& cluster) override { return cluster.WaitAllServing(kDisasterTimeout); }
 };
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace cairn::jepsen {
 namespace {
 
-absl::Status StopMember(Cluster& cluster, std::size_t node) {
+absl::Status StopMember(TortureCluster& cluster, std::size_t node) {
   if (!cluster.node(node).running()) return absl::OkStatus();
   const ExitStatus end = cluster.node(node).Stop(kDisasterTimeout);
   if (end.graceful()) return absl::OkStatus();
@@ -20,7 +20,7 @@ absl::Status StopMember(Cluster& cluster, std::size_t node) {
 
 }  // namespace
 
-Casualties DrawCasualties(Cluster& cluster, Rng& rng) {
+Casualties DrawCasualties(TortureCluster& cluster, Rng& rng) {
   Casualties casualties;
   const std::size_t first = rng.Below(cluster.size());
   for (std::size_t i = 0; i < cluster.size(); ++i)
@@ -29,7 +29,7 @@ Casualties DrawCasualties(Cluster& cluster, Rng& rng) {
   return casualties;
 }
 
-absl::Status HideAll(Cluster& cluster) {
+absl::Status HideAll(TortureCluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     CAIRN_RETURN_IF_ERROR(StopMember(cluster, node));
     cluster.node(node).set_hidden(true);
@@ -40,7 +40,7 @@ absl::Status HideAll(Cluster& cluster) {
   return cluster.RunFor(kMaxRollback);
 }
 
-absl::Status StopAndUnhideAll(Cluster& cluster) {
+absl::Status StopAndUnhideAll(TortureCluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     CAIRN_RETURN_IF_ERROR(StopMember(cluster, node));
     cluster.node(node).set_hidden(false);
@@ -48,7 +48,7 @@ absl::Status StopAndUnhideAll(Cluster& cluster) {
   return absl::OkStatus();
 }
 
-absl::Status CrashAll(Cluster& cluster, Rng& rng) {
+absl::Status CrashAll(TortureCluster& cluster, Rng& rng) {
   std::vector<std::size_t> running;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (cluster.node(node).running()) running.push_back(node);
@@ -58,11 +58,12 @@ absl::Status CrashAll(Cluster& cluster, Rng& rng) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<SnapshotFile>> SnapshotSurvivors(Cluster& cluster, const Casualties& casualties) {
-  std::vector<SnapshotFile> snapshots;
+absl::StatusOr<std::vector<SavedSnapshot>> SnapshotSurvivors(TortureCluster& cluster,
+                                                             const Casualties& casualties) {
+  std::vector<SavedSnapshot> snapshots;
   for (const std::size_t node : casualties.survivors) {
     CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-    absl::StatusOr<SnapshotFile> snapshot;
+    absl::StatusOr<SavedSnapshot> snapshot;
     CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
       snapshot = SaveSnapshot(cluster, node);
       return absl::IsUnavailable(snapshot.status()) ? snapshot.status() : absl::OkStatus();
@@ -73,7 +74,7 @@ absl::StatusOr<std::vector<SnapshotFile>> SnapshotSurvivors(Cluster& cluster, co
   return snapshots;
 }
 
-absl::Status StartAsNewCluster(Cluster& cluster, std::size_t survivor) {
+absl::Status StartAsNewCluster(TortureCluster& cluster, std::size_t survivor) {
   files::RemoveTree(cluster.node(survivor).data() + "/forced");  // With it, the flag would be ignored.
   std::vector<std::string>& flags = cluster.node(survivor).program().flags;
   flags.emplace_back("--force-new-cluster");
@@ -83,7 +84,7 @@ absl::Status StartAsNewCluster(Cluster& cluster, std::size_t survivor) {
   return cluster.WaitServing(survivor, kDisasterTimeout);
 }
 
-absl::Status AwaitWrite(Cluster& cluster, std::size_t node) {
+absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node) {
   kv::client::pb::DeleteRangeRequest request;
   request.set_key("absent");  // So it creates no revision.
   return cluster.Retry([&] {
@@ -94,7 +95,7 @@ absl::Status AwaitWrite(Cluster& cluster, std::size_t node) {
   });
 }
 
-absl::Status AwaitWritesWithout(Cluster& cluster, std::size_t node) {
+absl::Status AwaitWritesWithout(TortureCluster& cluster, std::size_t node) {
   for (std::size_t other = 0; other < cluster.size(); ++other) {
     if (other != node) CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, other));
   }

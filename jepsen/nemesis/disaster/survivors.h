@@ -15,25 +15,26 @@ struct Casualties {
   std::vector<std::size_t> lost;
   std::vector<std::size_t> survivors;
 };
-Casualties DrawCasualties(Cluster& cluster, Rng& rng);
+Casualties DrawCasualties(TortureCluster& cluster, Rng& rng);
 
 // Restarts each member hidden from the workloads. Afterwards each has applied all that they have seen, and
 // must keep it through a crash.
-absl::Status HideAll(Cluster& cluster);
-absl::Status StopAndUnhideAll(Cluster& cluster);
+absl::Status HideAll(TortureCluster& cluster);
+absl::Status StopAndUnhideAll(TortureCluster& cluster);
 
 // Kills all running members, or cuts their power.
-absl::Status CrashAll(Cluster& cluster, Rng& rng);
+absl::Status CrashAll(TortureCluster& cluster, Rng& rng);
 
 // Starts those survivors that are down, and saves a snapshot of each, which must work without a quorum.
-absl::StatusOr<std::vector<SnapshotFile>> SnapshotSurvivors(Cluster& cluster, const Casualties& casualties);
+absl::StatusOr<std::vector<SavedSnapshot>> SnapshotSurvivors(TortureCluster& cluster,
+                                                             const Casualties& casualties);
 
 // Only this start has --force-new-cluster.
-absl::Status StartAsNewCluster(Cluster& cluster, std::size_t survivor);
+absl::Status StartAsNewCluster(TortureCluster& cluster, std::size_t survivor);
 
 // Waits until a write that begins now has been applied at `node`, and with it all earlier ones.
-absl::Status AwaitWrite(Cluster& cluster, std::size_t node);
+absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node);
 // The same at every other member.
-absl::Status AwaitWritesWithout(Cluster& cluster, std::size_t node);
+absl::Status AwaitWritesWithout(TortureCluster& cluster, std::size_t node);
 
 }  // namespace cairn::jepsen

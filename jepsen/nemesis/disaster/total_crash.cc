@@ -10,7 +10,7 @@ namespace {
 // The majority returns later.
 class TotalCrash final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const Casualties casualties = DrawCasualties(cluster, rng);
     // A member that has just started may lose all that it has applied since.
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(kMaxRollback));
@@ -19,11 +19,12 @@ class TotalCrash final : public Nemesis {
     CAIRN_ASSIGN_OR_RETURN(record.snapshots, SnapshotSurvivors(cluster, casualties));
     return record;
   }
-  absl::Status End(Cluster& cluster) override { return cluster.StartAll(); }
+  absl::Status End(TortureCluster& cluster) override { return cluster.StartAll(); }
 };
 
 class LostQuorum final : public LostMajority {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, const Casualties& casualties, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, const Casualties& casualties,
+                                     Rng& rng) override {
     CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));
     return FaultAt(casualties.lost, "never returned after a crash of all");
   }

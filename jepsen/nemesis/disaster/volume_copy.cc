@@ -19,25 +19,25 @@ absl::Status CopyVolume(const std::string& from, const std::string& to) {
   return absl::OkStatus();
 }
 
-std::string CopyOf(const Node& node) { return node.config().directory + ".old"; }
+std::string CopyOf(const ServerNode& node) { return node.config().directory + ".old"; }
 
 }  // namespace
 
-absl::Status SaveVolume(Cluster& cluster, std::size_t node) {
+absl::Status SaveVolume(TortureCluster& cluster, std::size_t node) {
   cluster.node(node).Kill();  // Makes the copy atomic, like a volume snapshot.
   CAIRN_RETURN_IF_ERROR(CopyVolume(cluster.node(node).data(), CopyOf(cluster.node(node))));
   CAIRN_RETURN_IF_ERROR(cluster.Start(node));
   return AwaitWrite(cluster, node);
 }
 
-absl::Status PutVolumeBack(Node& node) {
+absl::Status PutVolumeBack(ServerNode& node) {
   CAIRN_RETURN_IF_ERROR(node.Wipe());
   CAIRN_RETURN_IF_ERROR(CopyVolume(CopyOf(node), node.data()));
   files::RemoveTree(CopyOf(node));
   return absl::OkStatus();
 }
 
-absl::Status MoveVolumeCopy(const Node& from, const Node& to) {
+absl::Status MoveVolumeCopy(const ServerNode& from, const ServerNode& to) {
   return files::Rename(CopyOf(from), to.data());
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 class LostHosts final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     CAIRN_RETURN_IF_ERROR(observer_.emplace(cluster).Start());
     survivor_ = rng.Below(cluster.size());
     const std::size_t joiner = PickOther(cluster, survivor_, rng);
@@ -31,7 +31,7 @@ class LostHosts final : public Nemesis {
     return FaultAt(lost, "lost their volumes, and waited");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     cluster.node(survivor_).Kill();
     observer_->KeepOnly(survivor_);
     CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor_));

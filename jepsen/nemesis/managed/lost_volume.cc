@@ -25,7 +25,7 @@ class LostVolume final : public Nemesis {
 
   explicit LostVolume(Loss loss) : loss_(loss) {}
 
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     CAIRN_RETURN_IF_ERROR(observer_.emplace(cluster).Start());
     node_ = PickVictim(cluster, rng);
     crashes_.emplace(cluster, node_, rng.Next());
@@ -33,7 +33,7 @@ class LostVolume final : public Nemesis {
       CAIRN_RETURN_IF_ERROR(StartOnOldCopy(cluster, rng));
       return FaultAt({node_}, "runs on an older copy of its volume");
     }
-    Node& node = cluster.node(node_);
+    ServerNode& node = cluster.node(node_);
     node.Kill();
     observer_->Retire(node_);
     CAIRN_RETURN_IF_ERROR(loss_ == Loss::kWipe ? node.Wipe() : DamageIdentity(node, rng));
@@ -43,7 +43,7 @@ class LostVolume final : public Nemesis {
     return FaultAt({node_}, loss_ == Loss::kWipe ? "lost its volume" : "has a damaged identity");
   }
 
-  absl::Status End(Cluster& cluster) override {
+  absl::Status End(TortureCluster& cluster) override {
     CAIRN_RETURN_IF_ERROR(observer_->AwaitConvergence(&*crashes_));
     std::error_code error;
     if (loss_ == Loss::kWipe || observer_->KeepsId(node_) ||
@@ -57,7 +57,7 @@ class LostVolume final : public Nemesis {
   }
 
  private:
-  static absl::Status DamageIdentity(const Node& node, Rng& rng) {
+  static absl::Status DamageIdentity(const ServerNode& node, Rng& rng) {
     files::RemoveTree(node.data() + "/former-member");  // End() must not find that of an earlier fault.
     CAIRN_ASSIGN_OR_RETURN(std::string identity, files::ReadAll(node.data() + "/identity"));
     identity[rng.Below(identity.size())] ^= 1;
@@ -66,7 +66,7 @@ class LostVolume final : public Nemesis {
 
   // Holds the member between its admission and its first entry, as it sets its files aside or creates new
   // ones.
-  absl::Status StartAsLaggingLearner(Cluster& cluster, Rng& rng) {
+  absl::Status StartAsLaggingLearner(TortureCluster& cluster, Rng& rng) {
     SyncGate& gate = cluster.node(node_).gate();
     const auto holds = [&gate] { return gate.holds(); };
     const bool sets_aside = loss_ == Loss::kIdentity;
@@ -89,8 +89,8 @@ class LostVolume final : public Nemesis {
   }
 
   // It may keep its ID under a leader that never saw the acknowledgements that it forgets.
-  absl::Status StartOnOldCopy(Cluster& cluster, Rng& rng) {
-    Node& node = cluster.node(node_);
+  absl::Status StartOnOldCopy(TortureCluster& cluster, Rng& rng) {
+    ServerNode& node = cluster.node(node_);
     files::RemoveTree(node.data() + "/former-member");
     CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node_));
     CAIRN_RETURN_IF_ERROR(cluster.RunFor(milliseconds(rng.Below(3000))));

@@ -26,7 +26,7 @@ constexpr milliseconds kUntilSlow{5000};
 constexpr kv::client::CallOptions kIdCall{.timeout = milliseconds(20), .dial_timeout = milliseconds(5)};
 
 // During a replacement by commands, the old member has the hidden port as its peer URL.
-std::optional<std::size_t> NodeOfMember(Cluster& cluster, const kv::client::pb::Member& member) {
+std::optional<std::size_t> NodeOfMember(TortureCluster& cluster, const kv::client::pb::Member& member) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     const NodeConfig& config = cluster.node(node).config();
     for (const std::string& url : member.peerurls()) {
@@ -50,7 +50,7 @@ absl::Status CheckAttributes(const NodeConfig& config, const kv::client::pb::Mem
 
 }  // namespace
 
-MembershipObserver::MembershipObserver(Cluster& cluster) : cluster_(cluster) {
+MembershipObserver::MembershipObserver(TortureCluster& cluster) : cluster_(cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) steps_.Follow(cluster.node(node).config().log);
   steps_.Skip();
 }

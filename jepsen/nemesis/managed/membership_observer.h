@@ -19,7 +19,7 @@ namespace cairn::jepsen {
 // violation. Without --self-managed, the declared size is the number of nodes. Main thread only.
 class MembershipObserver {
  public:
-  explicit MembershipObserver(Cluster& cluster);  // `cluster` must outlive it.
+  explicit MembershipObserver(TortureCluster& cluster);  // `cluster` must outlive it.
 
   // Waits until every node is a voter. The rules apply from then on.
   absl::Status Start();
@@ -59,7 +59,7 @@ class MembershipObserver {
   [[nodiscard]] bool HasConverged();
   [[nodiscard]] std::string DescribeLastSample() const;
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   std::size_t size_ = cluster_.size();
   StepLog steps_{MembershipStepIn};
   std::optional<MembershipRules> rules_;  // Set by Start().

@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds kUntilDisplaced{12'000};
 
 // An empty server that asks a neighbour of `like` for admission. It is not started.
-absl::StatusOr<Outsider> MakeApplicant(Cluster& cluster, std::size_t like, const std::string& name) {
+absl::StatusOr<Outsider> MakeApplicant(TortureCluster& cluster, std::size_t like, const std::string& name) {
   CAIRN_ASSIGN_OR_RETURN(Outsider outsider, MakeOutsider(cluster, like, name, "outsider"));
   const NodeConfig& contact = cluster.node((like + 1) % cluster.size()).config();
   outsider.node->SetMembership(
@@ -25,7 +25,7 @@ absl::StatusOr<Outsider> MakeApplicant(Cluster& cluster, std::size_t like, const
 }
 
 // Starts it. The logged reason shows that it was rejected by the rule under test.
-absl::Status AwaitRejection(MembershipObserver& observer, Node& outsider, std::string_view reason) {
+absl::Status AwaitRejection(MembershipObserver& observer, ServerNode& outsider, std::string_view reason) {
   ServerLog log(outsider.config().log);
   log.NewLines();
   CAIRN_RETURN_IF_ERROR(outsider.Start());
@@ -34,7 +34,7 @@ absl::Status AwaitRejection(MembershipObserver& observer, Node& outsider, std::s
 
 class DuplicateName final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     MembershipObserver observer(cluster);
     CAIRN_RETURN_IF_ERROR(observer.Start());
     const std::size_t node = PickVictim(cluster, rng);
@@ -52,12 +52,12 @@ class DuplicateName final : public Nemesis {
     return FaultAt({node}, "shared its name with a second process");
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 };
 
 class WrongSecret final : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     MembershipObserver observer(cluster);
     CAIRN_RETURN_IF_ERROR(observer.Start());
     CAIRN_ASSIGN_OR_RETURN(const Outsider outsider,
@@ -79,7 +79,7 @@ class WrongSecret final : public Nemesis {
     return FaultAt({}, "a process with a wrong secret was rejected");
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
 };
 
 }  // namespace

@@ -19,7 +19,7 @@ class ShrinkAndGrow final : public Nemesis {
 
   explicit ShrinkAndGrow(Outage outage) : outage_(outage) {}
 
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     CAIRN_RETURN_IF_ERROR(observer_.emplace(cluster).Start());
     const std::size_t last = cluster.size() - 1;
     crashes_.emplace(cluster, last, rng.Next());
@@ -44,12 +44,12 @@ class ShrinkAndGrow final : public Nemesis {
     return FaultAt(surplus_, "removed by a resize");
   }
 
-  absl::Status End(Cluster& /*cluster*/) override { return observer_->AwaitConvergence(&*crashes_); }
+  absl::Status End(TortureCluster& /*cluster*/) override { return observer_->AwaitConvergence(&*crashes_); }
   std::string outcome() const override { return crashes_->description(); }
 
  private:
   // No node is released yet, so a removal breaks a rule, if it does not cost the quorum.
-  absl::Status CheckShrinkingWaits(Cluster& cluster, std::size_t size) {
+  absl::Status CheckShrinkingWaits(TortureCluster& cluster, std::size_t size) {
     cluster.node(0).Kill();
     CAIRN_RETURN_IF_ERROR(observer_->ObserveFor(kUntilNoticed));
     CAIRN_RETURN_IF_ERROR(observer_->Resize(size));
@@ -57,7 +57,7 @@ class ShrinkAndGrow final : public Nemesis {
     return Annotate(observer_->AwaitSample(), "resized while n1 is down");
   }
 
-  absl::Status RestartSurplusAlone(Cluster& cluster, Rng& rng) {
+  absl::Status RestartSurplusAlone(TortureCluster& cluster, Rng& rng) {
     cluster.node(0).Kill();
     cluster.Kill(surplus_);
     for (const std::size_t node : surplus_) {

@@ -32,7 +32,7 @@ std::string MembershipStepIn(std::string_view line) {
   return "";
 }
 
-StepCrashes::StepCrashes(Cluster& cluster, std::size_t joiner, std::uint64_t seed)
+StepCrashes::StepCrashes(TortureCluster& cluster, std::size_t joiner, std::uint64_t seed)
     : cluster_(cluster), joiner_(joiner), rng_(seed) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     log_.Follow(cluster.node(node).config().log);

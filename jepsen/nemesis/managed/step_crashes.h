@@ -18,7 +18,7 @@ std::string MembershipStepIn(std::string_view line);
 class StepCrashes {
  public:
   // `cluster` must outlive it.
-  StepCrashes(Cluster& cluster, std::size_t joiner, std::uint64_t seed);
+  StepCrashes(TortureCluster& cluster, std::size_t joiner, std::uint64_t seed);
 
   void SkipSteps() { log_.Skip(); }  // Ignores those that are logged already.
   // Call every few milliseconds. `joint`: the joiner and its predecessor are both voters, which no log tells.
@@ -31,7 +31,7 @@ class StepCrashes {
  private:
   static std::string RoleIn(std::string_view line);
 
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   const std::size_t joiner_;
   Rng rng_;
   StepLog log_{MembershipStepIn};

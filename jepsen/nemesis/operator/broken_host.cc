@@ -17,7 +17,7 @@ constexpr int kMaxLoopAdmissions = 7;
 
 // With --self-managed the member is empty, so it could take a new ID at each start.
 class WrongSetting final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
     cluster.node(victim).Kill();
     if (cluster.options().self_managed) CAIRN_RETURN_IF_ERROR(LoseVolume(victim));
@@ -33,7 +33,8 @@ class WrongSetting final : public OperatorFault {
     return FaultAt({victim}, "restarted with wrong settings");
   }
 
-  static std::vector<std::vector<std::string>> WrongSettings(Cluster& cluster, std::size_t victim, Rng& rng) {
+  static std::vector<std::vector<std::string>> WrongSettings(TortureCluster& cluster, std::size_t victim,
+                                                             Rng& rng) {
     const std::string& directory = cluster.node(victim).config().directory;
     const std::string missing = directory + "/missing";
     std::vector<std::vector<std::string>> settings = {
@@ -44,9 +45,9 @@ class WrongSetting final : public OperatorFault {
     return settings;
   }
 
-  absl::Status CheckStartFails(Cluster& cluster, std::size_t victim,
+  absl::Status CheckStartFails(TortureCluster& cluster, std::size_t victim,
                                const std::vector<std::string>& setting) {
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     const absl::Cleanup repair = [&node, program = node.program()] {
       node.Kill();
       node.set_may_exit(false);
@@ -65,9 +66,9 @@ class WrongSetting final : public OperatorFault {
 
 // No check of the settings can foresee this failure, so the leader has to limit the admissions.
 class CrashLoop final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     CAIRN_RETURN_IF_ERROR(LoseVolume(victim));
     ExpectServiceWithout({victim});
     CAIRN_RETURN_IF_ERROR(observer().AwaitSample());

@@ -15,7 +15,7 @@ namespace cairn::jepsen {
 namespace {
 
 class ClonedVolume final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     std::vector<std::size_t> originals(cluster.size());
     std::iota(originals.begin(), originals.end(), 0);
     if (rng.Chance(2, 3)) originals = {PickVictim(cluster, rng)};
@@ -38,7 +38,7 @@ class ClonedVolume final : public OperatorFault {
   }
 
   // The copies list only each other in --initial-cluster.
-  static absl::StatusOr<std::vector<Outsider>> MakeCopies(Cluster& cluster,
+  static absl::StatusOr<std::vector<Outsider>> MakeCopies(TortureCluster& cluster,
                                                           const std::vector<std::size_t>& originals,
                                                           bool renames) {
     std::vector<Outsider> copies;
@@ -58,7 +58,7 @@ class ClonedVolume final : public OperatorFault {
     return copies;
   }
 
-  absl::Status AwaitCopyFinding(Cluster& cluster, std::size_t node) {
+  absl::Status AwaitCopyFinding(TortureCluster& cluster, std::size_t node) {
     return cluster.Retry([&]() -> absl::Status {
       CAIRN_ASSIGN_OR_RETURN(const bool has_finding, DoctorFindsCopy(node));
       if (has_finding) return absl::OkStatus();

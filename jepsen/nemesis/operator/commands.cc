@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kUntilRemovedAsks{4000};
 constexpr std::uint64_t kMaxCommandDelayMs = 2000;
 
 class RemovalByCommand final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
     const bool is_empty = rng.Chance(1, 2);
     observer().Release(victim);
@@ -46,7 +46,7 @@ class RemovalByCommand final : public OperatorFault {
     return FaultAt({victim}, is_empty ? "lost its volume, and was removed" : "was removed while it ran");
   }
 
-  static absl::Status RemoveWithSuccessor(Cluster& cluster, std::size_t node) {
+  static absl::Status RemoveWithSuccessor(TortureCluster& cluster, std::size_t node) {
     return cluster.Retry([&]() -> absl::Status {
       const absl::StatusOr<std::uint64_t> id = cluster.MemberId(node);
       if (!id.ok()) return absl::IsNotFound(id.status()) ? absl::OkStatus() : id.status();
@@ -55,7 +55,7 @@ class RemovalByCommand final : public OperatorFault {
     });
   }
 
-  static absl::Status AddAgain(Cluster& cluster, std::size_t node) {
+  static absl::Status AddAgain(TortureCluster& cluster, std::size_t node) {
     if (!cluster.options().self_managed) {
       cluster.node(node).Kill();
       return cluster.AddMember(node);
@@ -72,7 +72,7 @@ class RemovalByCommand final : public OperatorFault {
 };
 
 class ReplacementByCommand final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
     absl::StatusOr<std::uint64_t> old_member;
     CAIRN_RETURN_IF_ERROR(cluster.Retry([&] { return (old_member = cluster.MemberId(victim)).status(); }));
@@ -96,7 +96,7 @@ class ReplacementByCommand final : public OperatorFault {
   }
 
   // As `cairnctl member replace` does for an unchanged peer URL.
-  static absl::Status TakeNextStep(Cluster& cluster, std::size_t node, std::uint64_t old_member) {
+  static absl::Status TakeNextStep(TortureCluster& cluster, std::size_t node, std::uint64_t old_member) {
     kv::client::Cluster& commands = cluster.client().cluster();
     const NodeConfig& config = cluster.node(node).config();
     CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, commands.MemberList());

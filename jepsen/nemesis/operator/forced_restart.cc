@@ -12,7 +12,7 @@ namespace cairn::jepsen {
 namespace {
 
 class ForcedRestart final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t survivor = rng.Below(cluster.size());
     CAIRN_RETURN_IF_ERROR(HideAll(cluster));  // So the survivor has all that a client has seen.
     CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));

@@ -23,11 +23,13 @@ std::set<std::uint64_t> IdsInFile(const std::string& path, std::string_view labe
 
 }  // namespace
 
-std::optional<std::uint64_t> StoredMemberId(const Node& node) {
+std::optional<std::uint64_t> StoredMemberId(const ServerNode& node) {
   const std::set<std::uint64_t> ids = IdsInFile(node.data() + "/identity", "member ");
   return ids.empty() ? std::nullopt : std::optional(*ids.begin());
 }
 
-std::set<std::uint64_t> StoredPeerIds(const Node& node) { return IdsInFile(node.data() + "/peers", "peer "); }
+std::set<std::uint64_t> StoredPeerIds(const ServerNode& node) {
+  return IdsInFile(node.data() + "/peers", "peer ");
+}
 
 }  // namespace cairn::jepsen

@@ -11,8 +11,8 @@ namespace cairn::jepsen {
 // These read cairnd's data directory (docs/formats/data-directory.md). A missing file counts as empty.
 
 // The member ID in `identity`.
-std::optional<std::uint64_t> StoredMemberId(const Node& node);
+std::optional<std::uint64_t> StoredMemberId(const ServerNode& node);
 // The member IDs in `peers`.
-std::set<std::uint64_t> StoredPeerIds(const Node& node);
+std::set<std::uint64_t> StoredPeerIds(const ServerNode& node);
 
 }  // namespace cairn::jepsen

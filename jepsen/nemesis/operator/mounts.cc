@@ -20,15 +20,15 @@ namespace {
 constexpr std::uint64_t kSyncsOfFirstStart = 30;  // Roughly.
 
 // The directory that is not visible at the member's path. It is on the same file system.
-std::string HiddenDirectoryOf(const Node& node) { return node.config().directory + "/hidden"; }
+std::string HiddenDirectoryOf(const ServerNode& node) { return node.config().directory + "/hidden"; }
 
-absl::Status ExchangeWithHidden(const Node& node, const std::string& path) {
+absl::Status ExchangeWithHidden(const ServerNode& node, const std::string& path) {
   if (renameat2(AT_FDCWD, path.c_str(), AT_FDCWD, HiddenDirectoryOf(node).c_str(), RENAME_EXCHANGE) == 0)
     return absl::OkStatus();
   return absl::ErrnoToStatus(errno, "cannot exchange " + path);
 }
 
-absl::Status ShowEmptyDirectory(const Node& node, const std::string& path) {
+absl::Status ShowEmptyDirectory(const ServerNode& node, const std::string& path) {
   files::RemoveTree(HiddenDirectoryOf(node));
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(HiddenDirectoryOf(node)));
   return ExchangeWithHidden(node, path);
@@ -36,7 +36,7 @@ absl::Status ShowEmptyDirectory(const Node& node, const std::string& path) {
 
 // One member, or a majority after a crash of all, starts before its volume is there.
 class LateMount final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const bool is_majority = rng.Chance(1, 3);
     const std::vector<std::size_t> late =
         is_majority ? DrawCasualties(cluster, rng).lost : std::vector{PickVictim(cluster, rng)};
@@ -66,9 +66,9 @@ class LateMount final : public OperatorFault {
 
 // The volume appears while a successor creates its files. None of them may replace one of the volume's.
 class MountRace final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     const auto holds = [&node] { return node.gate().holds(); };
     node.Kill();
     ExpectServiceWithout({victim});
@@ -96,9 +96,9 @@ class MountRace final : public OperatorFault {
 
 // The member must stop, must exit once its files are back at the latest, and must find them intact.
 class Overmount final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     const bool covers_log = rng.Chance(1, 2);
     const std::string path = covers_log ? node.data() + "/log" : node.data();
     constexpr std::string_view kNotice = "is no longer the storage that this member opened";

@@ -25,10 +25,10 @@ constexpr std::chrono::milliseconds kUntilCopyIsReported{10'000};
 // A namesake at another URL may replace a member after 10 s of silence.
 constexpr std::chrono::milliseconds kUntilPlaceIsVacant{15'000};
 
-std::string NewPeerUrl(const Node& node) { return node.config().url(node.config().hidden_port); }
+std::string NewPeerUrl(const ServerNode& node) { return node.config().url(node.config().hidden_port); }
 
 // Takes effect at the node's next start. The last value of a flag counts.
-void ConfigureNewHost(Cluster& cluster, Node& node) {
+void ConfigureNewHost(TortureCluster& cluster, ServerNode& node) {
   const std::string url = NewPeerUrl(node);
   std::vector<std::string>& flags = node.program().flags;
   flags.push_back("--listen-peer-urls=" + url);
@@ -39,7 +39,7 @@ void ConfigureNewHost(Cluster& cluster, Node& node) {
 }
 
 // It has the node's name and peer URL, and no data. REQUIRES: before ConfigureNewHost().
-absl::StatusOr<Outsider> MakeOldHost(Cluster& cluster, std::size_t node) {
+absl::StatusOr<Outsider> MakeOldHost(TortureCluster& cluster, std::size_t node) {
   const NodeConfig& config = cluster.node(node).config();
   CAIRN_ASSIGN_OR_RETURN(Outsider host,
                          MakeOutsider(cluster, node, config.name, "old-host-of-" + config.name));
@@ -49,7 +49,7 @@ absl::StatusOr<Outsider> MakeOldHost(Cluster& cluster, std::size_t node) {
 }
 
 // `member update` for the member that runs on `node`.
-absl::Status RecordPeerUrl(Cluster& cluster, std::size_t node, const std::string& url) {
+absl::Status RecordPeerUrl(TortureCluster& cluster, std::size_t node, const std::string& url) {
   return cluster.Retry([&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const kv::client::pb::StatusResponse status, cluster.StatusOf(node));
     return cluster.client().cluster().MemberUpdate(status.header().member_id(), {url}).status();
@@ -59,11 +59,11 @@ absl::Status RecordPeerUrl(Cluster& cluster, std::size_t node, const std::string
 // Ends by moving the member back, with its volume.
 class AddressChange : public OperatorFault {
   // May change the node's flags. Returns the fault's description.
-  virtual absl::StatusOr<std::string> RunElsewhere(Cluster& cluster, std::size_t victim, Rng& rng) = 0;
+  virtual absl::StatusOr<std::string> RunElsewhere(TortureCluster& cluster, std::size_t victim, Rng& rng) = 0;
 
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) final {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) final {
     const std::size_t victim = PickVictim(cluster, rng);
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     absl::Cleanup restore_flags = [&node, program = node.program()] { node.program() = program; };
     CAIRN_ASSIGN_OR_RETURN(const std::string action, RunElsewhere(cluster, victim, rng));
     CAIRN_RETURN_IF_ERROR(observer().AwaitConvergence());
@@ -77,7 +77,7 @@ class AddressChange : public OperatorFault {
 
  protected:
   // As many other members as may be down while `victim` completes the quorum.
-  static std::vector<std::size_t> MinorityBeside(const Cluster& cluster, std::size_t victim) {
+  static std::vector<std::size_t> MinorityBeside(const TortureCluster& cluster, std::size_t victim) {
     std::vector<std::size_t> nodes;
     for (std::size_t i = 1; 2 * i < cluster.size(); ++i) nodes.push_back((victim + i) % cluster.size());
     return nodes;
@@ -86,12 +86,12 @@ class AddressChange : public OperatorFault {
 
 // As behind NAT or a stale DNS record: the member dials its peers, and nobody reaches its URL.
 class UnreachableRestart final : public AddressChange {
-  absl::StatusOr<std::string> RunElsewhere(Cluster& cluster, std::size_t victim, Rng& rng) override {
+  absl::StatusOr<std::string> RunElsewhere(TortureCluster& cluster, std::size_t victim, Rng& rng) override {
     const std::size_t witness = (victim + cluster.size() - 1) % cluster.size();
     CAIRN_RETURN_IF_ERROR(ForgetEarlierCopies(cluster, witness));
     const bool completes_quorum = rng.Chance(1, 2);
     if (completes_quorum) cluster.Kill(MinorityBeside(cluster, victim));
-    Node& node = cluster.node(victim);
+    ServerNode& node = cluster.node(victim);
     node.Kill();
     CAIRN_ASSIGN_OR_RETURN(const UniqueFd listener, ListenSilently(node.config().peer_port));
     node.program().flags.push_back("--listen-peer-urls=" + NewPeerUrl(node));
@@ -110,7 +110,7 @@ class UnreachableRestart final : public AddressChange {
   }
 
   // The members list the copy of an earlier fault for a while after it has stopped.
-  absl::Status ForgetEarlierCopies(Cluster& cluster, std::size_t witness) {
+  absl::Status ForgetEarlierCopies(TortureCluster& cluster, std::size_t witness) {
     CAIRN_ASSIGN_OR_RETURN(const bool has_finding, DoctorFindsCopy(witness));
     if (!has_finding) return absl::OkStatus();
     cluster.KillAll();
@@ -129,8 +129,8 @@ class UnreachableRestart final : public AddressChange {
 
 // After a power loss, the old host boots together with members that lack the latest writes.
 class OldHostBoots final : public AddressChange {
-  absl::StatusOr<std::string> RunElsewhere(Cluster& cluster, std::size_t victim, Rng& rng) override {
-    Node& node = cluster.node(victim);
+  absl::StatusOr<std::string> RunElsewhere(TortureCluster& cluster, std::size_t victim, Rng& rng) override {
+    ServerNode& node = cluster.node(victim);
     const bool records_url = rng.Chance(1, 2);
     CAIRN_ASSIGN_OR_RETURN(const Outsider old_host, MakeOldHost(cluster, victim));
     ConfigureNewHost(cluster, node);
@@ -160,8 +160,8 @@ class OldHostBoots final : public AddressChange {
 
 // An empty new host replaces the member. Later it is down, while the old host runs.
 class RetiredHost final : public AddressChange {
-  absl::StatusOr<std::string> RunElsewhere(Cluster& cluster, std::size_t victim, Rng& rng) override {
-    Node& node = cluster.node(victim);
+  absl::StatusOr<std::string> RunElsewhere(TortureCluster& cluster, std::size_t victim, Rng& rng) override {
+    ServerNode& node = cluster.node(victim);
     const bool by_command = rng.Chance(2, 3);
     CAIRN_ASSIGN_OR_RETURN(const Outsider old_host, MakeOldHost(cluster, victim));
     // Without a command, only its files tell the old host from a successor.
@@ -189,7 +189,7 @@ class RetiredHost final : public AddressChange {
   }
 
   // As `cairnctl member replace` does for a new peer URL. It may be repeated after any error.
-  static absl::Status ReplaceByCommands(Cluster& cluster, std::size_t node) {
+  static absl::Status ReplaceByCommands(TortureCluster& cluster, std::size_t node) {
     const absl::StatusOr<std::uint64_t> old_member = cluster.MemberId(node);
     if (!old_member.ok())
       return absl::IsNotFound(old_member.status()) ? absl::OkStatus() : old_member.status();

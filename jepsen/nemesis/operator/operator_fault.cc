@@ -24,7 +24,7 @@ constexpr kv::client::CallOptions kClusterIdCall{.timeout = std::chrono::millise
 
 }  // namespace
 
-absl::StatusOr<FaultRecord> OperatorFault::Begin(Cluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> OperatorFault::Begin(TortureCluster& cluster, Rng& rng) {
   cluster_ = &cluster;
   supervisor_.emplace(cluster);
   CAIRN_RETURN_IF_ERROR(observer_.emplace(cluster).Start());
@@ -73,7 +73,7 @@ StepCrashes* OperatorFault::CrashAtSteps(std::size_t joiner, Rng& rng) {
   return &crashes_.emplace(*cluster_, joiner, rng.Next());
 }
 
-absl::StatusOr<ExitStatus> OperatorFault::AwaitExit(Node& node) {
+absl::StatusOr<ExitStatus> OperatorFault::AwaitExit(ServerNode& node) {
   CAIRN_RETURN_IF_ERROR(observer_->Await("the exit of " + node.config().name, [&] {
     node.PollExit();
     return node.last_exit().has_value();
@@ -81,7 +81,7 @@ absl::StatusOr<ExitStatus> OperatorFault::AwaitExit(Node& node) {
   return node.last_exit().value();
 }
 
-absl::Status OperatorFault::AwaitFailure(Node& node, ServerLog& log, std::string_view words) {
+absl::Status OperatorFault::AwaitFailure(ServerNode& node, ServerLog& log, std::string_view words) {
   CAIRN_ASSIGN_OR_RETURN(const ExitStatus end, AwaitExit(node));
   if (end.ExitedWith(1) && log.HasNew(words)) return absl::OkStatus();
   return absl::InternalError(fmt::format("{} had to log \"{}\" and exit with 1, and {}: see {}",

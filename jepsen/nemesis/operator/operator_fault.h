@@ -20,8 +20,8 @@ namespace cairn::jepsen {
 // own data directories, have no outsider's data, and keep no record of a removed peer.
 class OperatorFault : public Nemesis {
  public:
-  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) final;
-  absl::Status End(Cluster& /*cluster*/) final { return absl::OkStatus(); }
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) final;
+  absl::Status End(TortureCluster& /*cluster*/) final { return absl::OkStatus(); }
   std::string outcome() const final { return crashes_ ? crashes_->description() : ""; }
 
  protected:
@@ -29,7 +29,7 @@ class OperatorFault : public Nemesis {
 
   // These are valid during Inject().
   MembershipObserver& observer() { return observer_.value(); }
-  Supervisor& supervisor() { return supervisor_.value(); }
+  ServiceManager& supervisor() { return supervisor_.value(); }
 
   // All members but `victims` must accept writes. Until the first call, none has to.
   void ExpectServiceWithout(const std::vector<std::size_t>& victims);
@@ -47,9 +47,9 @@ class OperatorFault : public Nemesis {
   // Waits until the member responds with the ID that its data directory has.
   absl::Status AwaitOwnDirectory(std::size_t node);
   // Waits for the exit of a member that may exit, or of an outsider.
-  absl::StatusOr<ExitStatus> AwaitExit(Node& node);
+  absl::StatusOr<ExitStatus> AwaitExit(ServerNode& node);
   // The exit code must be 1, and `log` must have a new line with `words`.
-  absl::Status AwaitFailure(Node& node, ServerLog& log, std::string_view words);
+  absl::Status AwaitFailure(ServerNode& node, ServerLog& log, std::string_view words);
   // Tries to put a key that no member may ever have.
   static absl::Status PutOutsiderKey(const Outsider& outsider);
   // Starts the outsiders, and waits until each has logged kRejectionWarning. None may exit or serve.
@@ -61,7 +61,7 @@ class OperatorFault : public Nemesis {
 
  private:
   // Begins in a healthy cluster. On return, the cluster must be able to converge without a command.
-  virtual absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) = 0;
+  virtual absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) = 0;
 
   absl::Status Poll();
   absl::Status AwaitWhileRejected(std::span<const Outsider> outsiders, const std::string& what,
@@ -70,9 +70,9 @@ class OperatorFault : public Nemesis {
   absl::Status CheckServesOwnCluster(std::size_t node);
   absl::Status CheckPeerRecords(std::size_t node);
 
-  Cluster* cluster_ = nullptr;
+  TortureCluster* cluster_ = nullptr;
   std::optional<MembershipObserver> observer_;
-  std::optional<Supervisor> supervisor_;
+  std::optional<ServiceManager> supervisor_;
   std::optional<StepCrashes> crashes_;
   std::vector<std::size_t> healthy_;
   std::uint64_t cluster_id_ = 0;

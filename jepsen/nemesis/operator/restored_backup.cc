@@ -15,7 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kUntilDrillAdmits{6000};
 
 class RestoredBackup final : public OperatorFault {
-  absl::StatusOr<FaultRecord> Inject(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, Rng& rng) override {
     const std::size_t victim = PickVictim(cluster, rng);
     ExpectServiceWithout({});
     CAIRN_ASSIGN_OR_RETURN(const Outsider drill, StartDrill(cluster, PickOther(cluster, victim, rng)));
@@ -36,8 +36,8 @@ class RestoredBackup final : public OperatorFault {
     return FaultAt({victim}, "restarted beside a restored backup");
   }
 
-  static absl::StatusOr<Outsider> StartDrill(Cluster& cluster, std::size_t source) {
-    absl::StatusOr<SnapshotFile> backup;
+  static absl::StatusOr<Outsider> StartDrill(TortureCluster& cluster, std::size_t source) {
+    absl::StatusOr<SavedSnapshot> backup;
     CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
       backup = SaveSnapshot(cluster, source);
       return backup.status();
@@ -57,7 +57,7 @@ class RestoredBackup final : public OperatorFault {
     return drill;
   }
 
-  static absl::Status CheckDrillIsAlone(Cluster& cluster, const Outsider& drill) {
+  static absl::Status CheckDrillIsAlone(TortureCluster& cluster, const Outsider& drill) {
     absl::StatusOr<kv::client::pb::MemberListResponse> list;
     CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
       list = drill.client->cluster().MemberList();

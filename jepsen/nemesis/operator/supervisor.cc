@@ -11,16 +11,16 @@ constexpr std::chrono::milliseconds kMinStartInterval{500};
 
 }  // namespace
 
-void Supervisor::Supervise(std::size_t node) {
+void ServiceManager::Supervise(std::size_t node) {
   if (next_start_.try_emplace(node).second) cluster_.node(node).set_may_exit(true);
 }
 
-void Supervisor::ReleaseAll() {
+void ServiceManager::ReleaseAll() {
   for (const auto& [node, next_start] : next_start_) cluster_.node(node).set_may_exit(false);
   next_start_.clear();
 }
 
-absl::Status Supervisor::Poll() {
+absl::Status ServiceManager::Poll() {
   const auto now = std::chrono::steady_clock::now();
   for (auto& [node, next_start] : next_start_) {
     if (cluster_.node(node).running() || now < next_start) continue;

@@ -11,12 +11,12 @@
 namespace cairn::jepsen {
 
 // Restarts members after they exit, as a service manager does. Main thread only.
-class Supervisor {
+class ServiceManager {
  public:
-  explicit Supervisor(Cluster& cluster) : cluster_(cluster) {}  // `cluster` must outlive it.
-  ~Supervisor() { ReleaseAll(); }
-  Supervisor(const Supervisor&) = delete;
-  Supervisor& operator=(const Supervisor&) = delete;
+  explicit ServiceManager(TortureCluster& cluster) : cluster_(cluster) {}  // `cluster` must outlive it.
+  ~ServiceManager() { ReleaseAll(); }
+  ServiceManager(const ServiceManager&) = delete;
+  ServiceManager& operator=(const ServiceManager&) = delete;
 
   // From now on the member may exit, and Poll() starts it if it is down.
   void Supervise(std::size_t node);
@@ -26,7 +26,7 @@ class Supervisor {
   absl::Status Poll();
 
  private:
-  Cluster& cluster_;
+  TortureCluster& cluster_;
   std::map<std::size_t, std::chrono::steady_clock::time_point> next_start_;  // By supervised node.
 };
 

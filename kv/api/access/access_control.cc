@@ -16,7 +16,7 @@ bool IsLeaseRenewal(const AccessRule& rule) { return rule.path == "/etcdserverpb
 // no requirement is denied to all others, so that an omission cannot expose data. A read bypasses the log and
 // depends on this check alone. A write is checked again when it is applied, because permissions may change
 // before then.
-absl::Status CheckAgainstState(const auth::State& state, const Caller& caller, AccessLevel level,
+absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& caller, AccessLevel level,
                                const Requirement& requirement) {
   if (!state.enabled || level == AccessLevel::kNothing || caller.exempt) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(caller.error);
@@ -48,12 +48,13 @@ Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
   };
 }
 
-Caller AccessControl::OwnerOf(std::string_view token) const {
+CallerIdentity AccessControl::OwnerOf(std::string_view token) const {
   std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
-  return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
+  return principal ? CallerIdentity{.principal = *std::move(principal)}
+                   : CallerIdentity{.error = auth::InvalidToken()};
 }
 
-Caller AccessControl::Identify(const CallContext& context) const {
+CallerIdentity AccessControl::Identify(const CallContext& context) const {
   if (!context.metadata.token.empty()) return OwnerOf(context.metadata.token);
   const std::optional<std::string>& common_name = context.connection->common_name;
   if (!deps_.identify_by_certificate || !common_name) return {};
@@ -79,7 +80,7 @@ AccessControl::AuthResult AccessControl::Authenticate(const CallContext& context
   // Also with a valid token, which its holder could omit.
   result.caller.exempt = deps_.anonymous_lease_renewal && IsLeaseRenewal(rule);
   if (result.caller.exempt) return result;
-  const Caller& caller = result.caller;
+  const CallerIdentity& caller = result.caller;
   const bool user_suffices = rule.level == AccessLevel::kPermission || rule.level == AccessLevel::kPerWatch;
   const absl::Status status =
       CheckAgainstState(*now, caller, user_suffices ? AccessLevel::kUser : rule.level, nullptr);
@@ -93,14 +94,14 @@ AccessControl::AuthResult AccessControl::Authenticate(const CallContext& context
 absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_view authorization,
                                           std::string_view address) {
   const AccessRule& rule = RuleFor(Surface::kHttp, path);
-  const Caller caller =
-      deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
+  const CallerIdentity caller =
+      deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : CallerIdentity();
   absl::Status status = Check(caller, rule.level);
   Record(rule, caller, address, status);
   return status;
 }
 
-absl::Status AccessControl::Check(const Caller& caller, AccessLevel level,
+absl::Status AccessControl::Check(const CallerIdentity& caller, AccessLevel level,
                                   const Requirement& requirement) const {
   return CheckAgainstState(*state(), caller, level, requirement);
 }
@@ -121,7 +122,7 @@ std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view
   return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
 }
 
-void AccessControl::Record(const AccessRule& rule, const Caller& caller, std::string_view address,
+void AccessControl::Record(const AccessRule& rule, const CallerIdentity& caller, std::string_view address,
                            const absl::Status& result, std::string_view request, std::string_view key) {
   const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
                                        result == auth::UserHasNoPassword());

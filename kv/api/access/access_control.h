@@ -30,7 +30,7 @@ struct AuthDependencies {
 };
 
 // The sender of a call, identified when the call begins.
-struct Caller {
+struct CallerIdentity {
   Principal principal = {};
   absl::Status error = absl::OkStatus();  // Set for bad credentials; ignored with auth disabled.
   // Set for an Authenticate call by a client that sends tokens only if its first login succeeded.
@@ -53,7 +53,7 @@ class AccessControl {
   }
 
   struct AuthResult {
-    Caller caller = {};
+    CallerIdentity caller = {};
     absl::Status status = absl::OkStatus();
     // The result may come from this member lagging behind: ask again after a read barrier.
     bool may_be_stale = false;
@@ -65,7 +65,7 @@ class AccessControl {
   absl::Status AuthorizeHttp(std::string_view path, std::string_view authorization, std::string_view address);
 
   // kPermission and kPerWatch without a requirement are denied to all but root.
-  [[nodiscard]] absl::Status Check(const Caller& caller, AccessLevel level,
+  [[nodiscard]] absl::Status Check(const CallerIdentity& caller, AccessLevel level,
                                    const Requirement& requirement = nullptr) const;
   [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
                                                  LeaseId id) const;
@@ -76,15 +76,15 @@ class AccessControl {
   // Describes a request for Record(); empty unless the audit log needs it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
   // Counts a denial and writes an audit record if due.
-  void Record(const AccessRule& rule, const Caller& caller, std::string_view address,
+  void Record(const AccessRule& rule, const CallerIdentity& caller, std::string_view address,
               const absl::Status& result, std::string_view request = {}, std::string_view key = {});
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
   // The denials of LeaseKeepAlive for a missing or expired token.
   [[nodiscard]] std::uint64_t unauthenticated_renewals() const { return unauthenticated_renewals_; }
 
  private:
-  [[nodiscard]] Caller OwnerOf(std::string_view token) const;
-  [[nodiscard]] Caller Identify(const CallContext& context) const;
+  [[nodiscard]] CallerIdentity OwnerOf(std::string_view token) const;
+  [[nodiscard]] CallerIdentity Identify(const CallContext& context) const;
 
   const AuthDependencies& deps_;
   const std::shared_ptr<const auth::State> empty_ = std::make_shared<auth::State>();

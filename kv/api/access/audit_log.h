@@ -46,7 +46,7 @@ class AuditLog {
   absl::Mutex mu_;
   std::chrono::steady_clock::time_point second_began_ ABSL_GUARDED_BY(mu_);
   int denials_ ABSL_GUARDED_BY(mu_) = 0;
-  Worker writer_{8192};
+  BlockingPool writer_{8192};
 };
 
 // A request as JSON, without its passwords; empty if it is malformed.

@@ -34,7 +34,7 @@ class ProfileRoutes {
   std::atomic<bool> cpu_running_{false};
   std::atomic<bool> heap_running_{false};
   std::atomic<bool> trace_running_{false};
-  Worker worker_{3, 3};
+  BlockingPool worker_{3, 3};
 };
 
 }  // namespace cairn::kv::api

@@ -2,7 +2,7 @@
 
 namespace cairn::kv::api {
 
-void AddTlsMetrics(std::vector<std::shared_ptr<tls::Source>> sources, MetricFamilies& out) {
+void AddTlsMetrics(std::vector<std::shared_ptr<tls::CredentialsSource>> sources, MetricFamilies& out) {
   std::erase(sources, nullptr);
   out.Begin("cairn_tls_certificate_expiry_timestamp_seconds",
             "Unix time at which the first certificate in a loaded file expires.",

@@ -9,6 +9,6 @@
 namespace cairn::kv::api {
 
 // Adds the metrics of certificate expiry, rejected connections and reloads. Skips null sources.
-void AddTlsMetrics(std::vector<std::shared_ptr<tls::Source>> sources, MetricFamilies& out);
+void AddTlsMetrics(std::vector<std::shared_ptr<tls::CredentialsSource>> sources, MetricFamilies& out);
 
 }  // namespace cairn::kv::api

@@ -13,10 +13,10 @@ constexpr std::uint64_t kJobQuantumMicros = 100;
 
 }  // namespace
 
-Worker::Worker(std::size_t max_waiting, std::size_t max_threads)
+BlockingPool::BlockingPool(std::size_t max_waiting, std::size_t max_threads)
     : max_waiting_(max_waiting), max_threads_(max_threads), jobs_(kJobQuantumMicros) {}
 
-Worker::~Worker() {
+BlockingPool::~BlockingPool() {
   std::vector<Thread> threads;
   {
     const absl::MutexLock lock(&mu_);
@@ -26,7 +26,7 @@ Worker::~Worker() {
   for (Thread& thread : threads) thread.Stop();
 }
 
-bool Worker::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
+bool BlockingPool::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
   const absl::MutexLock lock(&mu_);
   if (jobs_.size() >= max_waiting_) return false;
   jobs_.Push(flow, kJobQuantumMicros, {.run = std::move(job), .flow = flow});
@@ -37,14 +37,14 @@ bool Worker::Run(absl::AnyInvocable<void()> job, raft::Flow flow) {
   return true;
 }
 
-void Worker::Loop() {
+void BlockingPool::Loop() {
   BatchScheduling::ResetThread();
   for (;;) {
     Job job;
     {
       const absl::MutexLock lock(&mu_);
       ++idle_;
-      mu_.Await(absl::Condition(this, &Worker::HasJobOrStopping));
+      mu_.Await(absl::Condition(this, &BlockingPool::HasJobOrStopping));
       --idle_;
       if (jobs_.empty()) return;
       job = jobs_.Pop();

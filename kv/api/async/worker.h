@@ -15,10 +15,10 @@ namespace cairn::kv::api {
 
 // A thread pool with a bounded queue, for work that would block a poller. Threads start on demand; flows
 // share their time equally, and the jobs of one flow start in order.
-class Worker {
+class BlockingPool {
  public:
-  explicit Worker(std::size_t max_waiting, std::size_t max_threads = 1);
-  ~Worker();  // Runs the queued jobs, then joins.
+  explicit BlockingPool(std::size_t max_waiting, std::size_t max_threads = 1);
+  ~BlockingPool();  // Runs the queued jobs, then joins.
 
   // Returns false if the queue is full. Thread-safe.
   bool Run(absl::AnyInvocable<void()> job, raft::Flow flow = {});

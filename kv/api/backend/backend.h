@@ -92,22 +92,22 @@ struct Backend {
   const std::shared_ptr<StartGate> start_gate = std::make_shared<StartGate>(deps.cluster.confirm_start);
   LeaseRenewals lease_renewals{deps.group};
   ClockFreshness clock_freshness{options.election_timeout / 4};  // Half of --election-timeout.
-  Worker history_worker{16};  // For calls that scan the whole history and may run for seconds.
+  BlockingPool history_worker{16};  // For calls that scan the whole history and may run for seconds.
   // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
-  Worker range_worker{kBoundedByCalls, options.readers};   // For reads too large for a poller.
-  Worker key_worker{kBoundedByCalls, options.readers};     // For single keys that are not in memory.
-  Worker stream_worker{kBoundedByCalls, options.readers};  // For the chunks of streamed ranges.
-  Worker space_worker{kBoundedByCalls};                    // For reads that wait for response space.
-  Worker write_space_worker{
+  BlockingPool range_worker{kBoundedByCalls, options.readers};   // For reads too large for a poller.
+  BlockingPool key_worker{kBoundedByCalls, options.readers};     // For single keys that are not in memory.
+  BlockingPool stream_worker{kBoundedByCalls, options.readers};  // For the chunks of streamed ranges.
+  BlockingPool space_worker{kBoundedByCalls};                    // For reads that wait for response space.
+  BlockingPool write_space_worker{
       // For writes that wait for response space; they need less and must not queue behind reads.
       kBoundedByCalls};
   QueueIndexes queue_indexes;  // Searched only by the thread of `concurrency_worker`.
   // For the reads of Lock, Campaign and Observe, one per call at a time. Unbounded, because a rejected read
   // would cost a waiter its position.
-  Worker concurrency_worker{std::numeric_limits<std::size_t>::max()};
+  BlockingPool concurrency_worker{std::numeric_limits<std::size_t>::max()};
   std::atomic<int> backups{0};  // Backups in progress or being cleaned up.
-  Worker backup_worker{kMaxBackups};
+  BlockingPool backup_worker{kMaxBackups};
   raft::DurationHistogram backup_durations;  // Completed backups only.
   raft::DurationHistogram defragmentations;
   // Uses a quarter of the processors.
@@ -115,8 +115,8 @@ struct Backend {
   const std::shared_ptr<auth::MatchedPasswords> matched_passwords =
       std::make_shared<auth::MatchedPasswords>();
   // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.
-  Worker auth_worker{std::numeric_limits<std::size_t>::max(), (options.readers + 1) / 2};
-  Worker members_worker{16};  // Serializes membership changes.
+  BlockingPool auth_worker{std::numeric_limits<std::size_t>::max(), (options.readers + 1) / 2};
+  BlockingPool members_worker{16};  // Serializes membership changes.
 
   std::atomic<bool> draining{false};  // Streams follow MethodInfo::on_drain; unary requests are served.
   // A request is counted in `pending_calls` before it reads `stopping`. So once this is set and the count

@@ -34,7 +34,7 @@
 #include "raft/transport/stats.h"
 
 namespace cairn::kv::tls {
-class Source;
+class CredentialsSource;
 }
 
 namespace cairn::kv {
@@ -79,8 +79,8 @@ struct MetricsDependencies {
   const LeaseCounts* lease_counts = nullptr;
   const raft::ReplicaMetrics* replica = nullptr;
   std::function<raft::TransportStats()> transport = {};
-  std::function<std::vector<std::shared_ptr<tls::Source>>()> tls_sources = [] {
-    return std::vector<std::shared_ptr<tls::Source>>();
+  std::function<std::vector<std::shared_ptr<tls::CredentialsSource>>()> tls_sources = [] {
+    return std::vector<std::shared_ptr<tls::CredentialsSource>>();
   };
 };
 

@@ -50,7 +50,7 @@ class OfflinePeerServer {
   raft::CompletionLoop loop_{"cairn-peers"};
   raft::UnaryCalls calls_;
   std::unique_ptr<PeerPortServer> server_;
-  Worker worker_{raft::UnaryCalls::kMaxCalls, raft::UnaryCalls::kMaxCalls};
+  BlockingPool worker_{raft::UnaryCalls::kMaxCalls, raft::UnaryCalls::kMaxCalls};
 };
 
 }  // namespace cairn::kv::api

@@ -62,7 +62,7 @@ class PeerServicesImpl final : public PeerServices {
     request.respond({grpc::StatusCode::UNIMPLEMENTED, "not served on the peer port"}, {});
   }
 
-  bool RejectIfDenied(raft::UnaryRequest& request, const api::Caller& caller) {
+  bool RejectIfDenied(raft::UnaryRequest& request, const api::CallerIdentity& caller) {
     const api::AccessRule& rule = api::RuleFor(api::Surface::kPeerRpc, request.method);
     const absl::Status status = backend_.access.Check(caller, rule.level);
     backend_.access.Record(rule, caller, "peer port", status);

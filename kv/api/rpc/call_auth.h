@@ -44,7 +44,7 @@ class CallAuth {
                       *audited_request_, key);
   }
 
-  [[nodiscard]] const Caller& caller() const { return caller_; }
+  [[nodiscard]] const CallerIdentity& caller() const { return caller_; }
   // Whether Authenticate() has returned a status.
   [[nodiscard]] bool decided() const { return audited_request_.has_value(); }
 
@@ -52,7 +52,7 @@ class CallAuth {
   [[nodiscard]] AccessControl& access() const { return call_.backend.access; }
 
   const CallState& call_;
-  Caller caller_;
+  CallerIdentity caller_;
   std::optional<Requirement> requirement_;
   std::optional<std::string> audited_request_;
 };

@@ -35,7 +35,7 @@ struct CallState {
   std::atomic<bool> cancelled{false};
   bool waited_for_start = false;
   bool proposed_as_caller = false;  // If so, the applier checks the caller's permissions.
-  trace::Progress progress = {};
+  trace::RequestMilestones progress = {};
   std::unique_ptr<KvResult> result = nullptr;  // From the last proposal or worker job.
   ResponseReservation share;                   // Accounts for the response's memory until it is sent.
 };

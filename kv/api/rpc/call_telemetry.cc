@@ -14,7 +14,7 @@ static_assert(kMaxListedKeyBytes >= kMaxQuotaPrefixBytes);
 constexpr std::uint32_t kKeyOfOperation = 1;  // In each request that names one key or range.
 
 std::string_view FirstBytesField(std::string_view message, std::uint32_t number) {
-  for (wire::Reader fields(message); fields.Next();) {
+  for (wire::FieldReader fields(message); fields.Next();) {
     if (fields.field() == number && fields.type() == wire::Type::kBytes) return fields.bytes();
   }
   return {};
@@ -26,7 +26,7 @@ std::string_view FirstKeyOfTxn(std::string_view txn) {
     const std::string_view compare = FirstBytesField(txn, TxnRequest::kCompareFieldNumber);
     if (!compare.empty()) return FirstBytesField(compare, etcdserverpb::Compare::kKeyFieldNumber);
     const std::string_view success = FirstBytesField(txn, TxnRequest::kSuccessFieldNumber);
-    wire::Reader op(success.empty() ? FirstBytesField(txn, TxnRequest::kFailureFieldNumber) : success);
+    wire::FieldReader op(success.empty() ? FirstBytesField(txn, TxnRequest::kFailureFieldNumber) : success);
     if (!op.Next() || op.type() != wire::Type::kBytes) return {};
     if (op.field() != etcdserverpb::RequestOp::kRequestTxnFieldNumber)
       return FirstBytesField(op.bytes(), kKeyOfOperation);
@@ -50,7 +50,8 @@ bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration) {
   return backend.deps.tracer != nullptr && backend.deps.tracer->Wants(duration);
 }
 
-void TraceCall(Backend& backend, const CallContext& context, const Caller& caller, trace::Request request) {
+void TraceCall(Backend& backend, const CallContext& context, const CallerIdentity& caller,
+               trace::TracedRequest request) {
   const MethodInfo& info = Methods()[context.method];
   request.service = info.service;
   request.method = info.name;

@@ -13,7 +13,8 @@ std::string_view FirstKeyIn(std::string_view request, bool is_txn);
 bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration);
 
 // Passes a finished call to the tracer, adding the method and the caller.
-void TraceCall(Backend& backend, const CallContext& context, const Caller& caller, trace::Request request);
+void TraceCall(Backend& backend, const CallContext& context, const CallerIdentity& caller,
+               trace::TracedRequest request);
 
 // Records the metrics, the load and the trace of a unary call.
 class CallTelemetry {

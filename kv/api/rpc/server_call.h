@@ -63,7 +63,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   void UntrackResponse();
 
   [[nodiscard]] LeaderWait::Limit leader_limit();  // For a request to Raft that begins now.
-  [[nodiscard]] const Caller& caller() const { return caller_; }
+  [[nodiscard]] const CallerIdentity& caller() const { return caller_; }
   [[nodiscard]] Holder holder() const { return context_.connection->HolderOf(caller_.principal.user); }
   // The one request of a stream that is not bidirectional counts in its client's share until this, or the
   // end.
@@ -127,7 +127,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   const MethodIndex method_ = context_.method;
   std::unique_ptr<StreamDriver> driver_;
   std::chrono::steady_clock::time_point began_;
-  Caller caller_;
+  CallerIdentity caller_;
   std::string audited_key_;
   SharedLimit::Share stream_share_;
   SharedLimit::Share request_share_;

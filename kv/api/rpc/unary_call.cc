@@ -135,7 +135,7 @@ bool UnaryCall::IsTooLargeToPropose() const {
          CommandOf(CommandKind::kPut, {}, kUnknownTime).size() + state_.request_size > MaxCommandBytes();
 }
 
-Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job) {
+Awaitable UnaryCall::RunOn(BlockingPool& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job) {
   const auto run = [this, job] {
     state_.progress.resumed = trace::Clock::now();
     if (backend().stopping.load()) return waiter_.Wake(errors::Stopped());

@@ -44,7 +44,7 @@ class UnaryCall {
 
   [[nodiscard]] Backend& backend() { return state_.backend; }
   [[nodiscard]] MethodIndex method() const { return state_.method; }
-  [[nodiscard]] const Caller& caller() const { return auth_.caller(); }
+  [[nodiscard]] const CallerIdentity& caller() const { return auth_.caller(); }
   [[nodiscard]] Holder holder() const { return state_.context.connection->HolderOf(caller().principal.user); }
   [[nodiscard]] bool in_session() const { return state_.session.session != SessionId{0}; }
   [[nodiscard]] const std::atomic<bool>& cancelled() const { return state_.cancelled; }
@@ -76,7 +76,7 @@ class UnaryCall {
   Awaitable ReadBarrier() { return raft_.ReadBarrier(); }
   // Runs `job`, which must outlive the wait, and stores its value in result(). Fails if the worker's queue is
   // full, and skips the job if the call is cancelled first.
-  Awaitable RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job);
+  Awaitable RunOn(BlockingPool& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job);
   [[nodiscard]] KvResult& result() { return *state_.result; }
   [[nodiscard]] CallWaiter& waiter() { return waiter_; }  // To wait for any other callback.
   [[nodiscard]] FrameStack& frames() { return frames_; }

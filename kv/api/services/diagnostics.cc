@@ -276,7 +276,8 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const ra
   cairn::v1::DiagnoseRequest request;
   if (!request.ParseFromString(ContentOf(call.message))) return MalformedRequest("DiagnoseRequest");
   const AccessRule& rule = RuleFor(Surface::kPeerRpc, call.method);
-  const Caller caller{.principal = {.user = request.user(), .login_revision = request.login_revision()}};
+  const CallerIdentity caller{
+      .principal = {.user = request.user(), .login_revision = request.login_revision()}};
   const absl::Status permitted = backend_.access.Check(caller, rule.level);
   backend_.access.Record(rule, caller, "peer port", permitted);
   CAIRN_RETURN_IF_ERROR(permitted);
@@ -300,7 +301,7 @@ void Diagnostics::ServePeer(raft::UnaryRequest request) {
 }
 
 void Diagnostics::Stop() {
-  std::unique_ptr<Worker> worker;  // Joined after the lock is released: its jobs take it.
+  std::unique_ptr<BlockingPool> worker;  // Joined after the lock is released: its jobs take it.
   const absl::MutexLock lock(&mu_);
   worker = std::move(peer_worker_);
 }

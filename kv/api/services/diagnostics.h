@@ -46,13 +46,13 @@ class Diagnostics {
   Backend& backend_;
   const cairn::v1::MemberDetails listeners_;
   absl::Mutex mu_;
-  diagnosis::History history_ ABSL_GUARDED_BY(mu_);
+  diagnosis::CounterHistory history_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point next_sample_ ABSL_GUARDED_BY(mu_);
   LiveEstimate live_ ABSL_GUARDED_BY(mu_);
   SizeScan sizes_{backend_};
   // Two workers, since the jobs of clients wait for those of peers.
-  std::unique_ptr<Worker> peer_worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<Worker>(16, 8);
-  Worker client_worker_{16, 4};
+  std::unique_ptr<BlockingPool> peer_worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<BlockingPool>(16, 8);
+  BlockingPool client_worker_{16, 4};
 };
 
 }  // namespace cairn::kv::api

@@ -52,7 +52,7 @@ absl::StatusOr<KvResult> ReadWhole(Backend& backend, const Request& request,
 }
 
 template <class Request>
-Task ReadOnWorker(UnaryCall& call, const Request& request, Worker& worker) {
+Task ReadOnWorker(UnaryCall& call, const Request& request, BlockingPool& worker) {
   const auto read = [&call, &request] { return ReadWhole(call.backend(), request, call.cancelled()); };
   const auto read_now = [read](Backend& /*backend*/) { return read(); };
   const auto read_later = [&call, read](Backend& backend) {
@@ -69,7 +69,7 @@ Task ReadOnWorker(UnaryCall& call, const Request& request, Worker& worker) {
 // the response can spill to a file.
 template <class Request>
 Task RespondWithRead(UnaryCall& call, const Request& request, const absl::StatusOr<EncodedResponse>& read,
-                     Worker& worker) {
+                     BlockingPool& worker) {
   if (!read.ok()) return read.status();
   if (!call.TryReserve(SizeOf(read->body))) return ReadOnWorker(call, request, worker);
   return call.Respond(read->revision, read->body);
@@ -84,7 +84,7 @@ Task ReadRange(UnaryCall& call, const RangeRequest& request) {
   ReadLimits limits = kPollerReadLimits;
   if (one_key) limits.max_bytes = backend.options.max_response_bytes;
   const absl::StatusOr<EncodedResponse> response = backend.deps.reader.Range(request, limits);
-  Worker& worker = one_key ? backend.key_worker : backend.range_worker;
+  BlockingPool& worker = one_key ? backend.key_worker : backend.range_worker;
   if (one_key ? response.status() == errors::WouldBlock() : ExceedsReadLimits(response.status())) {
     return ReadOnWorker(call, request, worker);
   }

@@ -38,7 +38,7 @@ absl::Status TooManyLeases(std::size_t limit) {
 
 bool CheckedByTheService(const auth::Rights& /*rights*/) { return true; }
 
-absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
+absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const CallerIdentity& caller,
                                         const LeaseTimeToLiveRequest& request, const ReadLimits& limits) {
   Reader& reader = backend.deps.reader;
   const Revision revision = reader.current_revision();

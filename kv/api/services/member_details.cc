@@ -85,9 +85,9 @@ void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails&
 
 }  // namespace
 
-diagnosis::Sample TakeSample(const Backend& backend) {
-  diagnosis::Sample sample{.time = std::chrono::steady_clock::now(),
-                           .unauthenticated_renewals = backend.access.unauthenticated_renewals()};
+diagnosis::CounterSample TakeSample(const Backend& backend) {
+  diagnosis::CounterSample sample{.time = std::chrono::steady_clock::now(),
+                                  .unauthenticated_renewals = backend.access.unauthenticated_renewals()};
   for (MethodIndex i = 0; i < kMethods; ++i) {
     const MethodInfo& method = Methods()[i];
     if (method.is_served_as_stream() ||

@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 
 // Collects this member's state for a diagnosis.
 
-diagnosis::Sample TakeSample(const Backend& backend);
+diagnosis::CounterSample TakeSample(const Backend& backend);
 
 // Only the plaintext listeners. Resolves host names, so it may block.
 cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options);

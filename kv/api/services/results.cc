@@ -24,7 +24,7 @@ bool ExceedsReadLimits(const absl::Status& status) {
   return status == errors::WouldBlock() || absl::IsResourceExhausted(status);
 }
 
-Task RespondFromWorker(UnaryCall& call, Worker& worker,
+Task RespondFromWorker(UnaryCall& call, BlockingPool& worker,
                        // NOLINTNEXTLINE(performance-unnecessary-value-param): the frame must own the job.
                        std::function<absl::StatusOr<KvResult>(Backend&)> job) {
   CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(worker, job));

@@ -18,7 +18,7 @@ KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revisi
 bool ExceedsReadLimits(const absl::Status& status);
 
 // Runs `job` on `worker` and responds with its result.
-Task RespondFromWorker(UnaryCall& call, Worker& worker,
+Task RespondFromWorker(UnaryCall& call, BlockingPool& worker,
                        std::function<absl::StatusOr<KvResult>(Backend&)> job);
 
 }  // namespace cairn::kv::api

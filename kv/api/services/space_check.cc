@@ -40,7 +40,7 @@ bool AllPutsHaveQuotas(const PrefixQuotaTable& table, const etcdserverpb::TxnReq
 
 // Asks the quota once: it reserves the cost of a request that fits.
 template <class Request>
-bool ExceedsBackendQuota(const Backend& backend, const Caller& caller, const Request& request,
+bool ExceedsBackendQuota(const Backend& backend, const CallerIdentity& caller, const Request& request,
                          std::uint64_t cost) {
   if (cost == 0 || backend.deps.backend_quota == nullptr) return false;
   const auto is_permitted = [&] {
@@ -124,7 +124,7 @@ Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) { return C
 
 Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) { return CheckCostOf(call, txn); }
 
-void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverpb::RequestOp& op) {
+void RaiseIfFull(const Backend& backend, const CallerIdentity& caller, const etcdserverpb::RequestOp& op) {
   const auto exceeds = [&](const auto& request) {
     return ExceedsBackendQuota(backend, caller, request, CostOf(request));
   };

@@ -16,7 +16,7 @@ Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn);
 
 // For a request in a session, which only the applier can recognize as a retry. If it does not fit, proposes
 // the alarm ahead of it; the applier then rejects it unless it is a retry.
-void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverpb::RequestOp& op);
+void RaiseIfFull(const Backend& backend, const CallerIdentity& caller, const etcdserverpb::RequestOp& op);
 
 // The quota reported to clients. Without one, the size that the store could reach on this disk, so that quota
 // alerts warn of a full disk.

@@ -13,13 +13,13 @@ namespace {
 // Null if the member was not compared.
 const Group* GroupOf(std::uint64_t id, const std::vector<Group>& groups) {
   const auto group = std::ranges::find_if(
-      groups, [&](const Group& each) { return std::ranges::count(each, id, &Member::id) > 0; });
+      groups, [&](const Group& each) { return std::ranges::count(each, id, &EtcdMemberInfo::id) > 0; });
   return group == groups.end() ? nullptr : &*group;
 }
 
 std::string FollowFlagFor(const Group& group) {
   std::vector<std::string> urls;
-  for (const Member* member : group) {
+  for (const EtcdMemberInfo* member : group) {
     if (!member->connection.balanced) urls.push_back(member->connection.url());
   }
   if (urls.empty()) return "--follow-etcd with that member's own URL";
@@ -43,9 +43,9 @@ absl::Status CheckOnlyLeadsTo(const Group& chosen, const GivenEndpoint& endpoint
 
 }  // namespace
 
-absl::Status CheckVersionsFollowable(const Membership& cluster) {
+absl::Status CheckVersionsFollowable(const EtcdMemberList& cluster) {
   Group older;
-  for (const Member& member : cluster.members) {
+  for (const EtcdMemberInfo& member : cluster.members) {
     if (!member.series() || member.series() >= kFirstWithAuthStatus) continue;
     older.push_back(&member);
     const auto leads_there = [&](const GivenEndpoint& each) {
@@ -53,7 +53,7 @@ absl::Status CheckVersionsFollowable(const Membership& cluster) {
     };
     if (std::ranges::any_of(cluster.endpoints, leads_there)) return absl::OkStatus();
   }
-  const auto is_newer = [](const Member& each) { return each.series() >= kFirstWithAuthStatus; };
+  const auto is_newer = [](const EtcdMemberInfo& each) { return each.series() >= kFirstWithAuthStatus; };
   if (older.empty() || std::ranges::none_of(cluster.members, is_newer)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("etcd 3.4 on {} would crash when cairn asks a newer member for the auth status: give every "
@@ -61,10 +61,10 @@ absl::Status CheckVersionsFollowable(const Membership& cluster) {
                   NamesOf(older)));
 }
 
-std::string DescribeChoices(const Membership& cluster, const Comparison& result) {
+std::string DescribeChoices(const EtcdMemberList& cluster, const Comparison& result) {
   std::vector<std::string> choices;
   for (const Group& group : result.groups) {
-    const Member& first = *group.front();
+    const EtcdMemberInfo& first = *group.front();
     const std::string flags = fmt::format(
         "--trust-etcd-member {} {}",
         cluster.Find(first.name) != nullptr ? ShellWord(first.name) : fmt::format("{:x}", first.id),
@@ -75,14 +75,15 @@ std::string DescribeChoices(const Membership& cluster, const Comparison& result)
   return fmt::to_string(fmt::join(choices, " or "));
 }
 
-absl::Status CheckFollowable(const Membership& cluster, const Comparison& result, std::string_view trusted) {
+absl::Status CheckFollowable(const EtcdMemberList& cluster, const Comparison& result,
+                             std::string_view trusted) {
   if (trusted.empty()) {
     if (!result.differ()) return absl::OkStatus();
     return absl::FailedPreconditionError(fmt::format(
         "etcd's members differ, {}. Remove the wrong ones from etcd, or restart cairn's members with {}",
         result.Describe(), DescribeChoices(cluster, result)));
   }
-  const Member* const member = cluster.Find(trusted);
+  const EtcdMemberInfo* const member = cluster.Find(trusted);
   if (member == nullptr || member->learner) {
     return absl::FailedPreconditionError(fmt::format(
         "--trust-etcd-member {} is not the name or ID of one voting member of etcd", ShellWord(trusted)));

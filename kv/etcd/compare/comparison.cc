@@ -23,7 +23,7 @@ constexpr int kMaxCompactionsPerPage = 100;
 
 // A member while it is being compared.
 struct Participant {
-  Member* member;
+  EtcdMemberInfo* member;
   std::int64_t latest = 0;    // The member's revision at the last read.
   std::int64_t revision = 0;  // The revision at which keys are read; 0 until it is chosen.
   KeyPage page = {};          // What the member returned last.
@@ -46,8 +46,8 @@ std::string Against(const std::vector<Group>& groups) {
 
 class MemberComparer {
  public:
-  MemberComparer(Membership& cluster, const Progress& progress) : cluster_(cluster), progress_(progress) {
-    for (Member& member : cluster.members) {
+  MemberComparer(EtcdMemberList& cluster, const Progress& progress) : cluster_(cluster), progress_(progress) {
+    for (EtcdMemberInfo& member : cluster.members) {
       if (member.found() && !member.learner) participants_.push_back({.member = &member});
     }
   }
@@ -225,7 +225,7 @@ class MemberComparer {
     return groups;
   }
 
-  const Membership& cluster_;
+  const EtcdMemberList& cluster_;
   const Progress& progress_;
   std::vector<Participant> participants_;
   std::uint64_t total_keys_ = 1;
@@ -246,19 +246,19 @@ std::string Comparison::Describe() const {
       differences > examples.size() ? fmt::format("; and {} more", differences - examples.size()) : "");
 }
 
-absl::StatusOr<Comparison> CompareMembers(Membership& cluster, const Progress& progress) {
+absl::StatusOr<Comparison> CompareMembers(EtcdMemberList& cluster, const Progress& progress) {
   return MemberComparer(cluster, progress).Run();
 }
 
 std::string NamesOf(const Group& group) {
   std::vector<std::string> names;
-  for (const Member* member : group) names.push_back(EscapeUnprintable(member->name));
+  for (const EtcdMemberInfo* member : group) names.push_back(EscapeUnprintable(member->name));
   return fmt::to_string(fmt::join(names, ", "));
 }
 
-std::vector<std::string> DescribeLeftOut(const Membership& cluster) {
+std::vector<std::string> DescribeLeftOut(const EtcdMemberList& cluster) {
   std::vector<std::string> lines;
-  for (const Member& member : cluster.members) {
+  for (const EtcdMemberInfo& member : cluster.members) {
     if (member.learner || member.failure.ok()) continue;
     lines.push_back(
         EscapeUnprintable(fmt::format("{} was not compared: {}", member.name, MessageOf(member.failure))));

@@ -8,7 +8,7 @@
 
 namespace cairn::kv::etcd::compare {
 
-using Group = std::vector<const Member*>;
+using Group = std::vector<const EtcdMemberInfo*>;
 
 struct Comparison {
   [[nodiscard]] bool differ() const { return groups.size() > 1; }
@@ -30,10 +30,10 @@ struct Comparison {
 // A member that cannot be read gets a `failure` and is left out, unless a majority needs it or a difference
 // has been found. The result points into `cluster`. Blocks, and reads with a thread for each member.
 // `progress` runs on the calling thread, and its error cancels the reads.
-absl::StatusOr<Comparison> CompareMembers(Membership& cluster, const Progress& progress);
+absl::StatusOr<Comparison> CompareMembers(EtcdMemberList& cluster, const Progress& progress);
 
 std::string NamesOf(const Group& group);
 // One line for each voter that was left out, with the cause.
-std::vector<std::string> DescribeLeftOut(const Membership& cluster);
+std::vector<std::string> DescribeLeftOut(const EtcdMemberList& cluster);
 
 }  // namespace cairn::kv::etcd::compare

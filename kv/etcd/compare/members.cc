@@ -25,7 +25,7 @@ struct UrlProbe {
   bool hides_list = false;
 };
 
-Connection ConnectTo(const client::Endpoint& endpoint, const Access& access) {
+Connection ConnectTo(const client::Endpoint& endpoint, const EtcdEndpoints& access) {
   return {.etcd = std::make_shared<client::Client>(std::vector{endpoint}, access.channel),
           .call = access.call};
 }
@@ -35,15 +35,15 @@ absl::StatusOr<pb::StatusResponse> StatusAt(const Connection& connection, const 
 }
 
 // Logs in only if the server demands it: a learner accepts no login, and the URL may be another cluster's.
-absl::StatusOr<pb::StatusResponse> Identify(const client::Endpoint& endpoint, Access access,
+absl::StatusOr<pb::StatusResponse> Identify(const client::Endpoint& endpoint, EtcdEndpoints access,
                                             const Connection& with_login, const std::stop_token& stop) {
   access.channel.user = access.channel.password = access.channel.token = "";
   absl::StatusOr<pb::StatusResponse> status = StatusAt(ConnectTo(endpoint, access), stop);
   return client::IsAuthRefusal(MessageOf(status.status())) ? StatusAt(with_login, stop) : status;
 }
 
-absl::Status ProbeUrl(const client::Endpoint& endpoint, const Access& access, const std::stop_token& stop,
-                      UrlProbe& probe) {
+absl::Status ProbeUrl(const client::Endpoint& endpoint, const EtcdEndpoints& access,
+                      const std::stop_token& stop, UrlProbe& probe) {
   probe.connection = ConnectTo(endpoint, access);
   CAIRN_ASSIGN_OR_RETURN(pb::StatusResponse status, Identify(endpoint, access, probe.connection, stop));
   probe.statuses[status.header().member_id()] = status;
@@ -63,16 +63,16 @@ absl::Status ProbeUrl(const client::Endpoint& endpoint, const Access& access, co
   return absl::OkStatus();
 }
 
-Member& MemberWithId(std::uint64_t id, Membership& cluster) {
-  const auto known = std::ranges::find(cluster.members, id, &Member::id);
+EtcdMemberInfo& MemberWithId(std::uint64_t id, EtcdMemberList& cluster) {
+  const auto known = std::ranges::find(cluster.members, id, &EtcdMemberInfo::id);
   if (known != cluster.members.end()) return *known;
-  Member& added = cluster.members.emplace_back();
+  EtcdMemberInfo& added = cluster.members.emplace_back();
   added.id = id;
   added.name = fmt::format("{:x}", id);
   return added;
 }
 
-absl::Status AddProbe(const UrlProbe& probe, const absl::Status& failure, Membership& cluster) {
+absl::Status AddProbe(const UrlProbe& probe, const absl::Status& failure, EtcdMemberList& cluster) {
   GivenEndpoint endpoint{
       .url = probe.connection.url(), .members = probe.seen, .proxy = probe.proxy(), .failure = failure};
   for (const auto& [id, status] : probe.statuses) {
@@ -82,7 +82,7 @@ absl::Status AddProbe(const UrlProbe& probe, const absl::Status& failure, Member
           fmt::format("the endpoints lead to two clusters: {} belongs to {:x}, not to {:x}", endpoint.url,
                       status.header().cluster_id(), cluster.cluster_id));
     }
-    Member& member = MemberWithId(id, cluster);
+    EtcdMemberInfo& member = MemberWithId(id, cluster);
     if (member.found() && !member.connection.balanced) continue;
     member.connection = probe.connection;
     member.connection.member = id;
@@ -92,7 +92,7 @@ absl::Status AddProbe(const UrlProbe& probe, const absl::Status& failure, Member
   }
   for (const pb::Member& listed : probe.list.members()) {
     cluster.listed = true;
-    Member& member = MemberWithId(listed.id(), cluster);
+    EtcdMemberInfo& member = MemberWithId(listed.id(), cluster);
     if (!listed.name().empty()) member.name = listed.name();
     if (!member.found()) member.learner = listed.islearner();
     member.advertised_urls.assign(listed.clienturls().begin(), listed.clienturls().end());
@@ -104,7 +104,7 @@ absl::Status AddProbe(const UrlProbe& probe, const absl::Status& failure, Member
 
 // Looks for members at their advertised URLs.
 struct AdvertisedSearch {
-  absl::Status Find(const std::stop_token& stop, Member& member) const {
+  absl::Status Find(const std::stop_token& stop, EtcdMemberInfo& member) const {
     if (member.found() && !member.connection.balanced) return absl::OkStatus();
     absl::Status status = absl::UnavailableError("it advertises no client URL");
     for (const std::string& url : member.advertised_urls) {
@@ -114,7 +114,7 @@ struct AdvertisedSearch {
     return member.found() ? absl::OkStatus() : status;
   }
 
-  absl::Status TryUrl(const std::string& url, const std::stop_token& stop, Member& member) const {
+  absl::Status TryUrl(const std::string& url, const std::stop_token& stop, EtcdMemberInfo& member) const {
     CAIRN_ASSIGN_OR_RETURN(const client::Endpoint endpoint, client::ParseEndpoint(url, access.tls));
     if (needs_tls && endpoint.tls == nullptr)
       return absl::UnavailableError("it has no TLS, unlike the given endpoints");
@@ -128,16 +128,16 @@ struct AdvertisedSearch {
     return absl::OkStatus();
   }
 
-  const Access& access;
+  const EtcdEndpoints& access;
   std::uint64_t cluster_id;
   bool needs_tls;
 };
 
-bool KnowsAuthStatus(const Member& member) { return member.series() >= kFirstWithAuthStatus; }
+bool KnowsAuthStatus(const EtcdMemberInfo& member) { return member.series() >= kFirstWithAuthStatus; }
 
 }  // namespace
 
-std::optional<Series> Member::series() const {
+std::optional<Series> EtcdMemberInfo::series() const {
   const std::vector<std::string> parts = absl::StrSplit(status.version(), '.');
   Series number;
   if (parts.size() < 2 || !absl::SimpleAtoi(parts[0], &number.first) ||
@@ -146,21 +146,23 @@ std::optional<Series> Member::series() const {
   return number;
 }
 
-std::size_t Membership::majority() const {
-  return static_cast<std::size_t>(std::ranges::count(members, false, &Member::learner)) / 2 + 1;
+std::size_t EtcdMemberList::majority() const {
+  return static_cast<std::size_t>(std::ranges::count(members, false, &EtcdMemberInfo::learner)) / 2 + 1;
 }
 
-const Member* Membership::Find(std::string_view name) const {
-  const auto matches = [&](const Member& each) {
+const EtcdMemberInfo* EtcdMemberList::Find(std::string_view name) const {
+  const auto matches = [&](const EtcdMemberInfo& each) {
     return name == each.name || name == fmt::format("{:x}", each.id) ||
            name == fmt::format("{:016x}", each.id);
   };
   return std::ranges::count_if(members, matches) == 1 ? &*std::ranges::find_if(members, matches) : nullptr;
 }
 
-bool Membership::AllKnowAuthStatus() const { return listed && std::ranges::all_of(members, KnowsAuthStatus); }
+bool EtcdMemberList::AllKnowAuthStatus() const {
+  return listed && std::ranges::all_of(members, KnowsAuthStatus);
+}
 
-absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& progress) {
+absl::StatusOr<EtcdMemberList> FindMembers(const EtcdEndpoints& access, const Progress& progress) {
   const auto check = [&] { return progress("finding etcd's members", 0, 1); };
   std::vector<client::Endpoint> given;
   for (const std::string& url : access.urls) {
@@ -171,7 +173,7 @@ absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& pro
     return ProbeUrl(given[i], access, stop, probes[i]);
   };
   CAIRN_ASSIGN_OR_RETURN(std::vector<absl::Status> results, RunTasks(given.size(), check, probe));
-  Membership cluster;
+  EtcdMemberList cluster;
   absl::Status failure;
   for (std::size_t i = 0; i < given.size(); ++i) {
     CAIRN_RETURN_IF_ERROR(AddProbe(probes[i], results[i], cluster));
@@ -189,7 +191,7 @@ absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& pro
   };
   CAIRN_ASSIGN_OR_RETURN(results, RunTasks(cluster.members.size(), check, find));
   for (std::size_t i = 0; i < results.size(); ++i) cluster.members[i].failure = results[i];
-  std::ranges::sort(cluster.members, {}, &Member::name);
+  std::ranges::sort(cluster.members, {}, &EtcdMemberInfo::name);
   return cluster;
 }
 

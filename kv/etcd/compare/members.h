@@ -13,7 +13,7 @@
 namespace cairn::kv::etcd::compare {
 
 // How to reach an etcd cluster.
-struct Access {
+struct EtcdEndpoints {
   std::vector<std::string> urls;  // Not empty.
   client::TlsCredentials tls;
   client::ChannelOptions channel;
@@ -24,7 +24,7 @@ using Series = std::pair<int, int>;  // The major and minor version.
 // AuthStatus goes through etcd's log, where it crashes any older member.
 inline constexpr Series kFirstWithAuthStatus = {3, 5};
 
-struct Member {
+struct EtcdMemberInfo {
   [[nodiscard]] bool found() const { return connection.etcd != nullptr; }
   [[nodiscard]] std::optional<Series> series() const;
 
@@ -38,7 +38,7 @@ struct Member {
   absl::Status failure = {};  // Why the member was not found, or could not be read.
 };
 
-// One of Access::urls.
+// One of EtcdEndpoints::urls.
 struct GivenEndpoint {
   std::string url;
   std::set<std::uint64_t> members = {};  // The members that responded there.
@@ -46,20 +46,20 @@ struct GivenEndpoint {
   absl::Status failure = {};
 };
 
-struct Membership {
+struct EtcdMemberList {
   [[nodiscard]] std::size_t majority() const;
   // By its name, or by its ID in hexadecimal. Null unless exactly one matches.
-  [[nodiscard]] const Member* Find(std::string_view name) const;
+  [[nodiscard]] const EtcdMemberInfo* Find(std::string_view name) const;
   [[nodiscard]] bool AllKnowAuthStatus() const;
 
   std::uint64_t cluster_id = 0;
-  bool listed = false;          // False behind etcd's grpc-proxy, which hides the member list.
-  std::vector<Member> members;  // Sorted by name.
+  bool listed = false;                  // False behind etcd's grpc-proxy, which hides the member list.
+  std::vector<EtcdMemberInfo> members;  // Sorted by name.
   std::vector<GivenEndpoint> endpoints;
 };
 
 // Looks for each member at the given URLs, and then at those that it advertises. Fails if none responds, or
 // if the given URLs lead to two clusters. Blocks; `progress` runs on the calling thread, and may cancel.
-absl::StatusOr<Membership> FindMembers(const Access& access, const Progress& progress);
+absl::StatusOr<EtcdMemberList> FindMembers(const EtcdEndpoints& access, const Progress& progress);
 
 }  // namespace cairn::kv::etcd::compare

@@ -55,7 +55,7 @@ absl::StatusOr<Meta> ReadMetaPage(recovery::BackupBytesInput& input, std::uint64
 
 }  // namespace
 
-absl::StatusOr<Reader> Reader::Open(recovery::BackupBytesInput& input) {
+absl::StatusOr<BucketReader> BucketReader::Open(recovery::BackupBytesInput& input) {
   // bbolt falls back to the intact meta page. Here that could silently drop the last transaction.
   CAIRN_ASSIGN_OR_RETURN(const Meta first, ReadMetaPage(input, 0));
   CAIRN_ASSIGN_OR_RETURN(const Meta second, ReadMetaPage(input, first.page_bytes));
@@ -65,7 +65,7 @@ absl::StatusOr<Reader> Reader::Open(recovery::BackupBytesInput& input) {
                       fmt::format("the file is truncated: it should have {} pages of {} bytes", meta.pages,
                                   meta.page_bytes));
   }
-  Reader reader(input);
+  BucketReader reader(input);
   reader.page_bytes_ = meta.page_bytes;
   reader.pages_ = meta.pages;
   reader.root_ = meta.root;
@@ -80,7 +80,7 @@ absl::StatusOr<Reader> Reader::Open(recovery::BackupBytesInput& input) {
   return reader;
 }
 
-absl::Status Reader::Scan(std::string_view bucket, Visit visit) {
+absl::Status BucketReader::Scan(std::string_view bucket, Visit visit) {
   const auto found = buckets_.find(bucket);
   if (found == buckets_.end()) return absl::OkStatus();
   scanned_pages_ = 0;
@@ -90,7 +90,7 @@ absl::Status Reader::Scan(std::string_view bucket, Visit visit) {
   return ScanNode(root_, header.substr(kBucketHeaderBytes), 0, traversal);
 }
 
-absl::Status Reader::ScanPage(std::uint64_t page, int depth, Traversal& traversal) {
+absl::Status BucketReader::ScanPage(std::uint64_t page, int depth, Traversal& traversal) {
   if (page < 2 || page >= pages_)
     return Damaged(pages_, fmt::format("a reference to page {} of {}", page, pages_));
   CAIRN_ASSIGN_OR_RETURN(std::string node, ReadExactly(*input_, page * page_bytes_, page_bytes_));
@@ -106,7 +106,8 @@ absl::Status Reader::ScanPage(std::uint64_t page, int depth, Traversal& traversa
   return ScanNode(page, node, depth, traversal);
 }
 
-absl::Status Reader::ScanNode(std::uint64_t page, std::string_view node, int depth, Traversal& traversal) {
+absl::Status BucketReader::ScanNode(std::uint64_t page, std::string_view node, int depth,
+                                    Traversal& traversal) {
   if (node.size() < kPageHeaderBytes) return Damaged(page, "an inline bucket is too short");
   const std::uint64_t type = IntegerAt(node, 8, 2);
   if (type != kBranchPage && type != kLeafPage) return Damaged(page, "expected a branch or leaf page");
@@ -138,7 +139,7 @@ absl::Status Reader::ScanNode(std::uint64_t page, std::string_view node, int dep
   return absl::OkStatus();
 }
 
-absl::Status Reader::Damaged(std::uint64_t page, std::string_view what) const {
+absl::Status BucketReader::Damaged(std::uint64_t page, std::string_view what) const {
   return Corruption(input_->name(), page * page_bytes_, what);
 }
 

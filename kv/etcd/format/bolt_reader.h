@@ -14,13 +14,13 @@ namespace cairn::kv::etcd::bolt {
 
 // Reads the top-level buckets of a bbolt file, with one node per tree level in memory. The file is untrusted:
 // whatever it holds, a scan reads no more pages than the file has. One thread.
-class Reader {
+class BucketReader {
  public:
   using Visit = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
   using Buckets = std::map<std::string, std::string, std::less<>>;  // Name to bucket header.
 
   // `input` must outlive the reader.
-  static absl::StatusOr<Reader> Open(recovery::BackupBytesInput& input);
+  static absl::StatusOr<BucketReader> Open(recovery::BackupBytesInput& input);
 
   [[nodiscard]] const Buckets& buckets() const { return buckets_; }
   [[nodiscard]] std::uint64_t bytes() const { return pages_ * page_bytes_; }  // Includes free pages.
@@ -36,7 +36,7 @@ class Reader {
     std::string last_key = {};
   };
 
-  explicit Reader(recovery::BackupBytesInput& input) : input_(&input) {}
+  explicit BucketReader(recovery::BackupBytesInput& input) : input_(&input) {}
 
   absl::Status ScanPage(std::uint64_t page, int depth, Traversal& traversal);
   absl::Status ScanNode(std::uint64_t page, std::string_view node, int depth, Traversal& traversal);

@@ -28,7 +28,7 @@ std::string BucketHeader(std::uint64_t root) { return LittleEndian(root, 8) + Li
 
 }  // namespace
 
-absl::Status Writer::Put(std::string_view key, std::string_view value) {
+absl::Status BucketWriter::Put(std::string_view key, std::string_view value) {
   if (key.empty() || key.size() > kKeyBytesMax) {
     return absl::InvalidArgumentError(fmt::format("etcd cannot store a name of {} bytes", key.size()));
   }
@@ -36,7 +36,7 @@ absl::Status Writer::Put(std::string_view key, std::string_view value) {
   return Add(0, {.key = std::string(key), .value = std::string(value)});
 }
 
-absl::Status Writer::EndBucket(std::string_view name) {
+absl::Status BucketWriter::EndBucket(std::string_view name) {
   if (levels_.empty()) {
     buckets_.emplace(name, BucketHeader(0) + PageHeader(0, kLeafPage, 0, 0));
     return absl::OkStatus();
@@ -46,7 +46,7 @@ absl::Status Writer::EndBucket(std::string_view name) {
   return absl::OkStatus();
 }
 
-absl::Status Writer::Finish() {
+absl::Status BucketWriter::Finish() {
   CAIRN_ASSERT(levels_.empty(), "the last bucket has not ended");
   for (const auto& [name, header] : buckets_) {
     CAIRN_RETURN_IF_ERROR(Add(0, {.key = name, .value = header, .flags = kBucketElement}));
@@ -62,7 +62,7 @@ absl::Status Writer::Finish() {
   return WritePages(kFreelistAt, kFreelistPage, 0, {});
 }
 
-absl::Status Writer::Add(std::size_t level, Element element) {
+absl::Status BucketWriter::Add(std::size_t level, Element element) {
   if (level == levels_.size()) levels_.emplace_back();
   Level& pending = levels_[level];
   pending.bytes += kElementBytes + element.key.size() + element.value.size();
@@ -74,7 +74,7 @@ absl::Status Writer::Add(std::size_t level, Element element) {
   return Add(level + 1, std::move(parent));
 }
 
-absl::StatusOr<Writer::Element> Writer::WriteNode(std::size_t level, std::size_t count) {
+absl::StatusOr<BucketWriter::Element> BucketWriter::WriteNode(std::size_t level, std::size_t count) {
   Level& pending = levels_[level];
   const bool leaf = level == 0;
   const std::span<const Element> elements(pending.elements.data(), count);
@@ -99,7 +99,7 @@ absl::StatusOr<Writer::Element> Writer::WriteNode(std::size_t level, std::size_t
   return parent;
 }
 
-absl::StatusOr<std::uint64_t> Writer::EndTree() {
+absl::StatusOr<std::uint64_t> BucketWriter::EndTree() {
   CAIRN_ASSERT(!levels_.empty(), "a tree without elements");
   for (std::size_t level = 0;; ++level) {
     CAIRN_ASSIGN_OR_RETURN(Element parent, WriteNode(level, levels_[level].elements.size()));
@@ -111,14 +111,14 @@ absl::StatusOr<std::uint64_t> Writer::EndTree() {
   }
 }
 
-absl::Status Writer::WritePages(std::uint64_t page, std::uint16_t type, std::size_t count,
-                                std::string_view body) {
+absl::Status BucketWriter::WritePages(std::uint64_t page, std::uint16_t type, std::size_t count,
+                                      std::string_view body) {
   std::string bytes = PageHeader(page, type, count, PagesFor(body) - 1);
   bytes.append(body).resize(PagesFor(body) * page_bytes_);
   return write_(page * page_bytes_, bytes);
 }
 
-std::size_t Writer::PagesFor(std::string_view body) const {
+std::size_t BucketWriter::PagesFor(std::string_view body) const {
   return (kPageHeaderBytes + body.size() + page_bytes_ - 1) / page_bytes_;
 }
 

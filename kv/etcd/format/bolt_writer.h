@@ -14,11 +14,11 @@
 namespace cairn::kv::etcd::bolt {
 
 // Builds a bbolt file bottom-up from sorted rows, with one node per tree level in memory. One thread.
-class Writer {
+class BucketWriter {
  public:
   using WriteAt = std::function<absl::Status(std::uint64_t offset, std::string_view bytes)>;
 
-  explicit Writer(WriteAt write, std::size_t page_bytes = 4096)
+  explicit BucketWriter(WriteAt write, std::size_t page_bytes = 4096)
       : write_(std::move(write)), page_bytes_(page_bytes) {}
 
   // Pages are written in order, except that Finish() writes this many bytes at the start.

@@ -10,7 +10,7 @@
 
 namespace cairn::kv::etcd {
 
-std::string WarningOfDroppedQuotas(bolt::Reader& file) {
+std::string WarningOfDroppedQuotas(bolt::BucketReader& file) {
   PrefixQuotaTable table;
   const absl::Status read = file.Scan(kQuotaBucket, [&](std::string_view row, std::string_view value) {
     return table.all().size() < kMaxQuotas && schema::DecodeQuotaRow(row, value, table)
@@ -35,7 +35,7 @@ std::string WarningOfDroppedQuotas(const std::string& path) {
   }
   const auto input = recovery::OpenBackupFile(database);
   if (!input.ok()) return "";
-  absl::StatusOr<bolt::Reader> file = bolt::Reader::Open(**input);
+  absl::StatusOr<bolt::BucketReader> file = bolt::BucketReader::Open(**input);
   return file.ok() ? WarningOfDroppedQuotas(*file) : "";
 }
 

@@ -10,7 +10,7 @@
 namespace cairn::kv::etcd {
 
 // For a database that etcd has run on.
-std::string WarningOfDroppedQuotas(bolt::Reader& file);
+std::string WarningOfDroppedQuotas(bolt::BucketReader& file);
 // For any backup, snapshot or data directory of etcd. Reads only a few pages.
 std::string WarningOfDroppedQuotas(const std::string& path);
 

@@ -75,7 +75,7 @@ absl::StatusOr<auth::State> ReadAuthBuckets(Snapshot& source) {
   return state;
 }
 
-absl::Status WriteAuthBuckets(const auth::State& state, bolt::Writer& out) {
+absl::Status WriteAuthBuckets(const auth::State& state, bolt::BucketWriter& out) {
   CAIRN_RETURN_IF_ERROR(out.Put(kAuthEnabledRow, std::string(1, state.enabled ? '\1' : '\0')));
   CAIRN_RETURN_IF_ERROR(out.Put(kAuthRevisionRow, BigEndian64(state.revision)));
   CAIRN_RETURN_IF_ERROR(out.EndBucket(kAuthBucket));

@@ -32,26 +32,26 @@ std::optional<RevisionId> DecodeRevision(std::string_view bytes) {
   return RevisionId{.main = Revision{static_cast<std::int64_t>(main)}, .sub = static_cast<std::int64_t>(sub)};
 }
 
-Row EncodeChange(const Change& change) {
+Row EncodeChange(const EtcdChange& change) {
   Row row{.key = EncodeRevision(change.id), .value = {}};
   if (change.deletion) row.key += kTombstone;
   AppendKeyValue(row.value, change.deletion ? KeyValueView{.key = change.kv.key, .value = {}} : change.kv);
   return row;
 }
 
-std::optional<Change> DecodeChange(std::string_view key, std::string_view value) {
+std::optional<EtcdChange> DecodeChange(std::string_view key, std::string_view value) {
   const bool deletion = key.size() == kRevisionBytes + 1 && key.back() == kTombstone;
   if (deletion) key.remove_suffix(1);
   const std::optional<RevisionId> id = DecodeRevision(key);
   const std::optional<KeyValueView> kv = DecodeKeyValue(value);
   if (!id || !kv || id->main < kFirstRevision) return std::nullopt;
-  if (value.empty()) return Change{.id = *id};
+  if (value.empty()) return EtcdChange{.id = *id};
   if (kv->key.empty()) return std::nullopt;
   if (deletion)
-    return Change{.id = *id, .deletion = true, .kv = {.key = kv->key, .value = {}, .mod = id->main}};
+    return EtcdChange{.id = *id, .deletion = true, .kv = {.key = kv->key, .value = {}, .mod = id->main}};
   if (kv->mod != id->main || kv->create < kFirstRevision || kv->create > kv->mod) return std::nullopt;
   if (kv->version < 1 || kv->version > kCounterMax) return std::nullopt;
-  return Change{.id = *id, .kv = *kv};
+  return EtcdChange{.id = *id, .kv = *kv};
 }
 
 Row EncodeLease(const LeaseRow& lease) {
@@ -64,7 +64,7 @@ Row EncodeLease(const LeaseRow& lease) {
 
 std::optional<LeaseRow> DecodeLease(std::string_view key, std::string_view value) {
   LeaseRow lease{.id = LeaseId{0}};
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return std::nullopt;
     const auto number = static_cast<std::int64_t>(reader.varint());

@@ -36,15 +36,15 @@ struct Row {
 std::string EncodeRevision(RevisionId id);
 std::optional<RevisionId> DecodeRevision(std::string_view bytes);
 
-struct Change {
+struct EtcdChange {
   RevisionId id;
   bool deletion = false;
   // A deletion has only key and mod revision. The key is empty in the placeholder that etcdutl writes for
   // --bump-revision.
   KeyValueView kv = {};
 };
-Row EncodeChange(const Change& change);
-std::optional<Change> DecodeChange(std::string_view key, std::string_view value);  // Points into `value`.
+Row EncodeChange(const EtcdChange& change);
+std::optional<EtcdChange> DecodeChange(std::string_view key, std::string_view value);  // Points into `value`.
 
 struct LeaseRow {
   LeaseId id;

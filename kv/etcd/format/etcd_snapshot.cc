@@ -32,7 +32,7 @@ absl::StatusOr<std::string> DigestOfFile(recovery::BackupBytesInput& input, std:
 
 absl::StatusOr<Snapshot> Snapshot::Open(std::unique_ptr<recovery::BackupBytesInput> input,
                                         recovery::BackupDigest digest, Progress progress) {
-  CAIRN_ASSIGN_OR_RETURN(bolt::Reader file, bolt::Reader::Open(*input));
+  CAIRN_ASSIGN_OR_RETURN(bolt::BucketReader file, bolt::BucketReader::Open(*input));
   if (!file.buckets().contains(kKeyBucket) || !file.buckets().contains(kMetaBucket)) {
     return absl::InvalidArgumentError(
         fmt::format("{} is a bbolt file without etcd's key and meta buckets", input->name()));
@@ -85,12 +85,12 @@ absl::Status Snapshot::ReadMetaRow(std::string_view key, std::string_view value)
   return absl::OkStatus();
 }
 
-absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
+absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(const EtcdChange&)> visit,
                                                std::string_view step) {
   RevisionId last{};
   Revision current = std::max(kFirstRevision, compacted_);
   const auto visit_row = [&](std::string_view key, std::string_view value) {
-    const std::optional<Change> change = DecodeChange(key, value);
+    const std::optional<EtcdChange> change = DecodeChange(key, value);
     if (!change || change->id <= last) return InvalidRow(kKeyBucket, key);
     // With a matching SHA-256, etcd itself served the gap.
     if (change->id.main > Next(current) && !has_digest()) {
@@ -115,7 +115,7 @@ absl::Status Snapshot::ScanLeases(absl::FunctionRef<absl::Status(const LeaseRow&
 
 absl::StatusOr<Snapshot::Summary> Snapshot::Summarize() {
   Summary summary{.bytes = file_.bytes()};
-  CAIRN_ASSIGN_OR_RETURN(summary.revision, ScanChanges([](const Change&) { return absl::OkStatus(); }));
+  CAIRN_ASSIGN_OR_RETURN(summary.revision, ScanChanges([](const EtcdChange&) { return absl::OkStatus(); }));
   CAIRN_RETURN_IF_ERROR(ScanLeases([](const LeaseRow&) { return absl::OkStatus(); }));
   for (const auto& [name, header] : file_.buckets()) {
     summary.hash = ExtendCrc32c(summary.hash, name);

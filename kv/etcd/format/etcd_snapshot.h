@@ -39,10 +39,10 @@ class Snapshot {
   [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
   [[nodiscard]] const Progress& progress() const { return progress_; }
   recovery::BackupBytesInput& input() { return *input_; }
-  bolt::Reader& file() { return file_; }
+  bolt::BucketReader& file() { return file_; }
 
   // Visits changes in order, including those left by an unfinished compaction. Returns the current revision.
-  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit,
+  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const EtcdChange&)> visit,
                                        std::string_view step = "reading keys");
   absl::Status ScanLeases(absl::FunctionRef<absl::Status(const LeaseRow&)> visit);
   // Also decodes every change and lease.
@@ -52,7 +52,7 @@ class Snapshot {
   [[nodiscard]] absl::Status InvalidRow(std::string_view bucket, std::string_view key) const;
 
  private:
-  Snapshot(std::unique_ptr<recovery::BackupBytesInput> input, bolt::Reader file, Progress progress)
+  Snapshot(std::unique_ptr<recovery::BackupBytesInput> input, bolt::BucketReader file, Progress progress)
       : input_(std::move(input)), file_(std::move(file)), progress_(std::move(progress)) {}
 
   [[nodiscard]] bool has_digest() const {
@@ -62,7 +62,7 @@ class Snapshot {
   absl::Status ReadMetaRow(std::string_view key, std::string_view value);
 
   std::unique_ptr<recovery::BackupBytesInput> input_;
-  bolt::Reader file_;
+  bolt::BucketReader file_;
   Progress progress_;
   std::optional<BackupLabel> label_;
   Revision compacted_ = kNeverCompacted;

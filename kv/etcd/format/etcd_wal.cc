@@ -40,7 +40,7 @@ absl::Status Unapplied(std::uint64_t index) {
       fmt::format("its database may lack entry {} of its write-ahead log", index));
 }
 
-walpb::RequestField CurrentField(const wire::Reader& request) {
+walpb::RequestField CurrentField(const wire::FieldReader& request) {
   if (std::ranges::count(kFieldsWithoutEffect, request.field()) != 0) return walpb::NO_EFFECT;
   return static_cast<walpb::RequestField>(request.field());
 }
@@ -61,7 +61,7 @@ absl::StatusOr<std::int64_t> ArgumentOf(walpb::RequestField kind, std::string_vi
 }  // namespace
 
 absl::Status ParseLogged(std::string_view bytes, google::protobuf::MessageLite& message) {
-  wire::Reader fields(bytes);
+  wire::FieldReader fields(bytes);
   while (fields.Next()) continue;
   // Unlike protobuf, the reader rejects groups. etcd writes none, but it logs a client's unknown fields.
   const bool parsed = (fields.ok() || message.GetTypeName().starts_with("etcdserverpb.")) &&
@@ -72,7 +72,7 @@ absl::Status ParseLogged(std::string_view bytes, google::protobuf::MessageLite& 
 
 absl::StatusOr<EtcdRequest> EtcdRequest::Decode(std::string_view entry) {
   EtcdRequest request;
-  wire::Reader reader(entry);
+  wire::FieldReader reader(entry);
   while (request.kind != walpb::V2 && reader.Next()) {
     if (const walpb::RequestField field = CurrentField(reader); field == walpb::REQUEST_HEADER) {
       CAIRN_ASSIGN_OR_RETURN(const auto header, ParseLogged<walpb::RequestHeader>(reader.bytes()));
@@ -164,7 +164,7 @@ absl::Status WalCheck::AddEntry(std::string_view bytes) {
     return absl::OkStatus();
   }
   if (last_index_ <= applied_.index) return absl::OkStatus();
-  wire::Reader request(entry.data());
+  wire::FieldReader request(entry.data());
   // Members publish their URLs as bare v2 requests, whose second field is the method.
   while (request.Next() && CurrentField(request) != walpb::V2) {
     const walpb::RequestField kind = CurrentField(request);

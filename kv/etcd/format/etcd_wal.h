@@ -18,7 +18,7 @@
 
 namespace cairn::kv::etcd {
 
-enum RecordType : std::uint8_t {
+enum WalRecordType : std::uint8_t {
   kMetadataRecord = 1,
   kEntryRecord,
   kStateRecord,

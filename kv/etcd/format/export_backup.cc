@@ -55,7 +55,7 @@ absl::Status WriteError(const std::string& path) {
 
 // Writes a database without its SHA-256, and returns its revision. It may create files in `scratch`.
 using WriteDatabase = absl::FunctionRef<absl::StatusOr<Revision>(const std::string& scratch,
-                                                                 const bolt::Writer::WriteAt& write)>;
+                                                                 const bolt::BucketWriter::WriteAt& write)>;
 
 absl::StatusOr<Revision> WriteSnapshot(WriteDatabase database, const std::string& scratch,
                                        const Progress& progress) {
@@ -81,7 +81,7 @@ absl::StatusOr<Revision> WriteSnapshot(WriteDatabase database, const std::string
 }
 
 absl::StatusOr<Revision> ConvertBackup(recovery::BackupReader& backup, const std::string& directory,
-                                       const bolt::Writer::WriteAt& write, const Progress& progress) {
+                                       const bolt::BucketWriter::WriteAt& write, const Progress& progress) {
   recovery::RestoreOptions options{.members = {}, .revision_bump = 0};
   options.members.config.voters = {raft::NodeId{1}};  // A store needs a member; it is not exported.
   options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
@@ -90,13 +90,13 @@ absl::StatusOr<Revision> ConvertBackup(recovery::BackupReader& backup, const std
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskStoreDirectory(directory, store_options).OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(opened), store_options, nullptr));
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation));
-  bolt::Writer writer(write);
+  bolt::BucketWriter writer(write);
   CAIRN_RETURN_IF_ERROR(ExportStore(view, writer, progress));
   return view.current();
 }
 
 // An export has no label, whichever format it was made from.
-absl::StatusOr<Revision> CopyDatabase(Snapshot& source, const bolt::Writer::WriteAt& write) {
+absl::StatusOr<Revision> CopyDatabase(Snapshot& source, const bolt::BucketWriter::WriteAt& write) {
   constexpr std::uint64_t kStep = 1 << 20;
   CAIRN_ASSIGN_OR_RETURN(const Snapshot::Summary summary, source.Summarize());
   const std::uint64_t bytes = source.input().size() / recovery::kBackupPageBytes * recovery::kBackupPageBytes;

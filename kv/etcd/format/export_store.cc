@@ -22,7 +22,7 @@ constexpr std::size_t kExportStepBytes = 1 << 20;
 std::string KeyAfter(Revision revision) { return schema::RevisionKey({.main = Next(revision), .sub = 0}); }
 
 // Only the rows of etcd 3.4, which later versions upgrade. The restore sets the consistent index.
-absl::Status ExportMeta(Revision compacted, bolt::Writer& out) {
+absl::Status ExportMeta(Revision compacted, bolt::BucketWriter& out) {
   CAIRN_RETURN_IF_ERROR(out.Put(kConsistentIndexRow, BigEndian64(0)));
   if (compacted != kNeverCompacted) {
     const std::string revision = EncodeRevision({.main = compacted});
@@ -32,7 +32,7 @@ absl::Status ExportMeta(Revision compacted, bolt::Writer& out) {
   return out.EndBucket(kMetaBucket);
 }
 
-absl::Status ExportQuotas(OrderedKv& kv, bolt::Writer& out) {
+absl::Status ExportQuotas(OrderedKv& kv, bolt::BucketWriter& out) {
   CAIRN_ASSIGN_OR_RETURN(const PrefixQuotaTable table, schema::ReadQuotaLimits(kv, nullptr));
   for (const auto& quota : table.all())
     CAIRN_RETURN_IF_ERROR(out.Put(schema::QuotaRow(quota->prefix), schema::EncodeQuotaLimits(*quota)));
@@ -44,7 +44,7 @@ absl::Status ExportQuotas(OrderedKv& kv, bolt::Writer& out) {
 absl::StatusOr<StoreExport> StoreExport::Open(OrderedKv& kv) {
   StoreExport opened(kv);
   CAIRN_ASSIGN_OR_RETURN(opened.state_,
-                         schema::ReadMeta(kv, schema::kStateRow, schema::DecodeState, schema::State{}));
+                         schema::ReadMeta(kv, schema::kStateRow, schema::DecodeState, schema::StateRow{}));
   CAIRN_ASSIGN_OR_RETURN(opened.compacted_, schema::ReadMeta(kv, schema::kCompactedRow,
                                                              schema::DecodeRevision, kNeverCompacted));
   CAIRN_ASSIGN_OR_RETURN(opened.watermark_,
@@ -69,7 +69,7 @@ absl::Status StoreExport::FindUnindexedReplacements() {
   return changes_->status();
 }
 
-absl::StatusOr<bool> StoreExport::Step(bolt::Writer& out) {
+absl::StatusOr<bool> StoreExport::Step(bolt::BucketWriter& out) {
   if (pass_.phase == Phase::kBegin) CAIRN_RETURN_IF_ERROR(Begin(out));
   const bool in_leases = pass_.phase == Phase::kLeases;
   Cursor& cursor = in_leases ? *leases_ : *changes_;
@@ -84,7 +84,7 @@ absl::StatusOr<bool> StoreExport::Step(bolt::Writer& out) {
   return !in_leases;
 }
 
-absl::Status StoreExport::Begin(bolt::Writer& out) {
+absl::Status StoreExport::Begin(bolt::BucketWriter& out) {
   pass_ = {.phase = Phase::kLeases};
   leases_->Seek(schema::LeaseRows().lower);
   changes_->Seek("");
@@ -94,7 +94,7 @@ absl::Status StoreExport::Begin(bolt::Writer& out) {
   return ExportMeta(compacted_, out);
 }
 
-absl::Status StoreExport::WriteLease(bolt::Writer& out) const {
+absl::Status StoreExport::WriteLease(bolt::BucketWriter& out) const {
   CAIRN_ASSIGN_OR_RETURN(const schema::DecodedLease named,
                          schema::DecodeLease(leases_->key(), leases_->value()));
   // No remaining time: an etcd without lease checkpoints would renew the lease by that instead of its TTL.
@@ -102,12 +102,12 @@ absl::Status StoreExport::WriteLease(bolt::Writer& out) const {
   return out.Put(row.key, row.value);
 }
 
-absl::Status StoreExport::WriteChange(bolt::Writer& out) {
+absl::Status StoreExport::WriteChange(bolt::BucketWriter& out) {
   CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(changes_->key()));
   CAIRN_ASSIGN_OR_RETURN(const schema::Change stored, schema::DecodeChange(changes_->value()));
   const std::optional<KeyValueView> kv = DecodeKeyValue(stored.record);
   if (!kv) return absl::DataLossError(fmt::format("store: record {}.{} is damaged", id.main.value(), id.sub));
-  const Change change{.id = id, .deletion = stored.deletion, .kv = *kv};
+  const EtcdChange change{.id = id, .deletion = stored.deletion, .kv = *kv};
   const std::size_t position = pass_.records++;
   if (id.main < compacted_) {
     if (position == survives_.size()) {
@@ -122,7 +122,7 @@ absl::Status StoreExport::WriteChange(bolt::Writer& out) {
 }
 
 // The store removes compacted records in the background, so some may still be there.
-absl::StatusOr<bool> StoreExport::SurvivesCompaction(const Change& change) const {
+absl::StatusOr<bool> StoreExport::SurvivesCompaction(const EtcdChange& change) const {
   if (change.deletion || std::ranges::binary_search(replaced_, change.id)) return false;
   if (change.id.main > watermark_) return true;
   const RevisionId at = schema::EndOf(compacted_);
@@ -134,7 +134,7 @@ absl::StatusOr<bool> StoreExport::SurvivesCompaction(const Change& change) const
   return live && live->id == change.id;
 }
 
-absl::Status StoreExport::Finish(bolt::Writer& out) const {
+absl::Status StoreExport::Finish(bolt::BucketWriter& out) const {
   // etcd's tools take the last row for the revision. After a bump, this is the placeholder that they write.
   if (pass_.last < state_.revision)
     CAIRN_RETURN_IF_ERROR(out.Put(EncodeRevision({.main = state_.revision}), {}));
@@ -144,7 +144,7 @@ absl::Status StoreExport::Finish(bolt::Writer& out) const {
   return out.Finish();
 }
 
-absl::Status ExportStore(const View& view, bolt::Writer& out, const Progress& progress) {
+absl::Status ExportStore(const View& view, bolt::BucketWriter& out, const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(StoreExport store, StoreExport::Open(view.kv()));
   // The store does not count its records; this is a lower bound.
   const auto total = static_cast<std::uint64_t>(

@@ -24,9 +24,9 @@ class StoreExport {
   static absl::StatusOr<StoreExport> Open(OrderedKv& kv);
 
   // Reads about 1 MiB. Returns true once `out` is finished; further calls write the same database again.
-  absl::StatusOr<bool> Step(bolt::Writer& out);
+  absl::StatusOr<bool> Step(bolt::BucketWriter& out);
 
-  [[nodiscard]] const schema::State& state() const { return state_; }
+  [[nodiscard]] const schema::StateRow& state() const { return state_; }
   [[nodiscard]] std::uint64_t scanned_records() const { return pass_.records; }
 
  private:
@@ -40,14 +40,14 @@ class StoreExport {
   explicit StoreExport(OrderedKv& kv) : kv_(&kv) {}
 
   absl::Status FindUnindexedReplacements();
-  absl::Status Begin(bolt::Writer& out);
-  absl::Status WriteLease(bolt::Writer& out) const;
-  absl::Status WriteChange(bolt::Writer& out);
-  absl::Status Finish(bolt::Writer& out) const;
-  [[nodiscard]] absl::StatusOr<bool> SurvivesCompaction(const Change& change) const;
+  absl::Status Begin(bolt::BucketWriter& out);
+  absl::Status WriteLease(bolt::BucketWriter& out) const;
+  absl::Status WriteChange(bolt::BucketWriter& out);
+  absl::Status Finish(bolt::BucketWriter& out) const;
+  [[nodiscard]] absl::StatusOr<bool> SurvivesCompaction(const EtcdChange& change) const;
 
   OrderedKv* kv_;
-  schema::State state_;
+  schema::StateRow state_;
   Revision compacted_ = kNeverCompacted;
   Revision watermark_{0};
   // The versions replaced after the watermark, up to the compact revision. Sorted. The size of the in-memory
@@ -60,6 +60,6 @@ class StoreExport {
 };
 
 // Runs a StoreExport to its end. REQUIRES: nothing writes to the store.
-absl::Status ExportStore(const View& view, bolt::Writer& out, const Progress& progress);
+absl::Status ExportStore(const View& view, bolt::BucketWriter& out, const Progress& progress);
 
 }  // namespace cairn::kv::etcd

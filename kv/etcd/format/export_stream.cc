@@ -63,7 +63,7 @@ class ExportStream final : public BackupStream {
   const std::unique_ptr<StoreImage> image_;
   const std::shared_ptr<OrderedKv> kv_;
   StoreExport store_;
-  std::optional<bolt::Writer> writer_;
+  std::optional<bolt::BucketWriter> writer_;
   std::string head_;            // The leading pages of this pass.
   std::string announced_head_;  // The leading pages of the first pass.
   std::string piece_;

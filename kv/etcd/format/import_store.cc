@@ -35,19 +35,19 @@ class Importer {
   // Reads the changes twice, because a record names the version that it replaced. Returns the revision.
   absl::StatusOr<Revision> AddChanges(Snapshot& source) {
     CAIRN_RETURN_IF_ERROR(
-        source.ScanChanges([this](const Change& change) { return AddVersion(change); }).status());
+        source.ScanChanges([this](const EtcdChange& change) { return AddVersion(change); }).status());
     const auto add_live = [this](std::string_view key, const VersionInfo& version) {
       return AddLiveKey(key, version);
     };
     CAIRN_RETURN_IF_ERROR(index_.Write(generation_->kv(), add_live, source.progress()));
-    return source.ScanChanges([this](const Change& change) { return AddRecord(change); }, "writing keys");
+    return source.ScanChanges([this](const EtcdChange& change) { return AddRecord(change); }, "writing keys");
   }
 
   absl::Status Add(const LeaseRow& source) {
     const std::int64_t seconds = source.remaining_seconds > 0 ? source.remaining_seconds : source.ttl_seconds;
     // Cluster time starts at 0.
-    const Lease lease{.ttl_seconds = source.ttl_seconds,
-                      .deadline = ClusterTime{static_cast<std::uint64_t>(seconds) * 1000}};
+    const GrantedLease lease{.ttl_seconds = source.ttl_seconds,
+                             .deadline = ClusterTime{static_cast<std::uint64_t>(seconds) * 1000}};
     Put(Family::kLease, schema::LeaseRow(source.id), schema::EncodeLease(lease));
     state_.sum += HashOf(source.id, lease);
     return WriteIfFull();
@@ -92,7 +92,7 @@ class Importer {
   }
 
  private:
-  absl::Status AddVersion(const Change& change) {
+  absl::Status AddVersion(const EtcdChange& change) {
     const KeyValueView& kv = change.kv;
     row_.clear();
     AppendKeyValue(row_, kv);
@@ -113,7 +113,7 @@ class Importer {
     return WriteIfFull();
   }
 
-  absl::Status AddRecord(const Change& change) {
+  absl::Status AddRecord(const EtcdChange& change) {
     CAIRN_ASSIGN_OR_RETURN(const ImportIndex::Replaced replaced, index_.TakeReplaced(change.id));
     row_ = schema::ChangeHead(change.deletion ? schema::ChangeKind::kDeletion : schema::ChangeKind::kPut,
                               replaced.id);
@@ -146,7 +146,7 @@ class Importer {
   const std::unique_ptr<WriteBatch> batch_;
   ImportIndex index_;
   std::string row_;  // Reused buffer.
-  schema::State state_;
+  schema::StateRow state_;
   std::uint64_t checksum_ = 0;
 };
 

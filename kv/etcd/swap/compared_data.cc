@@ -101,7 +101,7 @@ class ItemCursor {
 v1::DataSummary SummarizeData(KvDatabase& database, std::uint64_t sum) {
   // What remains is the sum over the keys, without reading them again.
   for (const LeaseId id : database.reader().Leases()) {
-    const std::optional<Lease> lease = database.leases().leases->Find(id);
+    const std::optional<GrantedLease> lease = database.leases().leases->Find(id);
     CAIRN_ASSERT(lease.has_value(), "lease {} ended during the comparison", id.value());
     sum -= HashOf(id, *lease);
   }

@@ -13,7 +13,7 @@ namespace cairn::kv::etcd::swap {
 namespace {
 
 using Summary = v1::DataSummary;
-using VerdictKind = Comparison::Verdict::Kind;
+using VerdictKind = DataComparison::Verdict::Kind;
 
 // Names need not be unique.
 std::set<std::uint64_t> MembersCalled(const State& own, const std::string& name) {
@@ -56,7 +56,7 @@ std::string NameOfMember(const State& own, std::uint64_t member) {
   return fmt::format("{:x}", member);
 }
 
-Comparison::Verdict Comparison::Decide(const State& own, std::vector<State> present) {
+DataComparison::Verdict DataComparison::Decide(const State& own, std::vector<State> present) {
   CAIRN_ASSERT(BallotOf(own.origin()) == Ballot(), "an accepted store must be proposed unchanged");
   CAIRN_ASSERT(HasSummaryFor(own, own), "no summary at index {}", own.origin().last_index());
   CAIRN_ASSERT(own.summary().outcome() == Summary::COMPLETE, "the proposer has no digest");
@@ -79,27 +79,27 @@ Comparison::Verdict Comparison::Decide(const State& own, std::vector<State> pres
   return WithoutQuorum(present);
 }
 
-bool Comparison::Holds(std::uint64_t member, std::uint64_t digest) const {
+bool DataComparison::Holds(std::uint64_t member, std::uint64_t digest) const {
   const auto found = summaries_.find(member);
   return found != summaries_.end() && found->second.outcome() == Summary::COMPLETE &&
          found->second.digest() == digest;
 }
 
 // A member that cannot convert its data may be the one that is right.
-bool Comparison::Differ(const State& own) const {
+bool DataComparison::Differ(const State& own) const {
   return std::ranges::any_of(summaries_, [&](const auto& each) {
     return each.second.outcome() != Summary::BEHIND && !Holds(each.first, own.summary().digest());
   });
 }
 
-std::string Comparison::Describe(const State& own) const {
+std::string DataComparison::Describe(const State& own) const {
   std::vector<std::string> parts;
   for (const auto& [id, summary] : summaries_)
     parts.push_back(fmt::format("{} {}", NameOfMember(own, id), DescribeSummary(summary)));
   return fmt::format("{}", fmt::join(parts, "; "));
 }
 
-Comparison::Verdict Comparison::Take(std::uint64_t digest, const std::vector<State>& states) const {
+DataComparison::Verdict DataComparison::Take(std::uint64_t digest, const std::vector<State>& states) const {
   const State& own = states.front();
   for (const State& state : states) {
     // A member that has restarted must build its store again.
@@ -112,7 +112,8 @@ Comparison::Verdict Comparison::Take(std::uint64_t digest, const std::vector<Sta
   return {};
 }
 
-Comparison::Verdict Comparison::ByTrust(const std::string& name, const std::vector<State>& states) const {
+DataComparison::Verdict DataComparison::ByTrust(const std::string& name,
+                                                const std::vector<State>& states) const {
   const State& own = states.front();
   const auto stop = [&](const std::string& why) {
     return Verdict{.kind = VerdictKind::kStop,
@@ -134,7 +135,7 @@ Comparison::Verdict Comparison::ByTrust(const std::string& name, const std::vect
   return stop("which " + DescribeSummary(found->second));
 }
 
-Comparison::Verdict Comparison::WithoutQuorum(const std::vector<State>& states) const {
+DataComparison::Verdict DataComparison::WithoutQuorum(const std::vector<State>& states) const {
   const State& own = states.front();
   const std::uint64_t digest = own.summary().digest();
   std::set<std::uint64_t> missing;
@@ -157,7 +158,7 @@ Comparison::Verdict Comparison::WithoutQuorum(const std::vector<State>& states) 
   return WithEqualMinority(states);
 }
 
-Comparison::Verdict Comparison::WithEqualMinority(const std::vector<State>& states) const {
+DataComparison::Verdict DataComparison::WithEqualMinority(const std::vector<State>& states) const {
   const State& own = states.front();
   CAIRN_ASSERT(!Differ(own), "{}", Describe(own));
   std::set<std::string> unknown;

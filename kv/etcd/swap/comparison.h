@@ -17,7 +17,7 @@ const State* ProposerToAnswer(const State& own, const std::vector<State>& presen
 std::string NameOfMember(const State& own, std::uint64_t member);
 
 // Decides whose data a proposer proposes (docs/adr/0029-conversion-in-place.md). It does no I/O. One thread.
-class Comparison {
+class DataComparison {
  public:
   struct Verdict {
     enum class Kind : std::uint8_t {

@@ -64,12 +64,12 @@ absl::StatusOr<EtcdFiles> InspectMember(const Settings& settings, const Layout& 
   return etcd;
 }
 
-absl::Status ConvertLocked(const Settings& settings, const Environment& environment, const Layout& layout,
+absl::Status ConvertLocked(const Settings& settings, const SwapEnvironment& environment, const Layout& layout,
                            const LockedDirectory& data) {
   CAIRN_ASSIGN_OR_RETURN(EtcdFiles etcd, InspectMember(settings, layout));
-  const Identity self{.cluster = raft::ClusterId{etcd.log.cluster()},
-                      .member = raft::NodeId{etcd.log.member()},
-                      .incarnation = raft::Incarnation{RandomNonZero()}};
+  const DirectoryOwner self{.cluster = raft::ClusterId{etcd.log.cluster()},
+                            .member = raft::NodeId{etcd.log.member()},
+                            .incarnation = raft::Incarnation{RandomNonZero()}};
   if (!layout.HasChosenStore()) {
     LogInfo("looking for the most complete log", {{"step", "agree"},
                                                   {"member", fmt::format("{:x}", self.member)},
@@ -105,7 +105,7 @@ absl::Status Convert(const Settings& settings, const OpenEnvironment& open_envir
                     settings.data_directory));
   }
   CAIRN_RETURN_IF_ERROR(etcd_lock.status());
-  CAIRN_ASSIGN_OR_RETURN(const Environment environment, open_environment());
+  CAIRN_ASSIGN_OR_RETURN(const SwapEnvironment environment, open_environment());
   CAIRN_ASSIGN_OR_RETURN(const auto data, LockedDirectory::Open(settings.data_directory, "--data-dir"));
   if (layout.IsTakenOver()) CAIRN_RETURN_IF_ERROR(layout.TakeOver());
   const recovery::OfflineProbes probes(environment.api, RespondWhileConverting);

@@ -9,7 +9,7 @@ namespace cairn::kv::etcd::swap {
 
 // Called only if there is something to convert, once etcd has stopped and before any file is written. It must
 // fail if the member could not start afterwards, and includes Layout::CheckNoRemains().
-using OpenEnvironment = std::function<absl::StatusOr<Environment>()>;
+using OpenEnvironment = std::function<absl::StatusOr<SwapEnvironment>()>;
 
 // Converts the data directory if it is etcd's, and checks it if it once was. Returns the directory of the
 // Raft log. May wait indefinitely for a majority. The process may be killed at any point. Its servers have

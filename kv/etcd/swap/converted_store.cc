@@ -36,7 +36,7 @@ absl::Status WriteMetaRow(const ConvertedStore& store, std::string_view row, std
   return opened.kv->FlushAll();
 }
 
-absl::StatusOr<schema::State> ReadStateRow(const ConvertedStore& store) {
+absl::StatusOr<schema::StateRow> ReadStateRow(const ConvertedStore& store) {
   CAIRN_ASSIGN_OR_RETURN(const std::string row, ReadMetaRow(store, schema::kStateRow));
   return schema::DecodeState(row);
 }
@@ -83,7 +83,7 @@ absl::StatusOr<v1::DataSummary> ConvertedStore::Build(Snapshot& source, const Ta
       .alarms_replace_checks = source.storage_version() < "3.6",
       .peers_skip_ranges = source.storage_version() < "3.7" && tail.members.members.size() > 1};
   CAIRN_RETURN_IF_ERROR(ReplayTail(*this, source, tail, replay, progress));
-  CAIRN_ASSIGN_OR_RETURN(const schema::State state, ReadStateRow(*this));
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state, ReadStateRow(*this));
   CAIRN_ASSIGN_OR_RETURN(const auto database, KvDatabase::Open(directory, options, {}));
   return SummarizeData(*database, state.sum);
 }
@@ -101,12 +101,12 @@ absl::Status ConvertedStore::WriteOrigin(const v1::StoreOrigin& origin) const {
 }
 
 absl::StatusOr<raft::EntryId> ConvertedStore::ReadApplied() const {
-  CAIRN_ASSIGN_OR_RETURN(const schema::State state, ReadStateRow(*this));
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state, ReadStateRow(*this));
   return state.applied;
 }
 
 absl::Status ConvertedStore::WriteApplied(const raft::EntryId& applied) const {
-  CAIRN_ASSIGN_OR_RETURN(schema::State state, ReadStateRow(*this));
+  CAIRN_ASSIGN_OR_RETURN(schema::StateRow state, ReadStateRow(*this));
   state.applied = applied;
   return WriteMetaRow(*this, schema::kStateRow, schema::EncodeState(state));
 }

@@ -16,10 +16,10 @@
 namespace cairn::kv::etcd::swap {
 
 // The parts of a member's configuration that a conversion uses.
-struct Environment {
+struct SwapEnvironment {
   ApiOptions api;  // Only the listen addresses are used.
   DatabaseOptions database;
-  std::shared_ptr<tls::Source> peer_tls;  // May be null.
+  std::shared_ptr<tls::CredentialsSource> peer_tls;  // May be null.
   raft::TlsCredentialsFor peer_credentials;
   std::function<void()> reload_tls;
   api::Acceptor::Options peer_listener;

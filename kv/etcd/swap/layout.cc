@@ -212,7 +212,7 @@ absl::Status Layout::Choose(const std::string& store) const {
   return files::Sync(data_);
 }
 
-absl::Status Layout::Finish(const LockedDirectory& data, const Identity& identity,
+absl::Status Layout::Finish(const LockedDirectory& data, const DirectoryOwner& identity,
                             const raft::EntryId& applied) const {
   files::RemoveTree(log_);  // Of an interrupted call.
   CAIRN_ASSIGN_OR_RETURN(const auto directory, LockedDirectory::Open(log_, "--wal-dir"));

@@ -45,7 +45,7 @@ class Layout {
   [[nodiscard]] absl::Status AcceptNewStore(const Ballot& ballot) const;
   [[nodiscard]] absl::Status Choose(const std::string& store) const;
   // Adds the log and the identity to the chosen store.
-  [[nodiscard]] absl::Status Finish(const LockedDirectory& data, const Identity& identity,
+  [[nodiscard]] absl::Status Finish(const LockedDirectory& data, const DirectoryOwner& identity,
                                     const raft::EntryId& applied) const;
   // REQUIRES: !NeedsConversion().
   [[nodiscard]] absl::Status RemoveWorkFiles() const;

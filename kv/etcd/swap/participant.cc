@@ -59,11 +59,11 @@ absl::Status Participant::Recover() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Peers::Poll> Participant::Exchange() {
+absl::StatusOr<SwapPeers::Poll> Participant::Exchange() {
   if (deps_.settings.force_new_cluster) {
     state_.mutable_origin()->clear_quorum();
     state_.mutable_origin()->add_quorum()->add_ids(state_.member());
-    return Peers::Poll();
+    return SwapPeers::Poll();
   }
   deps_.environment.reload_tls();
   server_.Publish(state_);
@@ -72,7 +72,7 @@ absl::StatusOr<Peers::Poll> Participant::Exchange() {
 
 absl::Status Participant::Step() {
   using Kind = Agreement::Action::Kind;
-  CAIRN_ASSIGN_OR_RETURN(const Peers::Poll poll, Exchange());
+  CAIRN_ASSIGN_OR_RETURN(const SwapPeers::Poll poll, Exchange());
   const Agreement::Action action = agreement_.Next(state_, poll.converting);
   if (action.kind != Kind::kCommit && !poll.running.empty())
     return Copy(poll.running.front(), /*is_chosen=*/true);
@@ -102,7 +102,7 @@ absl::Status Participant::Promise(const Ballot& ballot) {
   return absl::OkStatus();
 }
 
-absl::Status Participant::Propose(const Peers::Poll& poll) {
+absl::Status Participant::Propose(const SwapPeers::Poll& poll) {
   CAIRN_ASSERT(state_.promised().proposer() == state_.member(), "ballot of {:x}",
                state_.promised().proposer());
   if (const std::optional<std::string> accepted = deps_.layout.AcceptedStore()) {
@@ -115,8 +115,8 @@ absl::Status Participant::Propose(const Peers::Poll& poll) {
   }
   if (!HasSummaryFor(state_, state_) || state_.summary().outcome() != v1::DataSummary::COMPLETE)
     return OfferCandidate(state_);
-  const Comparison::Verdict verdict = comparison_.Decide(state_, poll.converting);
-  if (verdict.kind == Comparison::Verdict::Kind::kTake) return AcceptCandidate(verdict, poll);
+  const DataComparison::Verdict verdict = comparison_.Decide(state_, poll.converting);
+  if (verdict.kind == DataComparison::Verdict::Kind::kTake) return AcceptCandidate(verdict, poll);
   NoteProblem(verdict);
   Wait(poll);
   return absl::OkStatus();
@@ -143,7 +143,7 @@ absl::StatusOr<v1::DataSummary> Participant::BuildCandidate(const ConvertedStore
   }
   // The proposer's log may have replaced the entries that are not known to be committed.
   const std::uint64_t shared = std::max(imported, std::min(etcd.log.commit(), last));
-  CAIRN_ASSIGN_OR_RETURN(const Peers::Connection ask, peers_.Connect(proposer.member()));
+  CAIRN_ASSIGN_OR_RETURN(const SwapPeers::Connection ask, peers_.Connect(proposer.member()));
   v1::ComparisonRequest request;
   request.set_entries_after(shared);
   CAIRN_ASSIGN_OR_RETURN(const v1::ComparisonResponse first, ask(request));
@@ -204,7 +204,8 @@ void Participant::WithdrawCandidate() {
   server_.Offer(nullptr);
 }
 
-absl::Status Participant::AcceptCandidate(const Comparison::Verdict& verdict, const Peers::Poll& poll) {
+absl::Status Participant::AcceptCandidate(const DataComparison::Verdict& verdict,
+                                          const SwapPeers::Poll& poll) {
   if (!verdict.problem.empty())
     LogWarning(verdict.problem, {{"using_data_of", NameOfMember(state_, verdict.member)}});
   v1::StoreOrigin origin = state_.origin();
@@ -235,10 +236,10 @@ absl::Status Participant::AcceptCandidate(const Comparison::Verdict& verdict, co
 }
 
 // Finding the differences reads both stores, so it is done once for a verdict.
-void Participant::NoteProblem(const Comparison::Verdict& verdict) {
+void Participant::NoteProblem(const DataComparison::Verdict& verdict) {
   if (verdict.member == 0) return state_.set_problem(verdict.problem);
   if (state_.problem().starts_with(verdict.problem)) return;
-  const absl::StatusOr<Peers::Connection> ask = peers_.Connect(verdict.member);
+  const absl::StatusOr<SwapPeers::Connection> ask = peers_.Connect(verdict.member);
   if (!ask.ok()) return state_.set_problem(verdict.problem);
   const auto own = [&](const std::string& after) { return server_.ListOfferedItems(after); };
   const auto theirs = [&](const std::string& after) {
@@ -310,14 +311,14 @@ absl::Status Participant::Commit() {
   const auto copies = [this](const State& peer) { return MayAccept(peer, state_.origin()); };
   for (const absl::Time end = MonotonicNow() + absl::Seconds(3); MonotonicNow() < end;
        absl::SleepFor(kPollInterval)) {
-    CAIRN_ASSIGN_OR_RETURN(const Peers::Poll poll, Exchange());
+    CAIRN_ASSIGN_OR_RETURN(const SwapPeers::Poll poll, Exchange());
     if (std::ranges::none_of(poll.converting, copies)) break;
   }
   chosen_ = deps_.layout.AcceptedStore();
   return absl::OkStatus();
 }
 
-void Participant::Wait(const Peers::Poll& poll) {
+void Participant::Wait(const SwapPeers::Poll& poll) {
   std::string problem = state_.problem();
   for (const State& peer : poll.converting) {
     if (peer.member() == state_.promised().proposer()) problem = peer.problem();

@@ -17,10 +17,10 @@ class Participant {
  public:
   struct Dependencies {
     const Settings& settings;
-    const Environment& environment;
+    const SwapEnvironment& environment;
     const Layout& layout;
     EtcdFiles& etcd;
-    Identity self;
+    DirectoryOwner self;
     Progress progress;
   };
 
@@ -34,10 +34,10 @@ class Participant {
     return {.directory = std::move(directory), .options = deps_.environment.database};
   }
   absl::Status Recover();
-  absl::StatusOr<Peers::Poll> Exchange();
+  absl::StatusOr<SwapPeers::Poll> Exchange();
   absl::Status Step();
   absl::Status Promise(const Ballot& ballot);
-  absl::Status Propose(const Peers::Poll& poll);
+  absl::Status Propose(const SwapPeers::Poll& poll);
   // Builds `store` from this member's database and the log of `proposer`, which may be this member. Stores
   // built for one log are equal unless etcd's members differ. There is a store only if the summary is
   // COMPLETE. Unavailable: the proposer did not respond.
@@ -45,21 +45,21 @@ class Participant {
   absl::Status OfferCandidate(const State& proposer);
   absl::Status Answer(const State& proposer);
   void WithdrawCandidate();
-  absl::Status AcceptCandidate(const Comparison::Verdict& verdict, const Peers::Poll& poll);
-  void NoteProblem(const Comparison::Verdict& verdict);
+  absl::Status AcceptCandidate(const DataComparison::Verdict& verdict, const SwapPeers::Poll& poll);
+  void NoteProblem(const DataComparison::Verdict& verdict);
   // Replaces the candidate with the store that `member` offers. Nullopt: try again.
   absl::StatusOr<std::optional<v1::StoreOrigin>> Fetch(std::uint64_t member);
   absl::Status Copy(std::uint64_t member, bool is_chosen);
   absl::Status OfferAcceptedStore();
   absl::Status Commit();
-  void Wait(const Peers::Poll& poll);
+  void Wait(const SwapPeers::Poll& poll);
 
   const Dependencies deps_;
   State state_ = deps_.etcd.InitialState();
   Agreement agreement_;
-  Comparison comparison_;
+  DataComparison comparison_;
   PeerServer server_{deps_.self, deps_.etcd};
-  Peers peers_{deps_.self, deps_.environment};
+  SwapPeers peers_{deps_.self, deps_.environment};
   std::optional<std::string> chosen_;
   std::string reported_problem_;
   absl::Time next_report_ = absl::InfinitePast();

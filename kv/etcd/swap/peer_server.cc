@@ -37,7 +37,7 @@ std::map<std::uint64_t, State> PeerServer::TakeReceived() {
   return std::exchange(received_, {});
 }
 
-absl::Status PeerServer::Start(const Environment& environment) {
+absl::Status PeerServer::Start(const SwapEnvironment& environment) {
   return server_.Start<v1::RepairRequest>(environment.peer_listener, repair::kRepairPath,
                                           std::bind_front(&PeerServer::Serve, this));
 }

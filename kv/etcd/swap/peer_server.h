@@ -22,9 +22,9 @@ inline constexpr std::size_t kMaxPeers = 256;
 // Thread-safe. It serves calls until it is destroyed. `etcd` must outlive it.
 class PeerServer {
  public:
-  PeerServer(const Identity& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}
+  PeerServer(const DirectoryOwner& self, const EtcdFiles& etcd) : self_(self), etcd_(etcd) {}
 
-  absl::Status Start(const Environment& environment);
+  absl::Status Start(const SwapEnvironment& environment);
   void Publish(const State& state);
   // Closes the previous store, which fails the copies in flight. `store` may be null.
   void Offer(std::unique_ptr<KvDatabase> store);
@@ -36,7 +36,7 @@ class PeerServer {
   repair::Response Serve(const v1::RepairRequest& request);
   repair::Response ServeComparison(const v1::RepairRequest& request);
 
-  const Identity self_;
+  const DirectoryOwner self_;
   const EtcdFiles& etcd_;
   absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_);

@@ -22,7 +22,7 @@ class ReportedFetch final : public repair::Procedure {
   ReportedFetch(repair::SnapshotFetch& fetch, const Progress& progress)
       : fetch_(fetch), progress_(progress) {}
 
-  absl::StatusOr<repair::Call> Step(std::span<const repair::Response> responses) override {
+  absl::StatusOr<repair::RepairCall> Step(std::span<const repair::Response> responses) override {
     CAIRN_RETURN_IF_ERROR(progress_("copying", fetch_.received_bytes(), fetch_.total_bytes()));
     return fetch_.Step(responses);
   }
@@ -33,11 +33,12 @@ class ReportedFetch final : public repair::Procedure {
 };
 
 // Whether an etcd member of `cluster` responds at `peer_url`. `source` may be null.
-bool EtcdRespondsAt(const std::string& peer_url, std::uint64_t cluster, const tls::Source* source) {
+bool EtcdRespondsAt(const std::string& peer_url, std::uint64_t cluster,
+                    const tls::CredentialsSource* source) {
   const absl::StatusOr<raft::PeerUrl> url = raft::ParsePeerUrl(peer_url);
   if (!url.ok()) return false;
   const tls::KeyPair own = source != nullptr ? source->current()->outbound() : tls::KeyPair();
-  recovery::s3::HttpRequest request;
+  recovery::s3::HttpClientRequest request;
   request.url = fmt::format("{}://{}/members", url->tls ? "https" : "http",
                             url->path.empty() ? url->host_and_port() : url->host);
   request.headers["Host"] = "localhost";
@@ -51,7 +52,7 @@ bool EtcdRespondsAt(const std::string& peer_url, std::uint64_t cluster, const tl
 }  // namespace
 
 // A member that was behind may not know the current members or their URLs.
-void Peers::Learn(const State& state) {
+void SwapPeers::Learn(const State& state) {
   for (const State::Peer& peer : state.peers()) {
     for (const std::string& url : peer.urls()) {
       if (peer.id() != self_.member.value() && peers_.size() < kMaxPeers)
@@ -60,7 +61,7 @@ void Peers::Learn(const State& state) {
   }
 }
 
-v1::RepairRequest Peers::NewRequest() const {
+v1::RepairRequest SwapPeers::NewRequest() const {
   v1::RepairRequest request;
   request.set_cluster(self_.cluster.value());
   request.set_member(self_.member.value());
@@ -68,7 +69,7 @@ v1::RepairRequest Peers::NewRequest() const {
   return request;
 }
 
-void Peers::CallAll(const State& own) {
+void SwapPeers::CallAll(const State& own) {
   v1::RepairRequest request = NewRequest();
   *request.mutable_conversion() = own;
   std::set<std::string> urls;
@@ -89,7 +90,7 @@ void Peers::CallAll(const State& own) {
   }
 }
 
-absl::StatusOr<Peers::Poll> Peers::Exchange(const State& own, PeerServer& server) {
+absl::StatusOr<SwapPeers::Poll> SwapPeers::Exchange(const State& own, PeerServer& server) {
   Learn(own);
   CallAll(own);
   Poll poll;
@@ -118,7 +119,7 @@ absl::StatusOr<Peers::Poll> Peers::Exchange(const State& own, PeerServer& server
   return poll;
 }
 
-std::string Peers::DescribeMissing() const {
+std::string SwapPeers::DescribeMissing() const {
   std::vector<std::string> missing;
   for (const auto& [url, peer] : peers_) {
     if (!peer.response.ok())
@@ -128,14 +129,14 @@ std::string Peers::DescribeMissing() const {
   return fmt::format("{}", fmt::join(missing, "; "));
 }
 
-absl::StatusOr<std::string> Peers::UrlOf(std::uint64_t member) const {
+absl::StatusOr<std::string> SwapPeers::UrlOf(std::uint64_t member) const {
   const auto peer = std::ranges::find_if(
       peers_, [&](const auto& each) { return each.second.id == member && each.second.response.ok(); });
   if (peer == peers_.end()) return absl::UnavailableError("it does not respond at its peer URLs");
   return peer->first;
 }
 
-absl::StatusOr<Peers::Connection> Peers::Connect(std::uint64_t member) const {
+absl::StatusOr<SwapPeers::Connection> SwapPeers::Connect(std::uint64_t member) const {
   CAIRN_ASSIGN_OR_RETURN(const std::string url, UrlOf(member));
   return Connection([this, member, url, caller = std::make_shared<PeerCaller>(environment_.peer_credentials)](
                         const v1::ComparisonRequest& subject) -> absl::StatusOr<v1::ComparisonResponse> {
@@ -150,11 +151,11 @@ absl::StatusOr<Peers::Connection> Peers::Connect(std::uint64_t member) const {
   });
 }
 
-absl::Status Peers::CopyStore(std::uint64_t member, const std::string& directory,
-                              const Progress& progress) const {
+absl::Status SwapPeers::CopyStore(std::uint64_t member, const std::string& directory,
+                                  const Progress& progress) const {
   DiskStoreDirectory target(directory, environment_.database.store);
   CAIRN_RETURN_IF_ERROR(target.OpenForRepair());
-  repair::Source source;
+  repair::RepairSource source;
   CAIRN_ASSIGN_OR_RETURN(source.url, UrlOf(member));
   raft::EntryId reached;
   repair::SnapshotFetch fetch(source, target, environment_.database.store, reached);

@@ -11,7 +11,7 @@
 namespace cairn::kv::etcd::swap {
 
 // A converting member's calls to the others. They block. One thread; `environment` must outlive it.
-class Peers {
+class SwapPeers {
  public:
   // In random order, so that a source that fails is not the only one tried.
   struct Poll {
@@ -22,7 +22,8 @@ class Peers {
   // Every failure is Unavailable. It must not outlive this object.
   using Connection = std::function<absl::StatusOr<v1::ComparisonResponse>(const v1::ComparisonRequest&)>;
 
-  Peers(const Identity& self, const Environment& environment) : self_(self), environment_(environment) {}
+  SwapPeers(const DirectoryOwner& self, const SwapEnvironment& environment)
+      : self_(self), environment_(environment) {}
 
   // Sends `own` to every known peer. Fails if one is still etcd, or reports that this member was removed.
   absl::StatusOr<Poll> Exchange(const State& own, PeerServer& server);
@@ -43,8 +44,8 @@ class Peers {
   void Learn(const State& state);
   void CallAll(const State& own);
 
-  const Identity self_;
-  const Environment& environment_;
+  const DirectoryOwner self_;
+  const SwapEnvironment& environment_;
   std::map<std::string, Peer> peers_;  // By URL.
 };
 

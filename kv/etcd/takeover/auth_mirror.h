@@ -15,7 +15,7 @@ namespace cairn::kv::etcd::takeover {
 // Keeps the replicated users and roles equal to etcd's. Any member may update them. Thread-safe.
 class AuthMirror {
  public:
-  AuthMirror(LocalCluster& local, Source& source) : local_(local), source_(source) {}
+  AuthMirror(LocalGroup& local, Source& source) : local_(local), source_(source) {}
 
   // Copies all changes made before this call, except to passwords. Concurrent callers share the work.
   absl::Status Sync();
@@ -44,7 +44,7 @@ class AuthMirror {
   absl::StatusOr<bool> IsEnabledWithoutStatus(const auth::State& copy, const auth::State& listed);
   absl::Status Replace(const auth::State& copy, const auth::State& next, std::uint64_t version);
 
-  LocalCluster& local_;
+  LocalGroup& local_;
   Source& source_;
   std::atomic<bool> has_status_ = true;
   std::atomic<bool> probe_wanted_ = false;

@@ -7,8 +7,7 @@
 
 namespace cairn::kv::etcd::takeover {
 
-ChangeBatcher::ChangeBatcher(LocalCluster& local, std::uint64_t load_version,
-                             std::optional<Revision> compacted)
+ChangeBatcher::ChangeBatcher(LocalGroup& local, std::uint64_t load_version, std::optional<Revision> compacted)
     : window_(local), start_(local.revision()), compacted_(compacted.value_or(kNeverCompacted)) {
   batch_.set_from_watch(!compacted);
   batch_.set_after(start_.value());
@@ -80,7 +79,7 @@ absl::Status ChangeBatcher::ProposeThrough(Revision through) {
   return window_.Add(CommandKind::kSourceChanges, body);
 }
 
-absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, Snapshot& snapshot,
+absl::Status LoadKeys(LocalGroup& local, std::uint64_t load_version, Snapshot& snapshot,
                       const Progress& progress) {
   ChangeBatcher batcher(local, load_version, snapshot.compacted());
   const Revision start = batcher.proposed();
@@ -97,8 +96,9 @@ absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, Snapshot&
     };
     CAIRN_RETURN_IF_ERROR(ScanKeys(reader, start, delete_if_gone));
   }
-  CAIRN_ASSIGN_OR_RETURN(const Revision last,
-                         snapshot.ScanChanges([&](const Change& change) { return batcher.Add(change.kv); }));
+  CAIRN_ASSIGN_OR_RETURN(const Revision last, snapshot.ScanChanges([&](const EtcdChange& change) {
+    return batcher.Add(change.kv);
+  }));
   if (last < start) return errors::FollowConflict();  // Another leader has begun to load a newer snapshot.
   CAIRN_RETURN_IF_ERROR(batcher.Flush(last));
   CAIRN_RETURN_IF_ERROR(batcher.Drain());

@@ -13,7 +13,7 @@ class ChangeBatcher {
  public:
   // Continues at the store's revision. `load_version` is as in v1::SourceChanges. `compacted` is given for a
   // snapshot: up to it, the records are not etcd's whole history.
-  ChangeBatcher(LocalCluster& local, std::uint64_t load_version,
+  ChangeBatcher(LocalGroup& local, std::uint64_t load_version,
                 std::optional<Revision> compacted = std::nullopt);
 
   // Ignores records up to proposed(). REQUIRES: revisions do not decrease.
@@ -46,7 +46,7 @@ class ChangeBatcher {
 };
 
 // Brings the store from any earlier revision to that of the snapshot. REQUIRES: the phase is kLoading.
-absl::Status LoadKeys(LocalCluster& local, std::uint64_t load_version, Snapshot& snapshot,
+absl::Status LoadKeys(LocalGroup& local, std::uint64_t load_version, Snapshot& snapshot,
                       const Progress& progress);
 
 }  // namespace cairn::kv::etcd::takeover

@@ -16,7 +16,7 @@
 namespace cairn::kv::etcd::takeover {
 namespace {
 
-absl::Status ApplySpooled(LocalCluster& local, SourceWatch& watch, std::uint64_t load_version) {
+absl::Status ApplySpooled(LocalGroup& local, SourceWatch& watch, std::uint64_t load_version) {
   ChangeBatcher batcher(local, load_version);
   while (watch.spooling() || batcher.awaits_fragment()) {
     CAIRN_RETURN_IF_ERROR(local.CheckLeads());

@@ -10,7 +10,7 @@ namespace cairn::kv::etcd::takeover {
 // Copies etcd's keys into the Raft log: from a snapshot first, and then from a watch. One thread.
 class ChangeFeed {
  public:
-  ChangeFeed(LocalCluster& local, Source& source, AuthMirror& auth, Scratch scratch)
+  ChangeFeed(LocalGroup& local, Source& source, AuthMirror& auth, Scratch scratch)
       : local_(local), source_(source), auth_(auth), scratch_(std::move(scratch)) {}
 
   // Runs on the leader until an error or the cut-over. The next call continues from the replicated state.
@@ -26,7 +26,7 @@ class ChangeFeed {
   absl::StatusOr<Revision> CheckedSourceRevision();
   absl::Status EndDiverged(FollowState state, std::string_view cause);
 
-  LocalCluster& local_;
+  LocalGroup& local_;
   Source& source_;
   AuthMirror& auth_;
   const Scratch scratch_;

@@ -191,7 +191,7 @@ absl::Status Cutover::CheckAuthUnchanged(const FollowState& state) {
   return absl::FailedPreconditionError("etcd's users or roles changed during the cut-over: start it again");
 }
 
-absl::Status CancelCutover(LocalCluster& local, FollowState state, std::string reason) {
+absl::Status CancelCutover(LocalGroup& local, FollowState state, std::string reason) {
   if (state.phase != FollowPhase::kVerifying && state.phase != FollowPhase::kFencing) return absl::OkStatus();
   state.failure = std::move(reason);
   CAIRN_RETURN_IF_ERROR(local.Enter(
@@ -200,7 +200,7 @@ absl::Status CancelCutover(LocalCluster& local, FollowState state, std::string r
   return absl::OkStatus();
 }
 
-absl::Status MirrorCompaction(LocalCluster& local, Source& source, Revision up_to) {
+absl::Status MirrorCompaction(LocalGroup& local, Source& source, Revision up_to) {
   const Revision known = std::max(kFirstRevision, local.database().reader().compacted_revision());
   CAIRN_ASSIGN_OR_RETURN(const Revision compacted, source.CompactRevision(known, up_to));
   return compacted > known ? local.Compact(compacted) : absl::OkStatus();

@@ -10,7 +10,7 @@ namespace cairn::kv::etcd::takeover {
 // Takes a cut-over through its phases, on the leader. Every step can be repeated, by any leader. One thread.
 class Cutover {
  public:
-  Cutover(LocalCluster& local, Source& source, AuthMirror& auth, Scratch scratch)
+  Cutover(LocalGroup& local, Source& source, AuthMirror& auth, Scratch scratch)
       : local_(local), source_(source), auth_(auth), scratch_(std::move(scratch)) {}
 
   // Continues a cut-over, if one is running, until it ends or a step must be retried.
@@ -28,7 +28,7 @@ class Cutover {
   absl::Status CatchUp(Revision revision, const FollowState& state);
   absl::Status CheckAuthUnchanged(const FollowState& state);
 
-  LocalCluster& local_;
+  LocalGroup& local_;
   Source& source_;
   AuthMirror& auth_;
   const Scratch scratch_;
@@ -38,9 +38,9 @@ class Cutover {
 };
 
 // Cancels the cut-over that is running in `state`, if it still can be.
-absl::Status CancelCutover(LocalCluster& local, FollowState state, std::string reason);
+absl::Status CancelCutover(LocalGroup& local, FollowState state, std::string reason);
 
 // Compacts the store as far as etcd has.
-absl::Status MirrorCompaction(LocalCluster& local, Source& source, Revision up_to);
+absl::Status MirrorCompaction(LocalGroup& local, Source& source, Revision up_to);
 
 }  // namespace cairn::kv::etcd::takeover

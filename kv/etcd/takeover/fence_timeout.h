@@ -15,7 +15,7 @@ namespace cairn::kv::etcd::takeover {
 // cancellation or the takeover, and the fence is removed only after the former. Thread-safe.
 class FenceTimeout {
  public:
-  FenceTimeout(LocalCluster& local, Source& source) : local_(local), source_(source) {}
+  FenceTimeout(LocalGroup& local, Source& source) : local_(local), source_(source) {}
 
   // Call about once a second. `trouble` is this member's latest error, or empty. REQUIRES: `state` holds
   // writes.
@@ -24,7 +24,7 @@ class FenceTimeout {
   [[nodiscard]] std::chrono::seconds Overdue(const FollowState& state) const;
 
  private:
-  LocalCluster& local_;
+  LocalGroup& local_;
   Source& source_;
   mutable absl::Mutex mu_;
   std::uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;

@@ -179,7 +179,7 @@ void ForwardedCalls::Serve(const api::MethodInfo& method, const Principal& sende
   if (HasTakenOver(forwarder_.local.phase())) return done(absl::OkStatus(), nullptr);
   const Route* const route = RouteOf(method);
   auto job = [this, route, &method, &sender, request, done = std::move(done)](absl::Time deadline) mutable {
-    LocalCluster& local = forwarder_.local;
+    LocalGroup& local = forwarder_.local;
     while (!local.group().has_leader() && MonotonicNow() < deadline && local.Sleep(absl::Milliseconds(10))) {
     }
     if (local.stopped()) return done(errors::Stopped(), nullptr);

@@ -20,16 +20,16 @@ bool MayComeFromCutover(const absl::Status& status) {
           absl::IsDeadlineExceeded(status));
 }
 
-std::vector<std::unique_ptr<api::Worker>> MakePools() {
-  std::vector<std::unique_ptr<api::Worker>> pools;
+std::vector<std::unique_ptr<api::BlockingPool>> MakePools() {
+  std::vector<std::unique_ptr<api::BlockingPool>> pools;
   for (const std::size_t threads : {128U, 4U, 16U, 16U, 8U, 8U})  // In the order of Pool.
-    pools.push_back(std::make_unique<api::Worker>(SIZE_MAX, threads));
+    pools.push_back(std::make_unique<api::BlockingPool>(SIZE_MAX, threads));
   return pools;
 }
 
 }  // namespace
 
-Forwarder::Forwarder(LocalCluster& the_local, Source& the_source, AuthMirror& the_users)
+Forwarder::Forwarder(LocalGroup& the_local, Source& the_source, AuthMirror& the_users)
     : local(the_local), source(the_source), users(the_users), pools_(MakePools()) {}
 
 void Forwarder::Run(Pool pool, Job job) {
@@ -46,13 +46,13 @@ void Forwarder::Run(Pool pool, Job job) {
 }
 
 void Forwarder::EndThreads() {
-  std::vector<std::unique_ptr<api::Worker>> pools = MakePools();
+  std::vector<std::unique_ptr<api::BlockingPool>> pools = MakePools();
   const absl::MutexLock lock(&mu_);
   if (!pools_.empty()) pools.swap(pools_);
 }
 
 void Forwarder::Stop() {
-  std::vector<std::unique_ptr<api::Worker>> pools;
+  std::vector<std::unique_ptr<api::BlockingPool>> pools;
   const absl::MutexLock lock(&mu_);
   pools.swap(pools_);  // The workers are joined after the lock is released.
 }

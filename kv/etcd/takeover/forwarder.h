@@ -24,7 +24,7 @@ class Forwarder {
   enum class Hold : std::uint8_t { kNever, kWhileFenced };
   using Job = absl::AnyInvocable<void(absl::Time deadline)>;
 
-  Forwarder(LocalCluster& the_local, Source& the_source, AuthMirror& the_users);
+  Forwarder(LocalGroup& the_local, Source& the_source, AuthMirror& the_users);
 
   // After Stop(), runs the job inline. The API's limits on calls bound the queues.
   void Run(Pool pool, Job job);
@@ -42,7 +42,7 @@ class Forwarder {
   // Waits until this member has applied every write that etcd has acknowledged.
   absl::Status CatchUp(absl::Time deadline);
 
-  LocalCluster& local;
+  LocalGroup& local;
   Source& source;
   AuthMirror& users;
 
@@ -51,7 +51,7 @@ class Forwarder {
 
   LimitedWarning warning_{"a request to etcd failed"};
   absl::Mutex mu_;
-  std::vector<std::unique_ptr<api::Worker>> pools_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::unique_ptr<api::BlockingPool>> pools_ ABSL_GUARDED_BY(mu_);
 };
 
 // Keeps etcd's revision; the API adds this member's header.

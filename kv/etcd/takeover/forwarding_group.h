@@ -28,7 +28,7 @@ class ForwardingGroup final : public raft::DelegatingGroup {
   void ConfirmReads(absl::Time deadline);
 
   Forwarder& forwarder_;
-  LocalCluster& local_ = forwarder_.local;
+  LocalGroup& local_ = forwarder_.local;
   raft::Group& group_ = local_.group();
   absl::Mutex mu_;
   std::vector<raft::ReadDone> reads_ ABSL_GUARDED_BY(mu_);  // Not empty: a job is queued for them.

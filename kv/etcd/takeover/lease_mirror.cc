@@ -18,7 +18,7 @@ using CopiedLease = v1::SourceLeases::Lease;
 // Small, since the time between reading a lease and applying the entry is added to the lease.
 constexpr std::size_t kLeasesPerEntry = 1024;
 
-absl::Status ProposeLeases(LocalCluster& local, std::uint64_t version, const std::vector<LeaseId>& ids,
+absl::Status ProposeLeases(LocalGroup& local, std::uint64_t version, const std::vector<LeaseId>& ids,
                            absl::FunctionRef<absl::Status(CopiedLease&)> fill) {
   for (std::size_t first = 0; first < ids.size(); first += kLeasesPerEntry) {
     CAIRN_RETURN_IF_ERROR(local.CheckLeads(version));
@@ -42,7 +42,7 @@ absl::Status ReadLease(Source& source, CopiedLease& lease) {
 
 }  // namespace
 
-absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t version) {
+absl::Status MirrorLeases(LocalGroup& local, Source& source, std::uint64_t version) {
   const std::vector<LeaseId> known = local.database().reader().Leases();
   absl::flat_hash_set<LeaseId> gone(known.begin(), known.end());
   CAIRN_ASSIGN_OR_RETURN(const std::size_t endpoint, source.CurrentEndpoint());
@@ -52,7 +52,8 @@ absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t ver
   std::vector<LeaseId> changed;
   for (const pb::LeaseStatus& lease : listed.leases()) {
     const LeaseId id{lease.id()};
-    if (gone.erase(id) == 0 || table->Find(id).value_or(Lease()).ttl_seconds == kProvisionalLeaseSeconds)
+    if (gone.erase(id) == 0 ||
+        table->Find(id).value_or(GrantedLease()).ttl_seconds == kProvisionalLeaseSeconds)
       changed.push_back(id);
   }
   if (!gone.empty() && local.phase() != FollowPhase::kLoading) {  // The leases' keys are deleted first.
@@ -71,15 +72,15 @@ absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t ver
   return absl::OkStatus();
 }
 
-absl::Status CopyLeaseTimes(LocalCluster& local, Source& source, std::uint64_t version) {
+absl::Status CopyLeaseTimes(LocalGroup& local, Source& source, std::uint64_t version) {
   return ProposeLeases(local, version, local.database().reader().Leases(),
                        [&](CopiedLease& lease) { return ReadLease(source, lease); });
 }
 
-absl::Status RestartLeases(LocalCluster& local, std::uint64_t version) {
+absl::Status RestartLeases(LocalGroup& local, std::uint64_t version) {
   const std::shared_ptr<const LeaseTable> table = local.database().leases().leases;
   return ProposeLeases(local, version, table->ListByDeadline(), [&](CopiedLease& lease) {
-    lease.set_ttl(table->Find(LeaseId{lease.id()}).value_or(Lease()).ttl_seconds);
+    lease.set_ttl(table->Find(LeaseId{lease.id()}).value_or(GrantedLease()).ttl_seconds);
     lease.set_remaining(lease.ttl());
     return absl::OkStatus();
   });

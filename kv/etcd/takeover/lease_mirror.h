@@ -10,10 +10,10 @@
 namespace cairn::kv::etcd::takeover {
 
 // Adds and removes leases. Makes one call to etcd for the list, and one for each new lease.
-absl::Status MirrorLeases(LocalCluster& local, Source& source, std::uint64_t version);
+absl::Status MirrorLeases(LocalGroup& local, Source& source, std::uint64_t version);
 // Copies every lease's TTL and remaining time, with one call for each.
-absl::Status CopyLeaseTimes(LocalCluster& local, Source& source, std::uint64_t version);
+absl::Status CopyLeaseTimes(LocalGroup& local, Source& source, std::uint64_t version);
 // Gives every lease its whole TTL, as a new leader of etcd does.
-absl::Status RestartLeases(LocalCluster& local, std::uint64_t version);
+absl::Status RestartLeases(LocalGroup& local, std::uint64_t version);
 
 }  // namespace cairn::kv::etcd::takeover

@@ -29,19 +29,19 @@ raft::AwaitedStatus StartProposal(raft::Group& group, Payload command) {
 
 }  // namespace
 
-absl::Status LocalCluster::Propose(CommandKind kind, std::string_view body) {
+absl::Status LocalGroup::Propose(CommandKind kind, std::string_view body) {
   ProposalWindow window(*this);
   CAIRN_RETURN_IF_ERROR(window.Add(kind, body));
   return window.Drain();
 }
 
-absl::Status LocalCluster::Enter(FollowPhase phase, FollowState state) {
+absl::Status LocalGroup::Enter(FollowPhase phase, FollowState state) {
   state.phase = phase;
   ++state.version;
   return Propose(CommandKind::kFollowState, schema::EncodeFollow(state));
 }
 
-absl::Status LocalCluster::Compact(Revision revision) {
+absl::Status LocalGroup::Compact(Revision revision) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(revision.value());
   const Payload command = EncodeCommand(CommandKind::kCompact, request.SerializeAsString());
@@ -49,33 +49,33 @@ absl::Status LocalCluster::Compact(Revision revision) {
   return status == errors::Compacted() ? absl::OkStatus() : status;
 }
 
-absl::Status LocalCluster::Barrier() {
+absl::Status LocalGroup::Barrier() {
   const raft::AwaitedStatus confirmed;
   group_.ReadBarrier(confirmed.Setter());
   return Await(confirmed);
 }
 
-absl::Status LocalCluster::Await(const raft::AwaitedStatus& result) {
+absl::Status LocalGroup::Await(const raft::AwaitedStatus& result) {
   while (!result.WaitFor(std::chrono::milliseconds(50))) {
     if (stopped_) return errors::Stopped();
   }
   return result.Wait();
 }
 
-absl::Status LocalCluster::AwaitRevision(Revision revision, absl::Time deadline) {
+absl::Status LocalGroup::AwaitRevision(Revision revision, absl::Time deadline) {
   const absl::MutexLock lock(&mu_);
   const auto reached = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return stopped_ || revision_ >= revision; };
   if (!mu_.AwaitWithTimeout(absl::Condition(&reached), TimeUntil(deadline))) return errors::Timeout();
   return revision_ >= revision ? absl::OkStatus() : errors::Stopped();
 }
 
-absl::Status LocalCluster::CheckLeads(std::optional<std::uint64_t> version) const {
+absl::Status LocalGroup::CheckLeads(std::optional<std::uint64_t> version) const {
   if (stopped_ || !group_.status().is_leader() || (version && state().version != *version))
     return errors::FollowConflict();
   return absl::OkStatus();
 }
 
-absl::Status LocalCluster::CheckWritable() const {
+absl::Status LocalGroup::CheckWritable() const {
   const std::shared_ptr<const Alarms> alarms = database_.alarms();
   if (alarms->Has(AlarmType::kCorrupt)) return errors::Corrupt();
   return alarms->Has(AlarmType::kNoSpace) || alarms->DisksAreLow(database_.members()->config)
@@ -83,23 +83,23 @@ absl::Status LocalCluster::CheckWritable() const {
              : absl::OkStatus();
 }
 
-absl::Status LocalCluster::CheckNoOwnData() const {
+absl::Status LocalGroup::CheckNoOwnData() const {
   const bool used =
       revision() != kFirstRevision || database_.auth()->revision > 1 || database_.leases().leases->size() > 0;
   return used && state().phase == FollowPhase::kNone ? errors::FollowerNotEmpty() : absl::OkStatus();
 }
 
-bool LocalCluster::Sleep(absl::Duration time) {
+bool LocalGroup::Sleep(absl::Duration time) {
   const absl::MutexLock lock(&mu_);
-  return !mu_.AwaitWithTimeout(absl::Condition(this, &LocalCluster::stopped), time);
+  return !mu_.AwaitWithTimeout(absl::Condition(this, &LocalGroup::stopped), time);
 }
 
-void LocalCluster::Stop() {
+void LocalGroup::Stop() {
   const absl::MutexLock lock(&mu_);
   stopped_ = true;
 }
 
-void LocalCluster::OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) {
+void LocalGroup::OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) {
   next_.OnRevisions(revisions);
   const absl::MutexLock lock(&mu_);
   CAIRN_ASSERT(revisions.back()->revision >= revision_, "revision {} after {}", revisions.back()->revision,
@@ -107,7 +107,7 @@ void LocalCluster::OnRevisions(std::span<const std::shared_ptr<const RevisionEve
   revision_ = revisions.back()->revision;
 }
 
-void LocalCluster::OnStateReplaced(Revision current, Revision compacted) {
+void LocalGroup::OnStateReplaced(Revision current, Revision compacted) {
   next_.OnStateReplaced(current, compacted);
   const absl::MutexLock lock(&mu_);
   revision_ = current;

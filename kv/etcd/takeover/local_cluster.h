@@ -15,9 +15,9 @@ namespace cairn::kv::etcd::takeover {
 
 // Blocking access to this member's Raft group and state. As the database's feed, it sees revisions arrive.
 // Thread-safe.
-class LocalCluster final : public RevisionFeed {
+class LocalGroup final : public RevisionFeed {
  public:
-  LocalCluster(raft::Group& group, KvDatabase& database, RevisionFeed& next)
+  LocalGroup(raft::Group& group, KvDatabase& database, RevisionFeed& next)
       : group_(group), database_(database), next_(next), revision_(database.reader().current_revision()) {}
 
   [[nodiscard]] raft::Group& group() const { return group_; }
@@ -65,7 +65,7 @@ class ProposalWindow {
   // Raft accepts an entry of this size whatever --max-request-bytes is.
   static constexpr std::size_t kEntryBytes = 500 << 10;
 
-  explicit ProposalWindow(LocalCluster& local) : local_(local) {}
+  explicit ProposalWindow(LocalGroup& local) : local_(local) {}
 
   // Both return the first error of a proposal. Later ones are then rejected too.
   absl::Status Add(CommandKind kind, std::string_view body);
@@ -75,7 +75,7 @@ class ProposalWindow {
   absl::Status AddEntry(Payload command);
   absl::Status AwaitOldest();
 
-  LocalCluster& local_;
+  LocalGroup& local_;
   std::deque<std::pair<raft::AwaitedStatus, std::size_t>> in_flight_;
   std::size_t bytes_ = 0;
 };

@@ -13,11 +13,11 @@ namespace cairn::kv::etcd::takeover {
 absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::FunctionRef<absl::Status()> check) {
   CAIRN_RETURN_IF_ERROR(source.Header().status());  // Succeeds only if a majority of etcd runs.
   const Progress progress = [&](std::string_view, std::uint64_t, std::uint64_t) { return check(); };
-  const compare::Access access{.urls = source.connection().settings().endpoints,
-                               .tls = source.connection().tls(),
-                               .channel = source.connection().channel_options(),
-                               .call = {.timeout = std::chrono::seconds(10)}};
-  CAIRN_ASSIGN_OR_RETURN(compare::Membership cluster, compare::FindMembers(access, progress));
+  const compare::EtcdEndpoints access{.urls = source.connection().settings().endpoints,
+                                      .tls = source.connection().tls(),
+                                      .channel = source.connection().channel_options(),
+                                      .call = {.timeout = std::chrono::seconds(10)}};
+  CAIRN_ASSIGN_OR_RETURN(compare::EtcdMemberList cluster, compare::FindMembers(access, progress));
   const std::string& trusted = source.connection().settings().trusted_member;
   if (cluster.listed && cluster.members.size() == 1 && trusted.empty()) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(compare::CheckVersionsFollowable(cluster));
@@ -31,7 +31,7 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
   if (!can_wait) CAIRN_RETURN_IF_ERROR(followable);
   // The snapshot will come from this member.
   CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader header, source.Header());
-  const auto serving = std::ranges::find(cluster.members, header.member_id(), &compare::Member::id);
+  const auto serving = std::ranges::find(cluster.members, header.member_id(), &compare::EtcdMemberInfo::id);
   if (serving != cluster.members.end() && serving->found()) CAIRN_RETURN_IF_ERROR(serving->failure);
   const bool unchecked =
       result.compared() < cluster.majority() || serving == cluster.members.end() || !serving->found();

@@ -64,7 +64,7 @@ absl::Status StartCutover(Forwarder& forwarder, FollowState state) {
 
 Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes) {
   const std::string& trouble = notes.trouble;
-  LocalCluster& local = forwarder.local;
+  LocalGroup& local = forwarder.local;
   MigrationStatus status;
   absl::Status changed;
   do {

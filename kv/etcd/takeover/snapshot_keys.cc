@@ -29,7 +29,7 @@ SnapshotKeys::KeyHash SnapshotKeys::HashOfKey(std::string_view key) {
 
 absl::StatusOr<SnapshotKeys> SnapshotKeys::Read(Snapshot& snapshot, Revision at) {
   SnapshotKeys keys;
-  const auto apply = [&](const Change& change) {
+  const auto apply = [&](const EtcdChange& change) {
     if (change.id.main > at) return absl::OkStatus();
     if (change.deletion) {
       keys.records_.erase(HashOfKey(change.kv.key));
@@ -68,7 +68,7 @@ absl::Status ScanKeys(Reader& reader, Revision revision,
   while (true) {
     CAIRN_ASSIGN_OR_RETURN(const RangePiece piece, cursor->Next({}));
     const std::string fields = Flatten(piece.body);
-    for (wire::Reader field(fields); field.Next();) {
+    for (wire::FieldReader field(fields); field.Next();) {
       if (field.field() != etcdserverpb::RangeResponse::kKvsFieldNumber) continue;
       const std::optional<KeyValueView> kv = DecodeKeyValue(field.bytes());
       if (!kv) return absl::DataLossError("store: a record is not a key and value");

@@ -23,8 +23,8 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   return auth::PasswordIn(*text);
 }
 
-absl::StatusOr<client::TlsCredentials> DialCredentialsOf(const std::shared_ptr<tls::Source>& source,
-                                                         const tls::Credentials& current) {
+absl::StatusOr<client::TlsCredentials> DialCredentialsOf(
+    const std::shared_ptr<tls::CredentialsSource>& source, const tls::Credentials& current) {
   const tls::Policy& policy = current.policy();
   const tls::KeyPair& own = current.outbound();
   std::shared_ptr<const tls::Identity> identity;
@@ -47,8 +47,8 @@ absl::StatusOr<client::TlsCredentials> DialCredentialsOf(const std::shared_ptr<t
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SourceConnection>> SourceConnection::Open(const FollowSettings& settings,
-                                                                         std::shared_ptr<tls::Source> tls) {
+absl::StatusOr<std::unique_ptr<SourceConnection>> SourceConnection::Open(
+    const FollowSettings& settings, std::shared_ptr<tls::CredentialsSource> tls) {
   CAIRN_ASSIGN_OR_RETURN(std::string password, ReadPassword(settings.password_file));
   std::unique_ptr<SourceConnection> connection(
       new SourceConnection(settings, std::move(tls), std::move(password)));

@@ -18,7 +18,7 @@ class SourceConnection {
  public:
   // Does not connect. The owner of `tls` reloads its files. If it is null, any TLS files are read once.
   static absl::StatusOr<std::unique_ptr<SourceConnection>> Open(const FollowSettings& settings,
-                                                                std::shared_ptr<tls::Source> tls);
+                                                                std::shared_ptr<tls::CredentialsSource> tls);
 
   // Shared with the calls in flight, which finish on the old connections after a reload.
   [[nodiscard]] std::shared_ptr<client::Client> shared_client() const;
@@ -34,11 +34,11 @@ class SourceConnection {
   void Disconnect();      // The next call connects again.
 
  private:
-  SourceConnection(FollowSettings settings, std::shared_ptr<tls::Source> tls, std::string password)
+  SourceConnection(FollowSettings settings, std::shared_ptr<tls::CredentialsSource> tls, std::string password)
       : settings_(std::move(settings)), tls_(std::move(tls)), password_(std::move(password)) {}
 
   const FollowSettings settings_;
-  const std::shared_ptr<tls::Source> tls_;
+  const std::shared_ptr<tls::CredentialsSource> tls_;
   std::shared_ptr<const tls::Credentials> loaded_;  // What `endpoints_` use.
   std::atomic<std::uint64_t> version_ = 0;
 

@@ -211,7 +211,7 @@ class EtcdTakeover final : public Takeover {
 
   const std::vector<std::string> unguarded_;
   const std::unique_ptr<SourceConnection> connection_;
-  LocalCluster local_;
+  LocalGroup local_;
   Source source_{*connection_, [this] { return local_.state().source_cluster_id; }};
   const Scratch scratch_;
   AuthMirror auth_{local_, source_};
@@ -236,7 +236,7 @@ class EtcdTakeover final : public Takeover {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Takeover>> Takeover::Create(const Settings& settings,
-                                                           std::shared_ptr<tls::Source> tls,
+                                                           std::shared_ptr<tls::CredentialsSource> tls,
                                                            raft::Group& group, KvDatabase& database,
                                                            RevisionFeed& hub, const Scratch& scratch) {
   auto connection = SourceConnection::Open(*settings.follow, std::move(tls));

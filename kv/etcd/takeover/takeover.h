@@ -19,7 +19,7 @@ class Takeover {
   // The references must outlive it. `hub` gets the revisions that feed() receives.
   // `tls` is null for an etcd without TLS. REQUIRES: settings.follow.
   static absl::StatusOr<std::unique_ptr<Takeover>> Create(const Settings& settings,
-                                                          std::shared_ptr<tls::Source> tls,
+                                                          std::shared_ptr<tls::CredentialsSource> tls,
                                                           raft::Group& group, KvDatabase& database,
                                                           RevisionFeed& hub, const Scratch& scratch);
   virtual ~Takeover() = default;

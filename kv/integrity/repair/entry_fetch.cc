@@ -20,14 +20,14 @@ absl::StatusOr<raft::Entry> DecodeFetchedEntry(const v1::RepairResponse::Entry& 
 
 }  // namespace
 
-absl::StatusOr<Call> EntryFetch::Step(std::span<const Response> responses) {
+absl::StatusOr<RepairCall> EntryFetch::Step(std::span<const Response> responses) {
   for (const Response& response : responses) {
     CAIRN_RETURN_IF_ERROR(response.status());
     CAIRN_RETURN_IF_ERROR(Apply(*response));
   }
   const StateDigest own = database_->digest();
   if (own.index < source_.fence.index) {
-    Call call{.urls = {source_.url}};
+    RepairCall call{.urls = {source_.url}};
     call.request.set_entries_from(Next(own.index).value());
     return call;
   }
@@ -36,7 +36,7 @@ absl::StatusOr<Call> EntryFetch::Step(std::span<const Response> responses) {
   }
   reached_ = database_->state_machine().recovered().last;
   CAIRN_RETURN_IF_ERROR(database_->Close());
-  return Call();
+  return RepairCall();
 }
 
 absl::Status EntryFetch::Apply(const v1::RepairResponse& response) {

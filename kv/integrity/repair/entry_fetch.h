@@ -12,15 +12,15 @@ namespace cairn::kv::repair {
 class EntryFetch final : public Procedure {
  public:
   // `reached` is set on success.
-  EntryFetch(Source source, std::unique_ptr<KvDatabase> database, raft::EntryId& reached)
+  EntryFetch(RepairSource source, std::unique_ptr<KvDatabase> database, raft::EntryId& reached)
       : source_(std::move(source)), database_(std::move(database)), reached_(reached) {}
 
-  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+  absl::StatusOr<RepairCall> Step(std::span<const Response> responses) override;
 
  private:
   absl::Status Apply(const v1::RepairResponse& response);
 
-  const Source source_;
+  const RepairSource source_;
   const std::unique_ptr<KvDatabase> database_;
   raft::EntryId& reached_;
 };

@@ -15,7 +15,7 @@ inline constexpr char kRepairPath[] = "/cairn.kv.v1.Repair/Call";
 using Response = absl::StatusOr<v1::RepairResponse>;
 
 // One request, to be sent to all URLs at once. The sender fills in its identity.
-struct Call {
+struct RepairCall {
   std::vector<std::string> urls = {};  // Empty: the procedure has succeeded.
   v1::RepairRequest request = {};
 };
@@ -26,7 +26,7 @@ class Procedure {
   virtual ~Procedure() = default;
 
   // Takes a response for each URL of the previous call, or none at the start. An error is final.
-  virtual absl::StatusOr<Call> Step(std::span<const Response> responses) = 0;
+  virtual absl::StatusOr<RepairCall> Step(std::span<const Response> responses) = 0;
 };
 
 }  // namespace cairn::kv::repair

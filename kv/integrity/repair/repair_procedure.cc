@@ -8,8 +8,8 @@
 
 namespace cairn::kv::repair {
 
-absl::StatusOr<Call> RepairProcedure::Step(std::span<const Response> responses) {
-  absl::StatusOr<Call> call = fetch_ == nullptr ? BeginWithEntries() : fetch_->Step(responses);
+absl::StatusOr<RepairCall> RepairProcedure::Step(std::span<const Response> responses) {
+  absl::StatusOr<RepairCall> call = fetch_ == nullptr ? BeginWithEntries() : fetch_->Step(responses);
   const bool transient = absl::IsUnavailable(call.status()) || absl::IsDeadlineExceeded(call.status());
   if (!call.ok() && !transient && snapshot_reason_.ok()) {
     CAIRN_PROBE("repair_needs_snapshot");
@@ -24,7 +24,7 @@ absl::StatusOr<Call> RepairProcedure::Step(std::span<const Response> responses) 
   return call;
 }
 
-absl::StatusOr<Call> RepairProcedure::BeginWithEntries() {
+absl::StatusOr<RepairCall> RepairProcedure::BeginWithEntries() {
   if (!target_.open_store) return absl::DataLossError("the store is corrupt");
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvDatabase> database, target_.open_store());
   fetch_ = std::make_unique<EntryFetch>(source_, std::move(database), reached_);

@@ -8,8 +8,8 @@
 
 namespace cairn::kv::repair {
 
-absl::StatusOr<Call> SnapshotFetch::Step(std::span<const Response> responses) {
-  Call call{.urls = {source_.url}};
+absl::StatusOr<RepairCall> SnapshotFetch::Step(std::span<const Response> responses) {
+  RepairCall call{.urls = {source_.url}};
   if (responses.empty()) {
     call.request.set_snapshot(true);
     return call;
@@ -19,7 +19,7 @@ absl::StatusOr<Call> SnapshotFetch::Step(std::span<const Response> responses) {
   const IncomingStore::Position next = incoming_->next();
   if (next.file == files_) {
     CAIRN_RETURN_IF_ERROR(Install());
-    return Call();
+    return RepairCall();
   }
   v1::RepairRequest::Chunk& chunk = *call.request.mutable_chunk();
   chunk.set_manifest_checksum(manifest_checksum_);

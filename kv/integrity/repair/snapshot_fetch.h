@@ -12,13 +12,14 @@ namespace cairn::kv::repair {
 class SnapshotFetch final : public Procedure {
  public:
   // `reached` is set on success.
-  SnapshotFetch(Source source, StoreDirectory& store_directory, StoreOptions options, raft::EntryId& reached)
+  SnapshotFetch(RepairSource source, StoreDirectory& store_directory, StoreOptions options,
+                raft::EntryId& reached)
       : source_(std::move(source)),
         store_directory_(store_directory),
         options_(std::move(options)),
         reached_(reached) {}
 
-  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+  absl::StatusOr<RepairCall> Step(std::span<const Response> responses) override;
 
   [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   [[nodiscard]] std::uint64_t total_bytes() const { return total_bytes_; }
@@ -28,7 +29,7 @@ class SnapshotFetch final : public Procedure {
   absl::Status Install();
   [[nodiscard]] absl::StatusOr<raft::EntryId> Verify(OpenedStore store) const;
 
-  const Source source_;
+  const RepairSource source_;
   StoreDirectory& store_directory_;
   const StoreOptions options_;
   raft::EntryId& reached_;

@@ -23,12 +23,12 @@ std::vector<std::string> PeerUrlsWithout(const Members& members, raft::NodeId se
   return urls;
 }
 
-absl::StatusOr<Call> SourceSearch::Step(std::span<const Response> responses) {
+absl::StatusOr<RepairCall> SourceSearch::Step(std::span<const Response> responses) {
   if (responses.empty()) return TryNext();
   return config_ ? OnDigests(responses) : OnFence(responses.front());
 }
 
-absl::StatusOr<Call> SourceSearch::TryNext() {
+absl::StatusOr<RepairCall> SourceSearch::TryNext() {
   if (candidates_.empty()) {
     return absl::UnavailableError(
         fmt::format("no healthy majority of the other members ({})", fmt::join(rejections_, "; ")));
@@ -36,23 +36,23 @@ absl::StatusOr<Call> SourceSearch::TryNext() {
   config_.reset();
   source_ = {.url = std::move(candidates_.front())};
   candidates_.pop_front();
-  Call call{.urls = {source_.url}};
+  RepairCall call{.urls = {source_.url}};
   call.request.set_fence(true);
   return call;
 }
 
-absl::StatusOr<Call> SourceSearch::Reject(std::string_view reason) {
+absl::StatusOr<RepairCall> SourceSearch::Reject(std::string_view reason) {
   rejections_.push_back(fmt::format("{}: {}", source_.url, reason));
   return TryNext();
 }
 
-absl::StatusOr<Call> SourceSearch::OnFence(const Response& response) {
+absl::StatusOr<RepairCall> SourceSearch::OnFence(const Response& response) {
   if (!response.ok()) return Reject(MessageOf(response.status()));
   if (response->removed())
     return absl::NotFoundError(fmt::format("member {:x} was removed from its cluster", self_));
   const absl::StatusOr<Members> members = schema::DecodeMembers(response->members());
   if (!members.ok()) return Reject(MessageOf(members.status()));
-  Call call{.urls = PeerUrlsWithout(*members, self_)};
+  RepairCall call{.urls = PeerUrlsWithout(*members, self_)};
   if (call.urls.empty()) return Reject("it lists no other member");
   call.request.set_digest_at(response->index());
   source_.fence = {.index = raft::Index{response->index()}, .value = response->digest()};
@@ -60,14 +60,14 @@ absl::StatusOr<Call> SourceSearch::OnFence(const Response& response) {
   return call;
 }
 
-absl::StatusOr<Call> SourceSearch::OnDigests(std::span<const Response> responses) {
+absl::StatusOr<RepairCall> SourceSearch::OnDigests(std::span<const Response> responses) {
   const auto confirms = [&](raft::NodeId voter) {
     return std::ranges::any_of(responses, [&](const Response& response) {
       return response.ok() && response->header().member_id() == voter.value() &&
              response->digest() == source_.fence.value;
     });
   };
-  if (raft::QuorumAgrees(*config_, confirms)) return Call();
+  if (raft::QuorumAgrees(*config_, confirms)) return RepairCall();
   return Reject(fmt::format("no majority confirms its digest after entry {}", source_.fence.index));
 }
 

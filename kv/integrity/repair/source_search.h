@@ -12,7 +12,7 @@
 namespace cairn::kv::repair {
 
 // A member to copy from. `fence` is its state digest after an entry that was proposed during the search.
-struct Source {
+struct RepairSource {
   std::string url = {};
   StateDigest fence = {};
 };
@@ -29,21 +29,21 @@ class SourceSearch final : public Procedure {
   SourceSearch(raft::NodeId self, const std::vector<std::string>& urls)
       : self_(self), candidates_(urls.begin(), urls.end()) {}
 
-  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+  absl::StatusOr<RepairCall> Step(std::span<const Response> responses) override;
 
   // REQUIRES: the search has succeeded.
-  [[nodiscard]] const Source& source() const { return source_; }
+  [[nodiscard]] const RepairSource& source() const { return source_; }
 
  private:
-  absl::StatusOr<Call> TryNext();
-  absl::StatusOr<Call> Reject(std::string_view reason);
-  absl::StatusOr<Call> OnFence(const Response& response);
-  absl::StatusOr<Call> OnDigests(std::span<const Response> responses);
+  absl::StatusOr<RepairCall> TryNext();
+  absl::StatusOr<RepairCall> Reject(std::string_view reason);
+  absl::StatusOr<RepairCall> OnFence(const Response& response);
+  absl::StatusOr<RepairCall> OnDigests(std::span<const Response> responses);
 
   const raft::NodeId self_;
   std::deque<std::string> candidates_;
   std::vector<std::string> rejections_;
-  Source source_;
+  RepairSource source_;
   std::optional<raft::MemberConfig> config_;  // At the fence; set while digests are requested.
 };
 

@@ -16,7 +16,7 @@ namespace cairn::kv::node {
 
 recovery::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,
                                                   std::chrono::milliseconds interval) {
-  const Identity& identity = storage.identity();
+  const DirectoryOwner& identity = storage.identity();
   recovery::BackupSchedule::Options options;
   options.origin = {
       .program = CAIRN_VERSION, .cluster_id = identity.cluster.value(), .member_id = identity.member.value()};
@@ -45,7 +45,7 @@ class BackupsPart final : public Part {
   explicit BackupsPart(const PartContext& member) : member_(member) {
     const Settings& settings = member.settings;
     if (!settings.backup) return;
-    const Identity& identity = member.storage.identity();
+    const DirectoryOwner& identity = member.storage.identity();
     // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
     // backups of the lost data.
     const recovery::BackupDirectory::Options directory = {

@@ -102,7 +102,7 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 
   const Bootstrap founding = MakeBootstrap(settings);
   options.own_clusters = {founding.cluster};
-  for (const Identity& owner : former.owners()) options.own_clusters.insert(owner.cluster);
+  for (const DirectoryOwner& owner : former.owners()) options.own_clusters.insert(owner.cluster);
   if (!former.owners().empty())
     options.former_lineage = ReadLineage(settings.data_directory, former.owners().front());
   for (const std::string& directory : {settings.data_directory, settings.log_directory}) {
@@ -119,7 +119,7 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 
 // How a wait has ended.
 struct Outcome {
-  std::optional<Admission> admission = {};  // If empty, the member starts without an admission.
+  std::optional<AdmittedMember> admission = {};  // If empty, the member starts without an admission.
   Joiner::Plan plan = {};
   bool founds = false;
 };
@@ -137,7 +137,7 @@ class WaitingMember {
   [[nodiscard]] Joiner CopyJoiner();
   [[nodiscard]] Joiner::Space MeasureSpace() const;
   absl::StatusOr<Outcome> Attempt(std::chrono::milliseconds waited);
-  absl::StatusOr<Admission> EnrollAt(const std::string& url, raft::ClusterId cluster);
+  absl::StatusOr<AdmittedMember> EnrollAt(const std::string& url, raft::ClusterId cluster);
   void Report(const std::string& reason, std::chrono::milliseconds waited);
 
   const Settings& settings_;
@@ -172,7 +172,7 @@ WaitingMember::WaitingMember(const Settings& settings, const FormerMember& forme
   request_.set_supported_cluster_version(kSupportedClusterVersion);
   request_.set_grow_to(settings.grow_to);
   if (!former.has_past()) return;
-  for (const Identity& owner : former.owners()) {
+  for (const DirectoryOwner& owner : former.owners()) {
     if (IsRemovalError(cause.status)) {
       // A learner that the leader has dropped was not replaced, and may try again.
       const auto recorded = ReadRecordedMembers(settings.data_directory);
@@ -249,7 +249,7 @@ absl::StatusOr<Outcome> WaitingMember::Attempt(std::chrono::milliseconds waited)
   Outcome outcome;
   CAIRN_ASSIGN_OR_RETURN(outcome.plan, joiner.Decide(round, waited, MeasureSpace()));
   if (outcome.plan.leader_urls.empty()) return outcome;
-  absl::StatusOr<Admission> admitted;
+  absl::StatusOr<AdmittedMember> admitted;
   for (const std::string& url : outcome.plan.leader_urls) {
     admitted = EnrollAt(url, outcome.plan.cluster);
     if (!absl::IsUnavailable(admitted.status())) break;
@@ -258,7 +258,7 @@ absl::StatusOr<Outcome> WaitingMember::Attempt(std::chrono::milliseconds waited)
   return outcome;
 }
 
-absl::StatusOr<Admission> WaitingMember::EnrollAt(const std::string& url, raft::ClusterId cluster) {
+absl::StatusOr<AdmittedMember> WaitingMember::EnrollAt(const std::string& url, raft::ClusterId cluster) {
   v1::EnrollRequest request = request_;
   request.set_cluster(cluster.value());
   CAIRN_ASSIGN_OR_RETURN(*request.mutable_proof(), credentials_.Prove(request, ""));
@@ -273,10 +273,10 @@ absl::StatusOr<Admission> WaitingMember::EnrollAt(const std::string& url, raft::
   absl::StatusOr<Members> genesis = schema::DecodeMembers(response->genesis());
   if (!genesis.ok() || genesis->members.empty() || response->member() == 0)
     return absl::UnavailableError(fmt::format("the response of {} is malformed", url));
-  return Admission{.bootstrap = {.cluster = raft::ClusterId{response->cluster()},
-                                 .self = raft::NodeId{response->member()},
-                                 .members = *std::move(genesis)},
-                   .incarnation = raft::Incarnation{request.incarnation()}};
+  return AdmittedMember{.bootstrap = {.cluster = raft::ClusterId{response->cluster()},
+                                      .self = raft::NodeId{response->member()},
+                                      .members = *std::move(genesis)},
+                        .incarnation = raft::Incarnation{request.incarnation()}};
 }
 
 void WaitingMember::Report(const std::string& reason, std::chrono::milliseconds waited) {
@@ -369,8 +369,9 @@ bool CanRejoinAfter(const absl::Status& status, const Settings& settings) {
                                    (absl::IsDataLoss(status) && settings.self_repair));
 }
 
-absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
-                                                        const RejoinCause& cause) {
+absl::StatusOr<std::optional<AdmittedMember>> AwaitAdmission(const Settings& settings,
+                                                             const Resources& resources,
+                                                             const RejoinCause& cause) {
   // The peers are asked again before another attempt.
   if (settings.restore) CAIRN_RETURN_IF_ERROR(recovery::DiscardUnfinishedRestore(settings));
   CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, AwaitOutcome(settings, resources, cause));

@@ -26,7 +26,8 @@ struct RejoinCause {
 // a founder, after any restore. Otherwise waits until a leader has added it, and then sets its files aside.
 // Fails with IsStorageReplaced() if its directories change meanwhile. May block indefinitely; the process may
 // be killed at any point.
-absl::StatusOr<std::optional<Admission>> AwaitAdmission(const Settings& settings, const Resources& resources,
-                                                        const RejoinCause& cause);
+absl::StatusOr<std::optional<AdmittedMember>> AwaitAdmission(const Settings& settings,
+                                                             const Resources& resources,
+                                                             const RejoinCause& cause);
 
 }  // namespace cairn::kv::node

@@ -44,7 +44,7 @@ class EnrollmentService {
   const raft::TlsCredentialsFor tls_ = member_.tls.outbound();
   std::stop_source stop_;
   LimitedWarning denied_{"rejected a member that asked to join"};
-  api::Worker enroller_{16, 4};
+  api::BlockingPool enroller_{16, 4};
 };
 
 }  // namespace cairn::kv::node

@@ -58,7 +58,7 @@ supervisor::Options SupervisorOptionsOf(const PartContext& member) {
   return options;
 }
 
-void LogEvent(const supervisor::Event& event) {
+void LogEvent(const supervisor::SupervisorEvent& event) {
   const auto log = event.is_warning ? LogWarning : LogInfo;
   if (event.member)
     return log(event.text,
@@ -84,7 +84,7 @@ class Supervision final : public Part {
   void Run(const std::stop_token& stop);
   void Perform(Acts acts);
   void ChangeMembers();
-  void Log(std::vector<supervisor::Event> events);
+  void Log(std::vector<supervisor::SupervisorEvent> events);
   void ReadDiskFacts();
   void RecordLineageIfChanged(bool with_commit_index);
 
@@ -114,8 +114,8 @@ class Supervision final : public Part {
   supervisor::Time next_disk_facts_;
 
   PeerCaller caller_{member_.tls.outbound()};
-  api::Worker logger_{64};
-  api::Worker changer_{1};
+  api::BlockingPool logger_{64};
+  api::BlockingPool changer_{1};
   EnrollmentService enrollment_;
   Thread thread_;
 };
@@ -264,7 +264,7 @@ void Supervision::ChangeMembers() {
   caller_.Wake();
 }
 
-void Supervision::Log(std::vector<supervisor::Event> events) {
+void Supervision::Log(std::vector<supervisor::SupervisorEvent> events) {
   if (!events.empty()) logger_.Run([events = std::move(events)] { std::ranges::for_each(events, LogEvent); });
 }
 

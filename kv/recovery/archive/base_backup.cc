@@ -55,7 +55,7 @@ absl::Status UploadBase(ObjectStore& objects, const std::string& name, std::uniq
 
 }  // namespace
 
-pb::Position PositionOf(const schema::State& state, WallTime time) {
+pb::Position PositionOf(const schema::StateRow& state, WallTime time) {
   pb::Position position;
   position.set_revision(state.revision.value());
   position.set_time(time.value());

@@ -15,7 +15,7 @@
 // A base is an ordinary backup file, stored as an object. Calls with an ObjectStore block; any thread.
 namespace cairn::kv::recovery::archive {
 
-pb::Position PositionOf(const schema::State& state, WallTime time);
+pb::Position PositionOf(const schema::StateRow& state, WallTime time);
 
 // Uploads a backup and reads it back. `time` is not before its image, and `manifest` not after it.
 absl::StatusOr<pb::Base> WriteBase(ObjectStore& objects, const pb::Manifest& manifest,

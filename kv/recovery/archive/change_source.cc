@@ -128,9 +128,9 @@ absl::StatusOr<std::shared_ptr<const ChangeSource::Snapshot>> ChangeSource::Snap
 }
 
 absl::StatusOr<pb::Position> ChangeSource::PositionIn(const Snapshot& snapshot) const {
-  CAIRN_ASSIGN_OR_RETURN(const schema::State state,
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state,
                          schema::ReadMeta(snapshot.generation->kv(), schema::kStateRow, schema::DecodeState,
-                                          schema::State{}, snapshot.rows.get()));
+                                          schema::StateRow{}, snapshot.rows.get()));
   return PositionOf(state, now());
 }
 

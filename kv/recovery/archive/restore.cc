@@ -82,7 +82,7 @@ class Replayer {
 
  private:
   absl::Status EndEntry() {
-    const schema::State& state = writer_.state();
+    const schema::StateRow& state = writer_.state();
     writer_.EndEntry({.term = state.applied.term, .index = Next(state.applied.index)}, state.time);
     return writer_.full() ? Commit() : absl::OkStatus();
   }

@@ -27,7 +27,7 @@ absl::StatusOr<std::unique_ptr<BackupSource>> BackupSource::Open(std::unique_ptr
   return std::unique_ptr<BackupSource>(new BackupSource(std::move(image), std::move(info), state.state));
 }
 
-BackupSource::BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::State& state)
+BackupSource::BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::StateRow& state)
     : image_(std::move(image)),
       info_(std::move(info)),
       state_(state),

@@ -26,19 +26,19 @@ class BackupSource final : public BackupStream {
   absl::StatusOr<std::string> Next() override;
   [[nodiscard]] std::string Digest() override { return digest_.Finish(); }
 
-  [[nodiscard]] const schema::State& state() const { return state_; }
+  [[nodiscard]] const schema::StateRow& state() const { return state_; }
   [[nodiscard]] std::uint64_t file_bytes() const { return bytes_ + Sha256::kBytes; }
   // Passes the whole file to `append`, instead of Next() and Digest().
   absl::Status CopyTo(absl::FunctionRef<absl::Status(std::string piece)> append);
 
  private:
-  BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::State& state);
+  BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info, const schema::StateRow& state);
 
   absl::StatusOr<std::string> ReadBlock(const BackupBlock& block);
 
   const std::unique_ptr<StoreImage> image_;
   const BackupInfo info_;
-  const schema::State state_;
+  const schema::StateRow state_;
   BackupBlocks blocks_{info_.image.files};
   std::string head_;  // Empty once Next() has returned it.
   const std::uint64_t bytes_;

@@ -69,7 +69,7 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   OrderedKv& kv = generation->kv();
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   CAIRN_RETURN_IF_ERROR(DeleteClusterRows(kv, *batch));
-  CAIRN_ASSIGN_OR_RETURN(const schema::State state,
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state,
                          PutRaisedState(generation->state(), options.revision_bump, *batch));
   batch->Put(Family::kMeta, schema::kMembersRow, schema::EncodeMembers(options.members));
   batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(options.members));

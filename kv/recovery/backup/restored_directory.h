@@ -14,7 +14,7 @@
 namespace cairn::kv::recovery {
 
 struct RestoredMember {
-  Identity identity;
+  DirectoryOwner identity;
   RestoredStore store;
 };
 

@@ -9,7 +9,7 @@
 namespace cairn::kv::recovery {
 namespace {
 
-bool WaitForMajority(const KvDatabase& database, const Identity& identity, const RepairHistory& history,
+bool WaitForMajority(const KvDatabase& database, const DirectoryOwner& identity, const RepairHistory& history,
                      const raft::TlsCredentialsFor& tls, const raft::LineageTracker& lineage,
                      const std::stop_token& stop) {
   const raft::NodeId self = identity.member;
@@ -28,7 +28,7 @@ bool WaitForMajority(const KvDatabase& database, const Identity& identity, const
 
 }  // namespace
 
-MajorityMonitor::MajorityMonitor(const KvDatabase& database, const Identity& identity,
+MajorityMonitor::MajorityMonitor(const KvDatabase& database, const DirectoryOwner& identity,
                                  const RepairHistory& history, const raft::TlsCredentialsFor& tls,
                                  const raft::LineageTracker& lineage)
     : thread_(Thread::kInheritedName,

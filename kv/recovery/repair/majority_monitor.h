@@ -15,7 +15,7 @@ namespace cairn::kv::recovery {
 // quarantined member keeps voting until then. The arguments must outlive this object.
 class MajorityMonitor {
  public:
-  MajorityMonitor(const KvDatabase& database, const Identity& identity, const RepairHistory& history,
+  MajorityMonitor(const KvDatabase& database, const DirectoryOwner& identity, const RepairHistory& history,
                   const raft::TlsCredentialsFor& tls, const raft::LineageTracker& lineage);
 
   [[nodiscard]] bool can_repair() const { return can_repair_; }

@@ -34,7 +34,7 @@ struct OfflineRepair {
 
   absl::Status Run(IfRepairFails if_fails, RepairProbes& probes);
   [[nodiscard]] std::vector<std::string> PeerUrls() const;
-  absl::Status Attempt(const repair::Source& source);
+  absl::Status Attempt(const repair::RepairSource& source);
   void SaveHistory() const;
 };
 
@@ -78,17 +78,17 @@ std::vector<std::string> OfflineRepair::PeerUrls() const {
   return urls;
 }
 
-absl::Status OfflineRepair::Attempt(const repair::Source& source) {
+absl::Status OfflineRepair::Attempt(const repair::RepairSource& source) {
   history.AddAttempt(absl::Now(), damage.cause);
   SaveHistory();
   LogInfo("a majority confirms the source of the repair",
           {{"source", source.url}, {"index", fmt::to_string(source.fence.index)}});
   DiskStoreDirectory store_directory(directory.store_path(), environment.database.store);
   CAIRN_RETURN_IF_ERROR(store_directory.OpenForRepair());
-  repair::Target target{.store_directory = store_directory,
-                        .store_options = environment.database.store,
-                        .log = log,
-                        .open_store = nullptr};
+  repair::RepairedFiles target{.store_directory = store_directory,
+                               .store_options = environment.database.store,
+                               .log = log,
+                               .open_store = nullptr};
   if (!damage.in_store)
     target.open_store = [this] { return KvDatabase::Open(directory.store_path(), environment.database, {}); };
   repair::RepairProcedure procedure(source, std::move(target));
@@ -130,7 +130,7 @@ absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment
   if (const absl::Status vote = raft::CheckVoteIsKnown(*log); !vote.ok()) {
     return {vote.code(), fmt::format("{}; {}; {}", damage.cause, MessageOf(vote), kDamageAdvice)};
   }
-  const absl::StatusOr<Finding> finding = ReadFinding(directory->path());
+  const absl::StatusOr<DamageFinding> finding = ReadFinding(directory->path());
   if (finding.ok() && !finding->text.empty()) {
     damage.in_store |= DamageOfFinding(finding->text, directory->log_path()).in_store;
   } else {

@@ -22,13 +22,13 @@ repair::Response RepairResponseOf(repair::Response result) {
 
 }  // namespace
 
-absl::Status RunOnPeers(repair::Procedure& procedure, const Identity& self,
+absl::Status RunOnPeers(repair::Procedure& procedure, const DirectoryOwner& self,
                         const raft::TlsCredentialsFor& tls, const raft::Lineage& lineage,
                         const std::stop_token& stop) {
   PeerCaller caller(tls);
   std::vector<repair::Response> responses;
   while (!stop.stop_requested()) {
-    CAIRN_ASSIGN_OR_RETURN(repair::Call call, procedure.Step(responses));
+    CAIRN_ASSIGN_OR_RETURN(repair::RepairCall call, procedure.Step(responses));
     if (call.urls.empty()) return absl::OkStatus();
     call.request.set_cluster(self.cluster.value());
     call.request.set_member(self.member.value());

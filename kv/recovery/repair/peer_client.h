@@ -11,7 +11,7 @@ namespace cairn::kv::recovery {
 
 // Makes the procedure's calls to peer ports until it ends. `stop` is checked between calls. Blocks; any
 // thread.
-absl::Status RunOnPeers(repair::Procedure& procedure, const Identity& self,
+absl::Status RunOnPeers(repair::Procedure& procedure, const DirectoryOwner& self,
                         const raft::TlsCredentialsFor& tls, const raft::Lineage& lineage = {},
                         const std::stop_token& stop = {});
 

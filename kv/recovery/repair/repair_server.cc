@@ -34,7 +34,7 @@ void RepairServer::Step(std::chrono::steady_clock::time_point now) {
 }
 
 void RepairServer::Stop() {
-  std::unique_ptr<api::Worker> worker;  // Joined after the lock is released.
+  std::unique_ptr<api::BlockingPool> worker;  // Joined after the lock is released.
   const absl::MutexLock lock(&mu_);
   worker = std::move(worker_);
 }

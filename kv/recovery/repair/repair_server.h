@@ -29,7 +29,7 @@ class RepairServer {
   std::chrono::steady_clock::time_point next_sweep_;
   absl::Mutex mu_;
   bool was_called_ ABSL_GUARDED_BY(mu_) = false;
-  std::unique_ptr<api::Worker> worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<api::Worker>(16);
+  std::unique_ptr<api::BlockingPool> worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<api::BlockingPool>(16);
 };
 
 }  // namespace cairn::kv::recovery

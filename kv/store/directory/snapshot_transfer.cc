@@ -89,7 +89,7 @@ class Sink final : public raft::SnapshotSink {
 
 }  // namespace
 
-raft::SnapshotMeta SnapshotMetaOf(const schema::State& state, const Members& members) {
+raft::SnapshotMeta SnapshotMetaOf(const schema::StateRow& state, const Members& members) {
   return {.last = state.applied, .config = members.config, .time = state.time};
 }
 

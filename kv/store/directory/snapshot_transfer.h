@@ -15,7 +15,7 @@ namespace cairn::kv {
 
 // The metadata stored in an image.
 struct ImageState {
-  schema::State state;
+  schema::StateRow state;
   Members members;
   Revision compacted = kNeverCompacted;
 };
@@ -42,6 +42,6 @@ bool IsBehind(std::string_view position, raft::Index applied);
 // REQUIRES: the sink came from MakeSnapshotSink() and Finish() succeeded.
 absl::StatusOr<std::shared_ptr<Generation>> MakeCurrent(std::unique_ptr<raft::SnapshotSink> sink);
 
-raft::SnapshotMeta SnapshotMetaOf(const schema::State& state, const Members& members);
+raft::SnapshotMeta SnapshotMetaOf(const schema::StateRow& state, const Members& members);
 
 }  // namespace cairn::kv

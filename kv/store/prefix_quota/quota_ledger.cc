@@ -85,7 +85,7 @@ void PrefixQuotaLedger::EndEntry() {
 }
 
 const PrefixQuota& PrefixQuotaLedger::Set(std::string_view prefix, std::int64_t max_bytes,
-                                          std::int64_t max_keys, const schema::State& state,
+                                          std::int64_t max_keys, const schema::StateRow& state,
                                           WriteBatch& batch) {
   PrefixQuotaTable table = *table_;
   PrefixQuota* quota = table.Find(prefix);
@@ -124,7 +124,7 @@ void PrefixQuotaLedger::Remove(std::string_view prefix, WriteBatch& batch) {
   must_store_ = true;
 }
 
-void PrefixQuotaLedger::Correct(const PrefixQuotaCorrection& correction, const schema::State& state) {
+void PrefixQuotaLedger::Correct(const PrefixQuotaCorrection& correction, const schema::StateRow& state) {
   PrefixQuota* const quota = table_->Find(correction.prefix);
   if (quota == nullptr || quota->version != correction.version) return;
   hash_ -= HashOfQuota(*quota);

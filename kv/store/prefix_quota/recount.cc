@@ -83,9 +83,9 @@ absl::StatusOr<std::vector<PrefixQuotaCorrection>> RecountQuotas(
   CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation));
   view.UnpinRecordCache();
   // The snapshot may be ahead of the view's revision.
-  CAIRN_ASSIGN_OR_RETURN(
-      const schema::State state,
-      schema::ReadMeta(view.kv(), schema::kStateRow, schema::DecodeState, schema::State{}, view.snapshot()));
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state,
+                         schema::ReadMeta(view.kv(), schema::kStateRow, schema::DecodeState,
+                                          schema::StateRow{}, view.snapshot()));
   CAIRN_ASSERT(view.compacted() <= state.revision, "compacted={} revision={}", view.compacted(),
                state.revision);
   CAIRN_ASSIGN_OR_RETURN(const PrefixQuotaTable recorded,

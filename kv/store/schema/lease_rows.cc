@@ -35,7 +35,7 @@ absl::Status DamagedLease(std::string_view row, std::string_view value) {
 
 std::string LeaseRow(LeaseId id) { return RowHead(kLease, id); }
 
-std::string EncodeLease(const Lease& lease) {
+std::string EncodeLease(const GrantedLease& lease) {
   std::string out;
   wire::AppendInt(out, 1, lease.ttl_seconds);
   wire::AppendInt(out, 2, static_cast<std::int64_t>(lease.deadline.value()));
@@ -45,7 +45,7 @@ std::string EncodeLease(const Lease& lease) {
 absl::StatusOr<DecodedLease> DecodeLease(std::string_view row, std::string_view value) {
   if (row.size() != kHeadBytes || row.front() != kLease) return DamagedLease(row, value);
   DecodedLease named{.id = LeaseId{static_cast<std::int64_t>(FromBigEndian(row.substr(1)))}, .lease = {}};
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedLease(row, value);
     if (reader.field() == 1) named.lease.ttl_seconds = static_cast<std::int64_t>(reader.varint());

@@ -16,11 +16,11 @@ namespace cairn::kv::schema {
 // --- lease id -> the lease ---
 
 std::string LeaseRow(LeaseId id);
-std::string EncodeLease(const Lease& lease);
+std::string EncodeLease(const GrantedLease& lease);
 
 struct DecodedLease {
   LeaseId id;
-  Lease lease;
+  GrantedLease lease;
 };
 absl::StatusOr<DecodedLease> DecodeLease(std::string_view row, std::string_view value);
 // The bounds of all lease rows.

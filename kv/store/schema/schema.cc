@@ -63,7 +63,7 @@ std::string EscapedKey(std::string_view user_key, std::string_view end) {
 // Calls `set(field, value)` for each field of a message of varints. Returns false if it is malformed.
 template <typename Set>
 bool DecodeNumbers(std::string_view bytes, Set&& set) {
-  wire::Reader reader(bytes);
+  wire::FieldReader reader(bytes);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return false;
     set(reader.field(), static_cast<std::int64_t>(reader.varint()));
@@ -189,7 +189,7 @@ absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const Kv
   return DecodeVersion(stored->bytes());
 }
 
-std::string EncodeState(const State& state) {
+std::string EncodeState(const StateRow& state) {
   std::string out;
   wire::AppendInt(out, 1, static_cast<std::int64_t>(state.applied.index.value()));
   wire::AppendInt(out, 2, static_cast<std::int64_t>(state.applied.term.value()));
@@ -200,8 +200,8 @@ std::string EncodeState(const State& state) {
   return out;
 }
 
-absl::StatusOr<State> DecodeState(std::string_view value) {
-  State state{.applied = {}, .time = {}, .revision = Revision{0}, .live_keys = 0};
+absl::StatusOr<StateRow> DecodeState(std::string_view value) {
+  StateRow state{.applied = {}, .time = {}, .revision = Revision{0}, .live_keys = 0};
   const bool decoded = DecodeNumbers(value, [&state](std::uint32_t field, std::int64_t number) {
     if (field == 1) state.applied.index = raft::Index{static_cast<std::uint64_t>(number)};
     if (field == 2) state.applied.term = raft::Term{static_cast<std::uint64_t>(number)};

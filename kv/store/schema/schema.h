@@ -87,7 +87,7 @@ inline constexpr std::string_view kGenesisRow = "genesis";  // The initial membe
 inline constexpr std::string_view kAlarmsRow = "alarms";    // Absent until the first alarm.
 
 // The applied position and totals, written with every batch.
-struct State {
+struct StateRow {
   raft::EntryId applied;
   ClusterTime time;
   Revision revision = kFirstRevision;
@@ -96,10 +96,10 @@ struct State {
   // (kv/store/digest.h). 0 in a non-empty store means that the row predates digests.
   std::uint64_t sum = 0;
 
-  friend bool operator==(const State&, const State&) = default;
+  friend bool operator==(const StateRow&, const StateRow&) = default;
 };
-std::string EncodeState(const State& state);
-absl::StatusOr<State> DecodeState(std::string_view value);
+std::string EncodeState(const StateRow& state);
+absl::StatusOr<StateRow> DecodeState(std::string_view value);
 
 std::string EncodeRevision(Revision revision);
 absl::StatusOr<Revision> DecodeRevision(std::string_view value);

@@ -52,7 +52,7 @@ absl::StatusOr<DecodedSession> DecodeSession(std::string_view row, std::string_v
     return DamagedSession("the row of a session", row);
   DecodedSession named{.id = SessionId{static_cast<std::int64_t>(FromBigEndian(row.substr(1, kNumberBytes)))},
                        .session = {}};
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedSession("a session", value);
     if (reader.field() == 1) named.session.ttl_seconds = static_cast<std::int64_t>(reader.varint());
@@ -82,13 +82,13 @@ void AppendResponse(std::string& row, std::uint64_t sequence, std::string_view r
 }
 
 bool IsLegacyResponseRow(std::string_view value) {
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   return reader.Next() && reader.field() < kSequence;
 }
 
 absl::StatusOr<std::vector<NumberedResponse>> DecodeResponses(std::string_view value) {
   std::vector<NumberedResponse> responses;
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     const bool is_number = reader.field() == kSequence && reader.type() == wire::Type::kVarint;
     const bool is_response = reader.field() == kResponse && reader.type() == wire::Type::kBytes;
@@ -121,7 +121,7 @@ absl::StatusOr<CachedResponse> DecodeResponse(std::string_view value) {
   CachedResponse response;
   auto code = absl::StatusCode::kOk;
   std::string_view message;
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     const bool is_bytes = reader.field() == 4 || reader.field() == 5;
     if (reader.type() != (is_bytes ? wire::Type::kBytes : wire::Type::kVarint)) {

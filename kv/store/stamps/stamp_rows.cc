@@ -139,7 +139,7 @@ absl::StatusOr<StampRow> DecodeStampRow(std::string_view value) {
   StampUsers users = {""};
   std::string_view runs;
   std::string_view clock;
-  wire::Reader reader(value);
+  wire::FieldReader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kBytes) continue;
     if (reader.field() == kStampUser) users.push_back(reader.bytes());

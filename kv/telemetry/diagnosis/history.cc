@@ -5,32 +5,32 @@
 
 namespace cairn::kv::diagnosis {
 
-void History::Add(const Sample& sample) {
+void CounterHistory::Add(const CounterSample& sample) {
   samples_.push_back(sample);
   while (samples_.size() > 1 && sample.time - samples_[1].time >= kChurnWindow) samples_.pop_front();
 }
 
-void History::Describe(const Sample& now, cairn::v1::MemberDetails& details) const {
+void CounterHistory::Describe(const CounterSample& now, cairn::v1::MemberDetails& details) const {
   const auto before = [&](std::chrono::seconds window) {
-    const auto after = std::ranges::upper_bound(samples_, now.time - window, {}, &Sample::time);
-    return after == samples_.begin() ? Sample{} : *std::prev(after);
+    const auto after = std::ranges::upper_bound(samples_, now.time - window, {}, &CounterSample::time);
+    return after == samples_.begin() ? CounterSample{} : *std::prev(after);
   };
   // The first leader after a start is no change.
-  const auto changes = [](const Sample& sample) {
+  const auto changes = [](const CounterSample& sample) {
     return std::max<std::uint64_t>(sample.leaders_seen, 1) - 1;
   };
   details.set_leader_changes(changes(now) - changes(before(kChurnWindow)));
   details.set_earlier_commit(before(kLagWindow).commit);
   details.set_unauthenticated_renewals(now.unauthenticated_renewals -
                                        before(kRenewalWindow).unauthenticated_renewals);
-  const Sample disk = before(kDiskWindow);
+  const CounterSample disk = before(kDiskWindow);
   details.set_log_writes(now.log_writes - disk.log_writes);
   details.set_slow_log_writes(now.slow_log_writes - disk.slow_log_writes);
   details.set_log_write_seconds(now.log_write_seconds - disk.log_write_seconds);
 
   for (std::size_t i = 1; i < samples_.size(); ++i) {
-    const Sample& start = samples_[i - 1];
-    const Sample& end = samples_[i];
+    const CounterSample& start = samples_[i - 1];
+    const CounterSample& end = samples_[i];
     if (now.time - end.time > kChartWindow) continue;
     auto& interval = *details.add_intervals();
     interval.set_age_seconds(std::chrono::duration<double>(now.time - end.time).count());

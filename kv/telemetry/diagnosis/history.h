@@ -16,7 +16,7 @@ inline constexpr std::chrono::seconds kLagWindow{5};
 inline constexpr std::chrono::milliseconds kSlowLogWrite{65};  // A bound of the log write histogram.
 
 // A member's counters since its start.
-struct Sample {
+struct CounterSample {
   std::chrono::steady_clock::time_point time = {};
   std::uint64_t leaders_seen = 0;
   std::uint64_t commit = 0;
@@ -29,14 +29,14 @@ struct Sample {
 };
 
 // A sliding window of samples, so that a finding clears after its cause has ended. Not thread-safe.
-class History {
+class CounterHistory {
  public:
   // REQUIRES, for both: the sample is not older than the last one added.
-  void Add(const Sample& sample);
-  void Describe(const Sample& now, cairn::v1::MemberDetails& details) const;
+  void Add(const CounterSample& sample);
+  void Describe(const CounterSample& now, cairn::v1::MemberDetails& details) const;
 
  private:
-  std::deque<Sample> samples_;
+  std::deque<CounterSample> samples_;
 };
 
 }  // namespace cairn::kv::diagnosis

@@ -15,7 +15,7 @@
 namespace cairn::kv::trace {
 
 // The tracer's view of its member. The functions are called on the exporting thread.
-struct Member {
+struct TracedMember {
   const raft::ReplicaMetrics& replica;
   raft::ClusterId cluster;
   std::string version;

@@ -63,7 +63,7 @@ void EncodeSpan(const Span& span, std::chrono::nanoseconds to_unix_time, otlp::S
 
 }  // namespace
 
-OtlpExporter::OtlpExporter(const TraceOptions& options, const Member& member, SpanCounts& counts)
+OtlpExporter::OtlpExporter(const TraceOptions& options, const TracedMember& member, SpanCounts& counts)
     : options_(options),
       member_(member),
       counts_(counts),

@@ -17,7 +17,7 @@ class OtlpExporter {
   static constexpr std::size_t kMaxBatch = 8192;  // Well below the 4 MiB that a collector accepts.
 
   // The arguments must outlive it.
-  OtlpExporter(const TraceOptions& options, const Member& member, SpanCounts& counts);
+  OtlpExporter(const TraceOptions& options, const TracedMember& member, SpanCounts& counts);
 
   void Add(const Span& span);
   [[nodiscard]] std::size_t queued() const { return queued_.size(); }
@@ -29,7 +29,7 @@ class OtlpExporter {
   void SendBatch();
 
   const TraceOptions& options_;
-  const Member& member_;
+  const TracedMember& member_;
   SpanCounts& counts_;
   BatchSender sender_;
   std::deque<Span> queued_;

@@ -21,7 +21,7 @@ inline constexpr std::size_t kMaxTracedEntries = 8192;  // In a message, and in 
 // Tells the other members which entries are traced. Best effort. Not thread-safe.
 class PeerNotifier {
  public:
-  explicit PeerNotifier(const Member& member) : member_(member) {}
+  explicit PeerNotifier(const TracedMember& member) : member_(member) {}
 
   void Step(std::span<const TracedEntry> entries);
 
@@ -38,7 +38,7 @@ class PeerNotifier {
 
   void Send(const Urls& urls, Peer& peer) const;
 
-  const Member& member_;
+  const TracedMember& member_;
   std::map<Urls, Peer> peers_;
 };
 

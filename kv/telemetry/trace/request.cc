@@ -4,9 +4,9 @@
 
 namespace cairn::kv::trace {
 
-Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline) {
-  using raft::Timeline;
-  const Progress& progress = request.progress;
+Breakdown BreakdownOf(const TracedRequest& request, const raft::EntryTimeline& timeline) {
+  using raft::EntryTimeline;
+  const RequestMilestones& progress = request.progress;
   Time cursor = request.began;
   const auto until = [&](Time time) {
     const Time from = cursor;
@@ -16,16 +16,16 @@ Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline) {
   Breakdown parts;
   const auto add_stages_of = [&](raft::Index index) {
     // A stage may end after the response: other members can form the quorum, and a batch responds as it goes.
-    const auto at = [&](Timeline::Stage stage) {
+    const auto at = [&](EntryTimeline::Stage stage) {
       return timeline.Find(stage, index).value_or(request.ended);
     };
-    if (const auto appended = timeline.Find(Timeline::kAppended, index)) {
+    if (const auto appended = timeline.Find(EntryTimeline::kAppended, index)) {
       parts.queue += until(*appended);
-      parts.fsync = until(std::min(at(Timeline::kSynced), at(Timeline::kCommitted)));
+      parts.fsync = until(std::min(at(EntryTimeline::kSynced), at(EntryTimeline::kCommitted)));
     }
-    parts.quorum += until(at(Timeline::kCommitted));
-    parts.apply = until(at(Timeline::kApplying));
-    parts.execution = until(at(Timeline::kApplied));
+    parts.quorum += until(at(EntryTimeline::kCommitted));
+    parts.apply = until(at(EntryTimeline::kApplying));
+    parts.execution = until(at(EntryTimeline::kApplied));
     parts.apply += parts.execution;
   };
 
@@ -36,13 +36,13 @@ Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline) {
     if (request.reads_keys) parts.execution = parts.read = until(request.ended);
   } else if (!progress.index) {
     // A failed write has no index, but cannot be ahead of the first entry appended since it was proposed.
-    const auto earliest = timeline.FirstSince(Timeline::kAppended, cursor);
+    const auto earliest = timeline.FirstSince(EntryTimeline::kAppended, cursor);
     if (!earliest || request.code == absl::StatusCode::kResourceExhausted) {
       parts.queue += until(request.ended);
-    } else if (!timeline.Find(Timeline::kApplied, *earliest)) {
+    } else if (!timeline.Find(EntryTimeline::kApplied, *earliest)) {
       add_stages_of(*earliest);
     }
-  } else if (timeline.Find(Timeline::kCommitted, *progress.index)) {
+  } else if (timeline.Find(EntryTimeline::kCommitted, *progress.index)) {
     add_stages_of(*progress.index);
   }
   parts.other += until(request.ended);

@@ -15,7 +15,7 @@ using Clock = std::chrono::steady_clock;
 using Time = Clock::time_point;
 
 // The milestones that a call records while it is in flight.
-struct Progress {
+struct RequestMilestones {
   bool proposed = false;
   std::optional<raft::Index> index = {};  // The call's log index, once applied.
   std::optional<Time> confirmed = {};     // When the read barrier ended.
@@ -24,13 +24,13 @@ struct Progress {
 };
 
 // A finished request.
-struct Request {
+struct TracedRequest {
   std::string_view service = {};  // Static, as `method`.
   std::string_view method = {};
   std::string_view traceparent = {};
   Time began = {};
   Time ended = {};
-  Progress progress = {};
+  RequestMilestones progress = {};
   absl::StatusCode code = absl::StatusCode::kOk;
   std::size_t request_bytes = 0;
   std::size_t response_bytes = 0;
@@ -51,6 +51,6 @@ struct Breakdown {
   Clock::duration execution{};  // `read`, or `apply` without the wait for the applier.
 };
 
-Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline);
+Breakdown BreakdownOf(const TracedRequest& request, const raft::EntryTimeline& timeline);
 
 }  // namespace cairn::kv::trace

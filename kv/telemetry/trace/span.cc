@@ -33,9 +33,9 @@ std::uint64_t RandomId() {
   return std::max<std::uint64_t>(rng.Next(), 1);
 }
 
-std::vector<Span> RequestSpans(const Request& request, const Context& parent, const raft::Timeline& timeline,
-                               bool is_leader) {
-  const Progress& progress = request.progress;
+std::vector<Span> RequestSpans(const TracedRequest& request, const Context& parent,
+                               const raft::EntryTimeline& timeline, bool is_leader) {
+  const RequestMilestones& progress = request.progress;
   std::vector<Span> spans = {ChildOf(parent, request.method, request.began, request.ended)};
   spans.front().service = request.service;
   spans.front().code = request.code;
@@ -45,23 +45,23 @@ std::vector<Span> RequestSpans(const Request& request, const Context& parent, co
   const Time resumed = progress.resumed.value_or(request.began);
   if (progress.index) {
     AddStage(spans, is_leader ? "queue" : "forward", progress.submitted.value_or(resumed),
-             timeline.Find(raft::Timeline::kAppended, *progress.index));
+             timeline.Find(raft::EntryTimeline::kAppended, *progress.index));
   } else if (request.reads_keys && !progress.proposed && request.code == absl::StatusCode::kOk) {
     AddStage(spans, "read", resumed, request.ended);
   }
   return spans;
 }
 
-std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::Timeline& timeline, bool is_leader) {
-  using raft::Timeline;
-  const auto at = [&](Timeline::Stage stage) { return timeline.Find(stage, entry.index); };
-  const std::optional<Time> appended = at(Timeline::kAppended);
+std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::EntryTimeline& timeline, bool is_leader) {
+  using raft::EntryTimeline;
+  const auto at = [&](EntryTimeline::Stage stage) { return timeline.Find(stage, entry.index); };
+  const std::optional<Time> appended = at(EntryTimeline::kAppended);
   if (!appended) return {};
   std::vector<Span> spans = {ChildOf(entry.request, "replicate", *appended, *appended)};
-  AddStage(spans, "append", appended, at(Timeline::kSyncing));
-  AddStage(spans, "fsync", at(Timeline::kSyncing), at(Timeline::kSynced));
-  AddStage(spans, "commit", appended, at(Timeline::kCommitted));
-  AddStage(spans, "apply", at(Timeline::kApplying), at(Timeline::kApplied));
+  AddStage(spans, "append", appended, at(EntryTimeline::kSyncing));
+  AddStage(spans, "fsync", at(EntryTimeline::kSyncing), at(EntryTimeline::kSynced));
+  AddStage(spans, "commit", appended, at(EntryTimeline::kCommitted));
+  AddStage(spans, "apply", at(EntryTimeline::kApplying), at(EntryTimeline::kApplied));
   spans.front().end = std::ranges::max(spans, {}, &Span::end).end;
   spans.front().index = entry.index;
   spans.front().role = is_leader ? "leader" : "follower";

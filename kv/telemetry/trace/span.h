@@ -36,11 +36,11 @@ struct TracedEntry {
 std::uint64_t RandomId();  // Never 0. Thread-safe.
 
 // The span of the RPC first, then those of its stages outside the log.
-std::vector<Span> RequestSpans(const Request& request, const Context& parent, const raft::Timeline& timeline,
-                               bool is_leader);
+std::vector<Span> RequestSpans(const TracedRequest& request, const Context& parent,
+                               const raft::EntryTimeline& timeline, bool is_leader);
 
 // This member's work on an entry, as far as the timeline has it.
-std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::Timeline& timeline, bool is_leader);
+std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::EntryTimeline& timeline, bool is_leader);
 
 // Encodes spans in Chrome's trace event format.
 std::string TraceEventJson(std::span<const Span> spans);

@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kEntryTimeout{10};
 
 }  // namespace
 
-SpanPipeline::SpanPipeline(const TraceOptions& options, const Member& member, SpanCounts& counts)
+SpanPipeline::SpanPipeline(const TraceOptions& options, const TracedMember& member, SpanCounts& counts)
     : member_(member),
       counts_(counts),
       exporter_(options, member, counts),
@@ -79,11 +79,11 @@ void SpanPipeline::Await(std::span<const TracedEntry> entries) {
 }
 
 void SpanPipeline::ExportFinishedEntries() {
-  const raft::Timeline& timeline = member_.replica.timeline;
+  const raft::EntryTimeline& timeline = member_.replica.timeline;
   const Time now = Clock::now();
   for (const PendingEntry& pending : std::exchange(pending_, {})) {
-    const bool finished = timeline.Find(raft::Timeline::kApplied, pending.entry.index) &&
-                          timeline.Find(raft::Timeline::kSynced, pending.entry.index);
+    const bool finished = timeline.Find(raft::EntryTimeline::kApplied, pending.entry.index) &&
+                          timeline.Find(raft::EntryTimeline::kSynced, pending.entry.index);
     if (!finished && now < pending.deadline) {
       pending_.push_back(pending);
       continue;

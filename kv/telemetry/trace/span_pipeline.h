@@ -15,7 +15,7 @@ namespace cairn::kv::trace {
 class SpanPipeline {
  public:
   // The arguments must outlive it.
-  SpanPipeline(const TraceOptions& options, const Member& member, SpanCounts& counts);
+  SpanPipeline(const TraceOptions& options, const TracedMember& member, SpanCounts& counts);
   ~SpanPipeline();  // Waits briefly for queued spans to be exported.
 
   void AddRequest(std::span<const Span> spans);  // From RequestSpans().
@@ -36,7 +36,7 @@ class SpanPipeline {
   void Await(std::span<const TracedEntry> entries);
   void ExportFinishedEntries();
 
-  const Member& member_;
+  const TracedMember& member_;
   SpanCounts& counts_;
 
   // Used only by `thread_`.

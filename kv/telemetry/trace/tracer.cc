@@ -14,7 +14,7 @@ namespace {
 
 Context NewTrace() { return {.trace_high = RandomId(), .trace_low = RandomId(), .sampled = true}; }
 
-SlowLog::Record DescribeSlow(const Request& request, const Breakdown& parts) {
+SlowLog::Record DescribeSlow(const TracedRequest& request, const Breakdown& parts) {
   const auto micros = [](Clock::duration duration) { return duration / std::chrono::microseconds(1); };
   SlowLog::Record record;
   record.set_method(fmt::format("{}/{}", request.service, request.method));
@@ -36,15 +36,15 @@ SlowLog::Record DescribeSlow(const Request& request, const Breakdown& parts) {
 
 }  // namespace
 
-Tracer::Tracer(TraceOptions options, Member member)
+Tracer::Tracer(TraceOptions options, TracedMember member)
     : options_(std::move(options)), member_(std::move(member)) {
   if (!options_.collector.empty()) pipeline_ = std::make_unique<SpanPipeline>(options_, member_, counts_);
 }
 
 Tracer::~Tracer() = default;
 
-void Tracer::Record(const Request& request, absl::FunctionRef<std::string()> client_address) {
-  const raft::Timeline& timeline = member_.replica.timeline;
+void Tracer::Record(const TracedRequest& request, absl::FunctionRef<std::string()> client_address) {
+  const raft::EntryTimeline& timeline = member_.replica.timeline;
   std::optional<Context> parent = ParseTraceparent(request.traceparent);
   if (pipeline_ != nullptr) {
     // As in etcd, the client's decision wins over the sampling rate.
@@ -73,7 +73,7 @@ absl::Status Tracer::OnTraceEntries(std::string_view message) {
   return absl::OkStatus();
 }
 
-void Tracer::AddToCapture(const Request& request, const Context& parent) {
+void Tracer::AddToCapture(const TracedRequest& request, const Context& parent) {
   const std::vector<Span> spans =
       RequestSpans(request, parent, member_.replica.timeline, member_.is_leader());
   const absl::MutexLock lock(&mu_);

@@ -25,14 +25,14 @@ class Tracer {
  public:
   static constexpr std::size_t kMaxCapturedSpans = 30'000;
 
-  Tracer(TraceOptions options, Member member);
+  Tracer(TraceOptions options, TracedMember member);
   ~Tracer();
 
   // False if Record() would do nothing with a request of this duration.
   [[nodiscard]] bool Wants(Clock::duration duration) const {
     return duration >= lower_threshold_ || pipeline_ != nullptr || capturing_.load(std::memory_order_relaxed);
   }
-  void Record(const Request& request, absl::FunctionRef<std::string()> client_address);
+  void Record(const TracedRequest& request, absl::FunctionRef<std::string()> client_address);
 
   absl::Status OnTraceEntries(std::string_view message);  // From a peer.
 
@@ -44,10 +44,10 @@ class Tracer {
   [[nodiscard]] const SpanCounts& counts() const { return counts_; }
 
  private:
-  void AddToCapture(const Request& request, const Context& parent);
+  void AddToCapture(const TracedRequest& request, const Context& parent);
 
   const TraceOptions options_;
-  const Member member_;
+  const TracedMember member_;
   const Clock::duration lower_threshold_ = std::min(options_.slow_request, options_.slow_execution);
   SlowLog slow_log_;
   SpanCounts counts_;

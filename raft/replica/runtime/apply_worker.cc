@@ -48,8 +48,8 @@ absl::Status ApplyWorker::Stop() {
 
 void ApplyWorker::Apply(std::vector<ApplyItem> items) {
   if (items.empty()) return;
-  metrics_.timeline.Record(Timeline::kCommitted, items.front().entry.id.index, items.back().entry.id.index,
-                           std::chrono::steady_clock::now());
+  metrics_.timeline.Record(EntryTimeline::kCommitted, items.front().entry.id.index,
+                           items.back().entry.id.index, std::chrono::steady_clock::now());
   Add(std::move(items));
 }
 
@@ -133,11 +133,11 @@ absl::Status ApplyWorker::ApplyBatch(std::vector<ApplyItem>& items) {
   const Index first = items.front().entry.id.index;
   const Index last = items.back().entry.id.index;
   const auto start = std::chrono::steady_clock::now();
-  metrics_.timeline.Record(Timeline::kApplying, first, last, start);
+  metrics_.timeline.Record(EntryTimeline::kApplying, first, last, start);
   CAIRN_RETURN_IF_ERROR(machine_.Apply(items));
   const auto end = std::chrono::steady_clock::now();
   metrics_.apply_batch.Add(end - start);
-  metrics_.timeline.Record(Timeline::kApplied, first, last, end);
+  metrics_.timeline.Record(EntryTimeline::kApplied, first, last, end);
   events_->OnApplied(last);
   return absl::OkStatus();
 }

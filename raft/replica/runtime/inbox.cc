@@ -10,7 +10,7 @@ constexpr std::size_t kMessageOverhead = 128;
 
 std::size_t SizeOf(const PeerMessage& message) {
   std::size_t size = kMessageOverhead;
-  if (const auto* raft_message = std::get_if<Message>(&message)) {
+  if (const auto* raft_message = std::get_if<RaftMessage>(&message)) {
     if (const auto* append = std::get_if<AppendRequest>(&raft_message->body)) {
       for (const Entry& entry : append->entries) size += kMessageOverhead + entry.payload.size();
     }

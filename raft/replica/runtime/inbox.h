@@ -45,7 +45,7 @@ struct SnapshotSent {
   NodeId to;
   std::optional<Index> index;
 };
-struct SnapshotReceived {
+struct SnapshotArrived {
   NodeId from;
   Term term;
   std::unique_ptr<SnapshotSink> sink;
@@ -76,7 +76,7 @@ struct BeginStop {
 
 using Event =
     std::variant<event::LogPersisted, event::Applied, event::Installed, event::Flushed, event::PeerMessages,
-                 event::PeerUnreachable, event::StreamBroken, event::SnapshotSent, event::SnapshotReceived,
+                 event::PeerUnreachable, event::StreamBroken, event::SnapshotSent, event::SnapshotArrived,
                  event::Fatal, event::TransferLeadership, event::ChangeMembership, event::PeersChanged,
                  event::ReadCommitted, event::WakeUp, event::BeginStop>;
 

@@ -29,7 +29,8 @@ std::size_t SizeOf(const LogWrite& write) {
   return size;
 }
 
-void RecordWrite(Timeline& timeline, Timeline::Stage stage, const LogWrite& write, Timeline::Time time) {
+void RecordWrite(EntryTimeline& timeline, EntryTimeline::Stage stage, const LogWrite& write,
+                 EntryTimeline::Time time) {
   if (write.entries.empty()) return;
   timeline.Record(stage, write.entries.front().id.index, write.entries.back().id.index, time);
 }
@@ -58,7 +59,7 @@ absl::Status LogWorker::Stop() {
 }
 
 void LogWorker::Write(LogWrite write) {
-  RecordWrite(metrics_.timeline, Timeline::kAppended, write, std::chrono::steady_clock::now());
+  RecordWrite(metrics_.timeline, EntryTimeline::kAppended, write, std::chrono::steady_clock::now());
   Add(std::move(write));
 }
 
@@ -189,8 +190,8 @@ absl::Status LogWorker::WriteGroup(std::span<const LogWrite> group, std::size_t 
   last_write_ = end;
   metrics_.log_write.Add(end - start);
   for (const LogWrite& write : group) {
-    RecordWrite(metrics_.timeline, Timeline::kSyncing, write, start);
-    RecordWrite(metrics_.timeline, Timeline::kSynced, write, end);
+    RecordWrite(metrics_.timeline, EntryTimeline::kSyncing, write, start);
+    RecordWrite(metrics_.timeline, EntryTimeline::kSynced, write, end);
   }
   metrics_.log_bytes_written.fetch_add(bytes, std::memory_order_relaxed);
   events_->OnLogPersisted(group.back().number);

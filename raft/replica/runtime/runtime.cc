@@ -78,7 +78,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   void Deliver(event::PeerUnreachable& e) { replica->OnPeerUnreachable(e.peer); }
   void Deliver(event::StreamBroken& e) { replica->OnStreamBroken(e.peer); }
   void Deliver(event::SnapshotSent& e) { replica->OnSnapshotSent(e.to, e.index); }
-  void Deliver(event::SnapshotReceived& e) { replica->OnSnapshotReceived(e.from, e.term, std::move(e.sink)); }
+  void Deliver(event::SnapshotArrived& e) { replica->OnSnapshotReceived(e.from, e.term, std::move(e.sink)); }
   void Deliver(event::Fatal& e) { replica->OnFatal(std::move(e.status)); }
   void Deliver(event::TransferLeadership& e) { replica->TransferLeadership(e.to, std::move(e.done)); }
   void Deliver(event::ChangeMembership& e) {
@@ -412,7 +412,7 @@ void ReplicaRuntime::OnSnapshotSent(NodeId to, std::optional<Index> index) {
 }
 
 void ReplicaRuntime::OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) {
-  state_->inbox.Add(event::SnapshotReceived{.from = from, .term = term, .sink = std::move(sink)});
+  state_->inbox.Add(event::SnapshotArrived{.from = from, .term = term, .sink = std::move(sink)});
 }
 
 void ReplicaRuntime::OnFatal(absl::Status status) {

@@ -20,7 +20,7 @@ Frame Append32Puts() {
                               .payload = Payload::FromString(std::string(300, 'v'))});
   }
   Frame frame;
-  frame.messages.emplace_back(Message{.term = Term{3}, .body = std::move(append)});
+  frame.messages.emplace_back(RaftMessage{.term = Term{3}, .body = std::move(append)});
   return frame;
 }
 

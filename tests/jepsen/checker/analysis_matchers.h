@@ -33,13 +33,13 @@ MATCHER_P2(Breaks, rule, words, "") {
 
 // An operation of process `process` from `start` to `end`.
 inline Call Ok(std::int64_t process, std::int64_t start, std::int64_t end, std::int64_t revision = 0) {
-  return {.process = process, .start = start, .end = end, .outcome = Outcome::kOk, .revision = revision};
+  return {.process = process, .start = start, .end = end, .outcome = CallOutcome::kOk, .revision = revision};
 }
 inline Call Failed(std::int64_t process, std::int64_t start, std::int64_t end) {
-  return {.process = process, .start = start, .end = end, .outcome = Outcome::kFail};
+  return {.process = process, .start = start, .end = end, .outcome = CallOutcome::kFail};
 }
 inline Call Unknown(std::int64_t process, std::int64_t start) {
-  return {.process = process, .start = start, .outcome = Outcome::kUnknown};
+  return {.process = process, .start = start, .outcome = CallOutcome::kUnknown};
 }
 
 }  // namespace cairn::jepsen

@@ -88,10 +88,10 @@ TEST(Auth, TheWitnessOfARecordedHistoryHasTheChangeAndTheAccess) {
     history.operations.push_back({.f = f,
                                   .start = start,
                                   .end = start + 5,
-                                  .outcome = Outcome::kOk,
+                                  .outcome = CallOutcome::kOk,
                                   .fields = {{"user", "u1"}, {"generation", 0}}});
   }
-  const Verdict verdict = CheckAuthHistory(history);
+  const HistoryVerdict verdict = CheckAuthHistory(history);
   EXPECT_EQ(verdict.reason, "access without permission");
   ASSERT_EQ(verdict.operations.size(), 2U);
   EXPECT_EQ(verdict.operations[0].f, "auth-revoke");

@@ -6,15 +6,19 @@ namespace cairn::jepsen {
 namespace {
 
 Operation ResponseAt(Nanoseconds start, Nanoseconds end, std::int64_t revision, std::uint32_t node = 1) {
-  return {
-      .f = "read", .start = start, .end = end, .outcome = Outcome::kOk, .node = node, .revision = revision};
+  return {.f = "read",
+          .start = start,
+          .end = end,
+          .outcome = CallOutcome::kOk,
+          .node = node,
+          .revision = revision};
 }
 
 Operation RollbackAt(Nanoseconds since, Nanoseconds start, Nanoseconds end, std::uint32_t node = 1) {
   return {.f = "rollback",
           .start = start,
           .end = end,
-          .outcome = Outcome::kOk,
+          .outcome = CallOutcome::kOk,
           .node = node,
           .fields = {{"since", since}}};
 }

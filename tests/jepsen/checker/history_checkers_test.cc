@@ -60,7 +60,7 @@ TEST(HistoryCheckers, ReadListAppend) {
   const std::string_view append =
       R"({"process":1,"f":"txn","start":1,"end":2,"outcome":"ok","revision":2,"ops":[["append","x",1],["read","x",[1]]]})";
   EXPECT_EQ(CheckListAppendHistory(Lines({append})).validity, Validity::kValid);
-  const Verdict verdict = CheckListAppendHistory(Lines(
+  const HistoryVerdict verdict = CheckListAppendHistory(Lines(
       {append,
        R"({"process":1,"f":"txn","start":3,"end":4,"outcome":"ok","revision":2,"ops":[["read","x",[]]]})"}));
   EXPECT_EQ(verdict.validity, Validity::kInvalid);
@@ -215,7 +215,7 @@ TEST(HistoryCheckers, ReadMembers) {
 }
 
 TEST(HistoryCheckers, AHistoryWithoutItsFieldsIsNotDecided) {
-  const Verdict verdict =
+  const HistoryVerdict verdict =
       CheckSetHistory(Lines({R"({"process":1,"f":"add","start":0,"end":2,"outcome":"ok","set":"s"})"}));
   EXPECT_EQ(verdict.validity, Validity::kUndecided);
   EXPECT_THAT(verdict.reason, HasSubstr("element"));

@@ -17,7 +17,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-absl::StatusOr<std::vector<Verdict>> CheckContent(std::string_view content) {
+absl::StatusOr<std::vector<HistoryVerdict>> CheckContent(std::string_view content) {
   const auto* const test = ::testing::UnitTest::GetInstance()->current_test_info();
   const std::string path = ::testing::TempDir() + "/" + test->name() + ".history";
   std::ofstream(path) << content;
@@ -26,7 +26,7 @@ absl::StatusOr<std::vector<Verdict>> CheckContent(std::string_view content) {
 
 // "legal", "illegal", or why it could not be read.
 std::string VerdictFor(std::string_view content) {
-  const absl::StatusOr<std::vector<Verdict>> verdicts = CheckContent(content);
+  const absl::StatusOr<std::vector<HistoryVerdict>> verdicts = CheckContent(content);
   if (!verdicts.ok()) return std::string(MessageOf(verdicts.status()));
   EXPECT_EQ(verdicts->size(), 1U);
   if (verdicts->front().validity == Validity::kUndecided) return verdicts->front().reason;
@@ -178,7 +178,7 @@ TEST(JepsenHistories, ATrailingNulByteIsAnError) {
 }
 
 TEST(JepsenHistories, AnExplanationUsesTheFilesTimestamps) {
-  const absl::StatusOr<std::vector<Verdict>> verdicts = CheckContent(
+  const absl::StatusOr<std::vector<HistoryVerdict>> verdicts = CheckContent(
       "{:process 0 :type :invoke :f :read :value nil :time 1500000000}\n"
       "{:process 0 :type :ok :f :read :value 7 :time 1600000000}");
   ASSERT_TRUE(verdicts.ok()) << verdicts.status();

@@ -43,7 +43,7 @@ TEST(KnownVerdicts, AreReached) {
     absl::StatusOr<KeyHistory> history = Read(std::string(folder) + "/" + file, model);
     ASSERT_TRUE(history.ok()) << history.status();
     const auto start = std::chrono::steady_clock::now();
-    const Verdict verdict = CheckLinearizable(*history, {});
+    const HistoryVerdict verdict = CheckLinearizable(*history, {});
     const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - start;
     EXPECT_EQ(verdict.validity, expected == "ok" ? Validity::kValid : Validity::kInvalid)
         << file << ": " << verdict.explanation;

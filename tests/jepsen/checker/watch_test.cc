@@ -230,12 +230,12 @@ TEST_F(WatchTest, EventsHaveTheRevisionOfTheirWrite) {
 }
 
 TEST_F(WatchTest, AFailedWriteHasNoEvent) {
-  history_.writes.back().call.outcome = Outcome::kFail;
+  history_.writes.back().call.outcome = CallOutcome::kFail;
   EXPECT_THAT(Check(), Breaks("content", "that write had been refused"));
 }
 
 TEST_F(WatchTest, AWriteOfUnknownOutcomeMayHaveAnEvent) {
-  for (WatchedWrite& write : history_.writes) write.call.outcome = Outcome::kUnknown;
+  for (WatchedWrite& write : history_.writes) write.call.outcome = CallOutcome::kUnknown;
   EXPECT_THAT(Check(), IsLegal());
   history_.writes.push_back({.call = Unknown(3, 40), .changes = {{"a", "a5"}}});
   EXPECT_THAT(Check(), IsLegal());
@@ -243,7 +243,7 @@ TEST_F(WatchTest, AWriteOfUnknownOutcomeMayHaveAnEvent) {
 
 TEST_F(WatchTest, AVersionGapRevealsAMissingEvent) {
   // The write of b4 is unconfirmed, but b7 is the third version.
-  history_.writes[2].call.outcome = Outcome::kUnknown;
+  history_.writes[2].call.outcome = CallOutcome::kUnknown;
   responses()[2].events.pop_back();
   EXPECT_THAT(Check(), Breaks("complete", "b has version 3 and create revision 3 at revision 7"));
 }

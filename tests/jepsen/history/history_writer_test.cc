@@ -27,7 +27,8 @@ TEST(HistoryWriter, ConcurrentWritesAreReadBack) {
   for (std::uint32_t process = 0; process < kThreads; ++process) {
     threads.emplace_back([&writer, process] {
       for (Nanoseconds i = 0; i < kEach; ++i) {
-        (*writer)->Write({.process = process, .f = "get", .start = i, .end = i + 1, .outcome = Outcome::kOk});
+        (*writer)->Write(
+            {.process = process, .f = "get", .start = i, .end = i + 1, .outcome = CallOutcome::kOk});
       }
     });
   }

@@ -15,7 +15,7 @@ TEST(Operation, RoundTrips) {
                       .f = "put",
                       .start = 100,
                       .end = 250,
-                      .outcome = Outcome::kOk,
+                      .outcome = CallOutcome::kOk,
                       .node = 2,
                       .revision = 17,
                       .fields = {{"key", "k1"}, {"value", "a \"quoted\" one"}}};
@@ -33,7 +33,7 @@ TEST(Operation, AnIncompleteOperationHasNoEndAndAnUnknownOutcome) {
       ParseOperation(R"({"process":0,"f":"get","start":5,"end":null,"outcome":"unknown","key":"a"})");
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_FALSE(read->end.has_value());
-  EXPECT_EQ(read->outcome, Outcome::kUnknown);
+  EXPECT_EQ(read->outcome, CallOutcome::kUnknown);
   EXPECT_EQ(read->error, "");
 }
 

@@ -27,10 +27,10 @@ TEST(HistoryScan, IgnoresNestedFields) {
   EXPECT_EQ(glances[0].f, "txn");
   EXPECT_EQ(glances[0].start, 10);
   EXPECT_EQ(glances[0].end, 20);
-  EXPECT_EQ(glances[0].outcome, Outcome::kOk);
+  EXPECT_EQ(glances[0].outcome, CallOutcome::kOk);
   EXPECT_EQ(glances[0].error, "");
   EXPECT_EQ(glances[1].end, std::nullopt);
-  EXPECT_EQ(glances[1].outcome, Outcome::kUnknown);
+  EXPECT_EQ(glances[1].outcome, CallOutcome::kUnknown);
   EXPECT_EQ(glances[1].error, "gone");
 }
 

@@ -47,14 +47,14 @@ TEST(TimeSlices, CoarserOnesKeepTheCountsAndThePercentiles) {
   TimeSlices<OutcomeStats> fine(1000, 64);
   OutcomeStats all;
   for (int i = 0; i < 50; ++i) {
-    fine.At(i * 1000).Add(Outcome::kOk, i);
-    all.Add(Outcome::kOk, i);
+    fine.At(i * 1000).Add(CallOutcome::kOk, i);
+    all.Add(CallOutcome::kOk, i);
   }
-  fine.At(0).Add(Outcome::kFail, 1'000'000);
+  fine.At(0).Add(CallOutcome::kFail, 1'000'000);
   const TimeSlices<OutcomeStats> coarse = fine.Coarser(64);
   ASSERT_EQ(coarse.values().size(), 1U);
-  EXPECT_EQ(coarse.values()[0].Count(Outcome::kOk), 50);
-  EXPECT_EQ(coarse.values()[0].Count(Outcome::kFail), 1);
+  EXPECT_EQ(coarse.values()[0].Count(CallOutcome::kOk), 50);
+  EXPECT_EQ(coarse.values()[0].Count(CallOutcome::kFail), 1);
   EXPECT_EQ(coarse.values()[0].latencies().Percentile(0.5), all.latencies().Percentile(0.5));
   EXPECT_EQ(coarse.values()[0].latencies().max(), 49) << "what was refused has no latency";
 }

@@ -30,7 +30,8 @@ void ApplyEntries(MemberUnderTest& member, const std::vector<raft::Entry>& entri
 void ForgetDigests(MemoryKv& kv) {
   ASSERT_TRUE(RewriteInFormatTwo(kv).ok());
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-  schema::State state = *schema::DecodeState((*kv.Get(Family::kMeta, schema::kStateRow, nullptr))->bytes());
+  schema::StateRow state =
+      *schema::DecodeState((*kv.Get(Family::kMeta, schema::kStateRow, nullptr))->bytes());
   ASSERT_NE(std::exchange(state.sum, 0), 0U);
   batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
   const auto cursor = kv.NewCursor(Family::kIndex, {.lower = "", .upper = std::nullopt}, nullptr);

@@ -212,7 +212,7 @@ inline std::string LeasesOf(MemberUnderTest& member) {
   std::string out;
   const LeaseState leases = member.database().leases();
   for (const LeaseId id : member.reader().Leases()) {
-    const std::optional<Lease> lease = leases.leases->Find(id);
+    const std::optional<GrantedLease> lease = leases.leases->Find(id);
     const auto found = member.reader().FindLease(id, Reader::LeaseKeys::kAll, {});
     if (!lease || !found.ok() || !found->has_value()) return "inconsistent";
     out += fmt::format("{}{}: {} s until {}, {} left, [{}]", out.empty() ? "" : "; ", id, lease->ttl_seconds,

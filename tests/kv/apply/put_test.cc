@@ -71,7 +71,7 @@ TEST(DecodePut, FindsWhatProtobufFindsInMutatedRequests) {
     const std::size_t at = rng.Below(body.size());
     body[at] = static_cast<char>(rng.Next());
     // Groups are left out: protobuf passes over them, and no encoder writes them.
-    wire::Reader reader(body);
+    wire::FieldReader reader(body);
     while (reader.Next()) {
     }
     const auto type = static_cast<std::uint32_t>(reader.type());

@@ -181,7 +181,7 @@ TEST_F(DataDirectoryTest, AJoiningMemberFetchesItsIdentity) {
   int asked = 0;
   DataDirectory::Options joining = DefaultOptions();
   joining.identity.member = raft::NodeId{666};  // What the flags would say.
-  joining.fetch_identity = [&]() -> absl::StatusOr<Identity> {
+  joining.fetch_identity = [&]() -> absl::StatusOr<DirectoryOwner> {
     if (++asked == 1) return absl::UnavailableError("nobody answers");
     return DefaultOptions().identity;
   };
@@ -202,7 +202,7 @@ TEST_F(DataDirectoryTest, AJoiningMemberFetchesItsIdentity) {
 TEST_F(DataDirectoryTest, AJoiningMemberFetchesItsIdentityOnlyWhenNeeded) {
   Put("store/table");
   DataDirectory::Options joining = DefaultOptions();
-  joining.fetch_identity = []() -> absl::StatusOr<Identity> {
+  joining.fetch_identity = []() -> absl::StatusOr<DirectoryOwner> {
     ADD_FAILURE() << "asked";
     return absl::UnavailableError("");
   };

@@ -10,7 +10,7 @@
 namespace cairn::kv::test {
 namespace {
 
-Lease Until(std::uint64_t deadline) { return {.ttl_seconds = 5, .deadline = ClusterTime{deadline}}; }
+GrantedLease Until(std::uint64_t deadline) { return {.ttl_seconds = 5, .deadline = ClusterTime{deadline}}; }
 
 TEST(LeaseTable, FindsWhatWasAddedAndNotWhatWasRemoved) {
   LeaseTable table;

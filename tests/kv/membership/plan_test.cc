@@ -47,11 +47,11 @@ class Plan : public testing::Test {
   MemberInfo& Member(std::uint64_t id) { return members_.members.at(id - 1); }
   [[nodiscard]] ClusterView view() const { return {.members = members_, .raft = raft_}; }
 
-  static NewMember Newcomer(NewMember::As as) {
+  static MemberToAdd Newcomer(MemberToAdd::As as) {
     return {.id = NodeId{9}, .peer_urls = {"http://new:2380"}, .as = as};
   }
   [[nodiscard]] absl::Status AddingVoter() const {
-    return PlanAdd(view(), Newcomer(NewMember::As::kVoter), kAnyNumber).status();
+    return PlanAdd(view(), Newcomer(MemberToAdd::As::kVoter), kAnyNumber).status();
   }
   [[nodiscard]] absl::Status Removing(std::uint64_t id) const {
     return PlanRemove(view(), NodeId{id}).status();
@@ -74,7 +74,7 @@ class Plan : public testing::Test {
 // one.
 TEST_F(Plan, AVoterIsAddedAsAJoiningLearner) {
   Voters(1);
-  const auto change = PlanAdd(view(), Newcomer(NewMember::As::kVoter), kAnyNumber);
+  const auto change = PlanAdd(view(), Newcomer(MemberToAdd::As::kVoter), kAnyNumber);
   ASSERT_TRUE(change.ok()) << change.status();
   EXPECT_EQ(change->steps, (std::vector<raft::MembershipStep>{{.kind = Kind::kAddLearner, .id = NodeId{9}}}));
   v1::MemberDirectory directory;
@@ -103,10 +103,10 @@ TEST_F(Plan, LearnersThatHaveNotStartedDoNotKeepAVoterOut) {
 TEST_F(Plan, LearnersMayBeLimited) {
   Voters(1);
   Learner(2);
-  const NewMember learner = Newcomer(NewMember::As::kLearner);
+  const MemberToAdd learner = Newcomer(MemberToAdd::As::kLearner);
   EXPECT_TRUE(PlanAdd(view(), learner, 2).ok());
   EXPECT_EQ(PlanAdd(view(), learner, 1).status(), errors::TooManyLearners());
-  EXPECT_TRUE(PlanAdd(view(), Newcomer(NewMember::As::kVoter), 1).ok());
+  EXPECT_TRUE(PlanAdd(view(), Newcomer(MemberToAdd::As::kVoter), 1).ok());
 }
 
 TEST_F(Plan, RemovalMustLeaveAnActiveQuorum) {

@@ -250,7 +250,7 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
         const std::string state = host.joiner ? Decide(host) : StateOfProcess(*host.process);
         if (std::exchange(host.shown, state) != state) show(state);
         if (host.process == nullptr) continue;
-        for (const Event& event : std::exchange(host.process->events, {})) {
+        for (const SupervisorEvent& event : std::exchange(host.process->events, {})) {
           if (event.is_warning) show("warns: " + event.text);
         }
       }

@@ -79,7 +79,7 @@ class Supervisors : public testing::Test {
     bool dials = true;
     bool is_earlier_release = false;  // It admits any process, and gives no verdict.
     Degradation::Level level = Degradation::Level::kNone;
-    std::vector<Event> events = {};
+    std::vector<SupervisorEvent> events = {};
     std::set<raft::NodeId> early_dials = {};
     int calls = 0;
   };

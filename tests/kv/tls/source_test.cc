@@ -14,15 +14,16 @@ using testing::HasSubstr;
 
 class TlsSource : public testing::Test, public TestPki {
  protected:
-  absl::StatusOr<std::shared_ptr<Source>> Open() {
-    return Source::Open("peer", policy, [this](const Failure& failure) { reported_.push_back(failure); });
+  absl::StatusOr<std::shared_ptr<CredentialsSource>> Open() {
+    return CredentialsSource::Open("peer", policy,
+                                   [this](const HandshakeFailure& failure) { reported_.push_back(failure); });
   }
   std::string Dial(const KeyPair& server, const std::string& host = "127.0.0.1",
                    VerifyMode check = VerifyMode::kHandshake) {
     return Open().value()->current()->VerifyServer(server.certificate, host, check).ToString();
   }
 
-  std::vector<Failure> reported_;
+  std::vector<HandshakeFailure> reported_;
 };
 
 TEST_F(TlsSource, AServerMustNameTheHostThatWasDialled) {
@@ -72,7 +73,7 @@ TEST_F(TlsSource, ATruncatedCertificateIsSkippedAndCounted) {
 TEST_F(TlsSource, ADamagedBlockIsSkippedAtTheStartButNewDamageFailsAReload) {
   const std::string cut = NewAuthority().certificate.substr(0, 200) + "\n";
   Write("ca.crt", cut + authority.certificate);
-  const std::shared_ptr<Source> source = Open().value();
+  const std::shared_ptr<CredentialsSource> source = Open().value();
   EXPECT_EQ(source->current()->damaged_blocks().at(policy.ca_file), 1);
 
   Write("ca.crt", cut + authority.certificate + "---\n");
@@ -131,7 +132,7 @@ TEST_F(TlsSource, ABundleIsReadWholeHoweverItsPartsWereSaved) {
 }
 
 TEST_F(TlsSource, AHalfReplacedPairLeavesTheOldOneInForce) {
-  const std::shared_ptr<Source> source = Open().value();
+  const std::shared_ptr<CredentialsSource> source = Open().value();
   const auto before = source->current();
   const KeyPair next = Issue("next");
   Write("server.crt", next.certificate);
@@ -159,10 +160,10 @@ TEST_F(TlsSource, AnEmptyOrMissingFileIsAnErrorThatNamesIt) {
 }
 
 TEST_F(TlsSource, ReportsAreRateLimitedAndAllFailuresCounted) {
-  const std::shared_ptr<Source> source = Open().value();
+  const std::shared_ptr<CredentialsSource> source = Open().value();
   const auto now = std::chrono::steady_clock::now();
   for (int i = 0; i < 100; ++i) source->RecordFailure("peer", "cause", now);
-  source->RecordFailure("peer", "cause", now + Source::kReportWindow);
+  source->RecordFailure("peer", "cause", now + CredentialsSource::kReportWindow);
   ASSERT_EQ(reported_.size(), 11U);
   EXPECT_EQ(reported_.back().suppressed, 90U);
   EXPECT_EQ(source->failures(), 101U);

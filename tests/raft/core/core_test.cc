@@ -332,11 +332,11 @@ TEST(Core, CommitIsCappedByTheLastVerifiedEntry) {
 }
 
 // What a hostile or broken peer can put into a message.
-Message Garbage(Rng& rng) {
+RaftMessage Garbage(Rng& rng) {
   const auto term = [&] { return Term{rng.Below(6)}; };
   const auto index = [&] { return rng.Chance(1, 20) ? Index{rng.Next()} : Index{rng.Below(8)}; };
   const auto id = [&] { return EntryId{.term = term(), .index = index()}; };
-  Message message{.term = term(), .body = TimeoutNow{}};
+  RaftMessage message{.term = term(), .body = TimeoutNow{}};
   switch (rng.Below(10)) {
     case 0:
       message.body = VoteRequest{rng.Chance(1, 2), id(), rng.Chance(1, 4), rng.Chance(1, 4)};

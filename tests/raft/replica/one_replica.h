@@ -145,8 +145,8 @@ class OneReplica {
   void Turn() { replica.Run(now); }
   void Tick(int count = 1);
   void Deliver(NodeId from, PeerMessage message);
-  void DeliverInTerm(NodeId from, Term term, decltype(Message::body) body) {
-    Deliver(from, Message{.term = term, .body = std::move(body)});
+  void DeliverInTerm(NodeId from, Term term, decltype(RaftMessage::body) body) {
+    Deliver(from, RaftMessage{.term = term, .body = std::move(body)});
   }
   // These complete the pending log writes or applies, then run a turn.
   void Persist();
@@ -186,7 +186,7 @@ std::vector<Body> OneReplica::Sent(NodeId to) const {
     if (receiver != to) continue;
     if constexpr (std::is_same_v<Body, ForwardedProposals> || std::is_same_v<Body, ForwardRejected>) {
       if (const auto* body = std::get_if<Body>(&message)) found.push_back(*body);
-    } else if (const auto* raft_message = std::get_if<Message>(&message)) {
+    } else if (const auto* raft_message = std::get_if<RaftMessage>(&message)) {
       if (const auto* body = std::get_if<Body>(&raft_message->body)) found.push_back(*body);
     }
   }

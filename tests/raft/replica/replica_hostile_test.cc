@@ -36,12 +36,12 @@ TEST(Replica, AContradictingEntryIsCountedAndFailsItsProposalAsUnknown) {
   const ProposalId ours{.origin = node.options.origin, .sequence = 1};
   const ProposalId not_yet{.origin = node.options.origin, .sequence = 77};
   node.replica.OnPeerMessages(
-      kPeer, {Message{.term = Term{1},
-                      .body = AppendRequest{.previous = {},
-                                            .entries = {CommandEntry(Term{1}, Index{1}, not_yet),
-                                                        CommandEntry(Term{1}, Index{2}, ours)},
-                                            .commit = {},
-                                            .time = {}}}});
+      kPeer, {RaftMessage{.term = Term{1},
+                          .body = AppendRequest{.previous = {},
+                                                .entries = {CommandEntry(Term{1}, Index{1}, not_yet),
+                                                            CommandEntry(Term{1}, Index{2}, ours)},
+                                                .commit = {},
+                                                .time = {}}}});
   node.Turn();  // Hears of the leader, and forwards.
   ASSERT_THAT(node.Sent<ForwardedProposals>(kPeer), SizeIs(1));
   node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {ours}, .overloaded = false});
@@ -96,7 +96,7 @@ class HostileRun {
                                                 .proposals = {{SomeProposal(), Payload::FromString("f")},
                                                               {SomeProposal(), Payload::FromString("g")}}});
       default:
-        return node_.Deliver(from, Message{.term = SomeTerm(), .body = SomeBody()});
+        return node_.Deliver(from, RaftMessage{.term = SomeTerm(), .body = SomeBody()});
     }
   }
 
@@ -115,7 +115,7 @@ class HostileRun {
     return {.origin = rng_.Chance(1, 2) ? node_.options.origin : rng_.Below(3), .sequence = rng_.Below(12)};
   }
 
-  decltype(Message::body) SomeBody() {
+  decltype(RaftMessage::body) SomeBody() {
     switch (rng_.Below(10)) {
       case 0:
         return VoteRequest{rng_.Chance(1, 2), SomeId(), rng_.Chance(1, 4), rng_.Chance(1, 4)};

@@ -46,9 +46,10 @@ TEST(Replica, ACommittedChangeKeepsThePeersOfTheNext) {
   node.Change({.steps = {{.kind = MembershipStep::Kind::kAddLearner, .id = NodeId{4}}}, .context = "c"});
   node.Turn();
   node.replica.OnPeerMessages(
-      kPeer, {Message{.term = node.term(), .body = AppendReply{.accepted = true, .match = node.last()}}});
+      kPeer, {RaftMessage{.term = node.term(), .body = AppendReply{.accepted = true, .match = node.last()}}});
   node.replica.OnPeerMessages(
-      kOther, {Message{.term = node.term(), .body = AppendReply{.accepted = true, .match = node.last()}}});
+      kOther,
+      {RaftMessage{.term = node.term(), .body = AppendReply{.accepted = true, .match = node.last()}}});
   node.Change({.steps = {{.kind = MembershipStep::Kind::kAddVoter, .id = NodeId{5}}}, .context = "c"});
   node.Turn();
   ASSERT_EQ(node.replica.core().status().config.voters.size(), 4U);

@@ -38,7 +38,7 @@ PeerMessage AppendOf(std::vector<Payload> payloads) {
                               .proposal = {.origin = 5, .sequence = index.value()},
                               .payload = std::move(payload)});
   }
-  return Message{.term = Term{3}, .body = std::move(append)};
+  return RaftMessage{.term = Term{3}, .body = std::move(append)};
 }
 
 TEST(Codec, EveryMessageKindRoundTrips) {
@@ -76,7 +76,7 @@ TEST(Codec, PayloadBytesAreTheOriginalOnes) {
   const Frame frame{.hello = {}, .rejected = {}, .messages = {AppendOf(payloads)}, .ping = {}, .pong = {}};
   const auto decoded = DecodeFrame(Cut(Flatten(EncodeFrame(frame)), 8192));
   ASSERT_TRUE(decoded.ok()) << decoded.status();
-  const auto& append = std::get<AppendRequest>(std::get<Message>(decoded->messages.at(0)).body);
+  const auto& append = std::get<AppendRequest>(std::get<RaftMessage>(decoded->messages.at(0)).body);
   ASSERT_EQ(append.entries.size(), payloads.size());
   for (std::size_t i = 0; i < payloads.size(); ++i) EXPECT_EQ(append.entries[i].payload, payloads[i]) << i;
 }
@@ -118,7 +118,7 @@ TEST(Codec, LargeFramesAreNotCopiedOnArrival) {
   const std::weak_ptr<const std::string> watch = bytes;
   bytes.reset();
   {
-    const auto& append = std::get<AppendRequest>(std::get<Message>(decoded->messages.at(0)).body);
+    const auto& append = std::get<AppendRequest>(std::get<RaftMessage>(decoded->messages.at(0)).body);
     EXPECT_EQ(append.entries.at(0).payload.bytes().data(), view.data() + view.size() - 50000);
     EXPECT_FALSE(watch.expired());
   }
@@ -259,7 +259,7 @@ TEST(Codec, ArbitraryBytesNeverCrash) {
 
 TEST(Codec, CarriesTheNonceOfAnAppend) {
   const auto nonce_of = [](Frame& frame) -> std::uint64_t& {
-    return std::get<AppendRequest>(std::get<Message>(frame.messages.at(0)).body).previous_nonce;
+    return std::get<AppendRequest>(std::get<RaftMessage>(frame.messages.at(0)).body).previous_nonce;
   };
   Frame frame;
   frame.messages.push_back(AppendOf({}));

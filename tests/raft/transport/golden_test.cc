@@ -77,7 +77,7 @@ Entry MakeEntry(std::uint64_t index, EntryKind kind, std::string payload) {
 Frame GoldenFrame() {
   const ProposalId proposal{.origin = 0xbeef, .sequence = 5};
   const auto message = [](auto body) {
-    return PeerMessage(Message{.term = Term{4}, .body = std::move(body)});
+    return PeerMessage(RaftMessage{.term = Term{4}, .body = std::move(body)});
   };
   const EntryId id{.term = Term{3}, .index = Index{7}};
   Frame frame{.hello = Hello{.cluster = ClusterId{1},

@@ -24,7 +24,8 @@ using testing::TestMember;
 using testing::WaitUntilConnected;
 using Seen = Recorder::Seen;
 
-constexpr Identity kSelf{.cluster = ClusterId{100}, .self = NodeId{1}, .incarnation = Incarnation{11}};
+constexpr HandshakeIdentity kSelf{
+    .cluster = ClusterId{100}, .self = NodeId{1}, .incarnation = Incarnation{11}};
 
 Hello GoodHello() {
   return {.protocol = Hello::kProtocol,

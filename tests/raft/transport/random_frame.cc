@@ -112,7 +112,7 @@ struct BodyText {
 };
 
 struct MessageText {
-  std::string operator()(const Message& m) const {
+  std::string operator()(const RaftMessage& m) const {
     return fmt::format("term={} {}", m.term, std::visit(BodyText{}, m.body));
   }
   std::string operator()(const ForwardedProposals& m) const {
@@ -138,7 +138,7 @@ Payload RandomPayload(Rng& rng, std::size_t size) {
 
 std::vector<PeerMessage> OneOfEachKind(Rng& rng) {
   const auto core = [&](auto body) -> PeerMessage {
-    return Message{.term = Term{Number(rng)}, .body = std::move(body)};
+    return RaftMessage{.term = Term{Number(rng)}, .body = std::move(body)};
   };
   const auto flag = [&] { return rng.Chance(1, 2); };
   std::vector<PeerMessage> all;

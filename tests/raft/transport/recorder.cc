@@ -168,16 +168,16 @@ PeerMessage Numbered(std::uint64_t number, std::size_t bytes) {
                               .proposal = {},
                               .payload = Payload::FromString(std::string(bytes, 'x'))});
   }
-  return Message{.term = Term{1}, .body = std::move(append)};
+  return RaftMessage{.term = Term{1}, .body = std::move(append)};
 }
 
 std::uint64_t NumberOf(const PeerMessage& message) {
-  return std::get<AppendRequest>(std::get<Message>(message).body).previous.index.value();
+  return std::get<AppendRequest>(std::get<RaftMessage>(message).body).previous.index.value();
 }
 
 PeerMessage Heartbeat(std::uint64_t round) {
-  return Message{.term = Term{1},
-                 .body = HeartbeatRequest{.commit = {}, .round = ReadRound{round}, .time = {}}};
+  return RaftMessage{.term = Term{1},
+                     .body = HeartbeatRequest{.commit = {}, .round = ReadRound{round}, .time = {}}};
 }
 
 }  // namespace cairn::raft::testing

@@ -12,7 +12,7 @@ using testing::Numbered;
 using testing::NumberOf;
 
 PeerMessage Reply(std::uint64_t term, std::uint64_t match, bool accepted = true) {
-  return Message{
+  return RaftMessage{
       .term = Term{term},
       .body = AppendReply{.accepted = accepted, .match = Index{match}, .rejected = {}, .hint = {}}};
 }
@@ -21,7 +21,7 @@ SendQueue::Pushed Push(SendQueue& queue, PeerMessage message) { return queue.Pus
 
 template <typename Body>
 const Body& As(const PeerMessage& message) {
-  return std::get<Body>(std::get<Message>(message).body);
+  return std::get<Body>(std::get<RaftMessage>(message).body);
 }
 
 TEST(SendQueue, KeepsTheOrder) {
@@ -62,7 +62,7 @@ TEST(SendQueue, AHeartbeatOfAnotherTermIsAddedBehind) {
   SendQueue queue(1 << 20);
   Push(queue, Heartbeat(7));
   PeerMessage next = Heartbeat(1);
-  std::get<Message>(next).term = Term{2};
+  std::get<RaftMessage>(next).term = Term{2};
   EXPECT_EQ(queue.Push(next), SendQueue::Pushed::kAdded);
   EXPECT_EQ(queue.TakeAll().size(), 2u);
 }

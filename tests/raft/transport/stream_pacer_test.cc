@@ -90,7 +90,7 @@ class PacedLine : public ::testing::Test {
     ASSERT_TRUE(frame.ok() && stream.assembler.Resolve(*frame).ok());
     stream.arrived_bytes += encoded.Length();
     for (const PeerMessage& message : frame->messages) {
-      if (const auto* heartbeat = std::get_if<HeartbeatRequest>(&std::get<Message>(message).body)) {
+      if (const auto* heartbeat = std::get_if<HeartbeatRequest>(&std::get<RaftMessage>(message).body)) {
         const Clock::duration sent_at(heartbeat->round.value());
         slowest_heartbeat_ = std::max(slowest_heartbeat_, now_.time_since_epoch() - sent_at);
       } else {

@@ -184,7 +184,7 @@ TEST(Transport, AHeartbeatOvertakesALargeAppendInBothDirections) {
     from->transport->Flush();
     ASSERT_TRUE(to->recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 2; }));
     EXPECT_TRUE(to->recorder.With([](const Seen& seen) {
-      return std::holds_alternative<HeartbeatRequest>(std::get<Message>(seen.messages[0].message).body);
+      return std::holds_alternative<HeartbeatRequest>(std::get<RaftMessage>(seen.messages[0].message).body);
     }));
   }
 }
@@ -320,7 +320,7 @@ TEST(Transport, AStuckPeerCostsBoundedMemoryAndFindsTheNewestHeartbeat) {
   b.recorder.Release();
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) {
     for (const auto& received : seen.messages) {
-      const auto* beat = std::get_if<HeartbeatRequest>(&std::get<Message>(received.message).body);
+      const auto* beat = std::get_if<HeartbeatRequest>(&std::get<RaftMessage>(received.message).body);
       if (beat != nullptr && beat->round == ReadRound{kRounds}) return true;
     }
     return false;

@@ -125,7 +125,7 @@ void SimSupervisor::CheckRoutine(const kv::supervisor::Acts& acts) const {
   if (const auto* const rejected = std::get_if<kv::supervisor::Rejected>(&supervisor_.state()))
     CAIRN_ASSERT(!rejected->evidence.starts_with("its log"), "member {} is rejected: {}", id_,
                  rejected->evidence);
-  for (const kv::supervisor::Event& event : acts.events)
+  for (const kv::supervisor::SupervisorEvent& event : acts.events)
     CAIRN_ASSERT(!event.text.starts_with("the other members do not admit"), "member {}: {}", id_,
                  event.evidence);
 }

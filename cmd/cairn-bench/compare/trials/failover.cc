@@ -12,7 +12,7 @@ namespace {
 constexpr std::chrono::seconds kFailoverTimeout{30};
 constexpr std::chrono::milliseconds kSettle{200};  // Lets a restarted member reconnect to all peers.
 
-absl::Status MeasureFailovers(jepsen::Cluster& cluster, Load load, jepsen::LeaderFault fault,
+absl::Status MeasureFailovers(jepsen::TortureCluster& cluster, ComparedLoad load, jepsen::LeaderFault fault,
                               const TrialContext& context) {
   ProgressLine progress{std::string(NameOf(load))};
   const Clock::time_point began = Clock::now();
@@ -33,10 +33,11 @@ absl::Status MeasureFailovers(jepsen::Cluster& cluster, Load load, jepsen::Leade
 
 absl::Status RunFailoverTrial(const TrialContext& context) {
   if (context.options.failovers == 0) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::Cluster> cluster,
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::TortureCluster> cluster,
                          StartCluster(context.options.cairn, 3, context.options, context.directory));
-  CAIRN_RETURN_IF_ERROR(MeasureFailovers(*cluster, Load::kLeaderKilled, jepsen::LeaderFault::kKill, context));
-  return MeasureFailovers(*cluster, Load::kLeaderFrozen, jepsen::LeaderFault::kPause, context);
+  CAIRN_RETURN_IF_ERROR(
+      MeasureFailovers(*cluster, ComparedLoad::kLeaderKilled, jepsen::LeaderFault::kKill, context));
+  return MeasureFailovers(*cluster, ComparedLoad::kLeaderFrozen, jepsen::LeaderFault::kPause, context);
 }
 
 }  // namespace cairn::bench

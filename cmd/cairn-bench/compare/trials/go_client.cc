@@ -34,7 +34,7 @@ absl::Status MeasureCheckPerf(BenchTarget target, const TrialContext& context) {
     int rate = 0;
     if (word != "writes/s" || !absl::SimpleAtoi(before, &rate) || rate <= 0) continue;
     const Clock::duration each = Clock::duration(std::chrono::seconds(1)) / rate;
-    context.comparison.measurements[{target, Load::kGoClient}].push_back(MeasurementOf({&each, 1}));
+    context.comparison.measurements[{target, ComparedLoad::kGoClient}].push_back(MeasurementOf({&each, 1}));
     return absl::OkStatus();
   }
   return absl::InternalError(fmt::format("{} printed no throughput for {}, and {}", context.options.etcdctl,

@@ -20,7 +20,8 @@ absl::Status CheckFreeSpace(const TrialContext& context) {
       "it needs {} MiB of disk: name another with --data, or fewer keys with --most-keys", needed >> 20));
 }
 
-absl::Status FillAndPut(LoadDriver& driver, Load uniform, Load zipf, const CompareOptions& options) {
+absl::Status FillAndPut(LoadDriver& driver, ComparedLoad uniform, ComparedLoad zipf,
+                        const CompareOptions& options) {
   CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(uniform, options))).status());
   CAIRN_RETURN_IF_ERROR(driver.Measure(zipf, OptionsOf(zipf, options)));
   return driver.Measure(uniform, OptionsOf(uniform, options));
@@ -38,8 +39,8 @@ absl::Status RunGrowthTrial(const TrialContext& context) {
   options.duration *= 4;  // Long enough to include index flushes.
   // Excludes the prefill's compaction backlog and cold index reads from the first load.
   options.warm_up = options.duration;
-  CAIRN_RETURN_IF_ERROR(FillAndPut(driver, Load::kPutSmall, Load::kPutSmallZipf, options));
-  return FillAndPut(driver, Load::kPutGrown, Load::kPutGrownZipf, options);
+  CAIRN_RETURN_IF_ERROR(FillAndPut(driver, ComparedLoad::kPutSmall, ComparedLoad::kPutSmallZipf, options));
+  return FillAndPut(driver, ComparedLoad::kPutGrown, ComparedLoad::kPutGrownZipf, options);
 }
 
 }  // namespace cairn::bench

@@ -37,7 +37,7 @@ absl::Status RunLeaseExpiryTrial(const TrialContext& context) {
   // Each key's put and deletion take one revision.
   CAIRN_RETURN_IF_ERROR(AwaitRevision(client, 1 + 2 * std::int64_t{leases}, end + std::chrono::minutes(10)));
   const Clock::duration took = Clock::now() - end;
-  context.comparison.measurements[{BenchTarget::kCairn, Load::kLeasesExpired}].push_back(
+  context.comparison.measurements[{BenchTarget::kCairn, ComparedLoad::kLeasesExpired}].push_back(
       MeasurementOf({&took, 1}));
   return absl::OkStatus();
 }

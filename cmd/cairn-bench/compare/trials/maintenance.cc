@@ -18,9 +18,9 @@ constexpr std::chrono::seconds kMaintenanceTimeout{30};
 constexpr std::chrono::milliseconds kLearnerLag{200};
 
 // Starts three members, and leaves a free slot for a fourth.
-absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithFreeSlot(const TrialContext& context) {
+absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartWithFreeSlot(const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(
-      std::unique_ptr<jepsen::Cluster> cluster,
+      std::unique_ptr<jepsen::TortureCluster> cluster,
       StartCluster(context.options.cairn, kVoters + 1, context.options, context.directory));
   cluster->node(kLearner).Stop(kMaintenanceTimeout);
   CAIRN_RETURN_IF_ERROR(cluster->RemoveMember(kLearner));
@@ -28,7 +28,7 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithFreeSlot(const TrialCo
 }
 
 // Waits until the learner lags the leader by at most kLearnerLag.
-absl::Status WaitForLearner(jepsen::Cluster& cluster, std::size_t leader) {
+absl::Status WaitForLearner(jepsen::TortureCluster& cluster, std::size_t leader) {
   kv::client::Maintenance& maintenance = cluster.client().maintenance();
   for (const auto end = Clock::now() + kMaintenanceTimeout; Clock::now() < end;) {
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
@@ -41,7 +41,7 @@ absl::Status WaitForLearner(jepsen::Cluster& cluster, std::size_t leader) {
 }
 
 // Returns when the backup is read and the learner has caught up; the compaction may still be running.
-absl::Status RunMaintenance(jepsen::Cluster& cluster, std::size_t leader) {
+absl::Status RunMaintenance(jepsen::TortureCluster& cluster, std::size_t leader) {
   kv::client::Client& client = cluster.client();
   CAIRN_ASSIGN_OR_RETURN(const pb::StatusResponse status, client.maintenance().Status(leader));
   pb::CompactionRequest compaction;
@@ -63,25 +63,25 @@ absl::Status RunMaintenance(jepsen::Cluster& cluster, std::size_t leader) {
 absl::Status RunMaintenanceTrial(const TrialContext& context) {
   const CompareOptions& options = context.options;
   if (options.many_keys == 0) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::Cluster> cluster, StartWithFreeSlot(context));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::TortureCluster> cluster, StartWithFreeSlot(context));
   const auto first = cluster->endpoints().begin();
   LoadDriver driver("maintenance", BenchTarget::kCairn, {first, first + kVoters}, context.comparison);
-  CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(Load::kFillMany, options))).status());
+  CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(ComparedLoad::kFillMany, options))).status());
   // This also creates the history to compact.
   CAIRN_ASSIGN_OR_RETURN(const Measurement highest,
-                         driver.Run("peak throughput", OptionsOf(Load::kPut, options)));
+                         driver.Run("peak throughput", OptionsOf(ComparedLoad::kPut, options)));
 
-  LoadOptions paced = OptionsOf(Load::kPutWithoutMaintenance, options);
+  LoadOptions paced = OptionsOf(ComparedLoad::kPutWithoutMaintenance, options);
   paced.rate = ShareOfRate(highest, 0.25);
   paced.duration *= 4;
   LoadOptions baseline = paced;
   baseline.warm_up = 2 * options.duration;  // Drains the prefill's backlog, which would slow the baseline.
-  CAIRN_RETURN_IF_ERROR(driver.Measure(Load::kPutWithoutMaintenance, baseline));
+  CAIRN_RETURN_IF_ERROR(driver.Measure(ComparedLoad::kPutWithoutMaintenance, baseline));
 
   CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kMaintenanceTimeout));
   const double external_cpu = context.comparison.external_cpu;  // The learner would count as noise.
-  std::future<absl::StatusOr<Measurement>> load =
-      std::async(std::launch::async, [&] { return driver.Run(NameOf(Load::kPutDuringMaintenance), paced); });
+  std::future<absl::StatusOr<Measurement>> load = std::async(
+      std::launch::async, [&] { return driver.Run(NameOf(ComparedLoad::kPutDuringMaintenance), paced); });
   load.wait_for(paced.warm_up);
   CAIRN_RETURN_IF_ERROR(RunMaintenance(*cluster, leader));
   if (load.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
@@ -90,7 +90,7 @@ absl::Status RunMaintenanceTrial(const TrialContext& context) {
   }
   CAIRN_ASSIGN_OR_RETURN(Measurement during, load.get());
   context.comparison.external_cpu = external_cpu;
-  driver.Record(Load::kPutDuringMaintenance, std::move(during));
+  driver.Record(ComparedLoad::kPutDuringMaintenance, std::move(during));
   return absl::OkStatus();
 }
 

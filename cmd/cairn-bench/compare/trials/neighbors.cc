@@ -15,14 +15,15 @@ namespace cairn::bench {
 namespace {
 
 struct Neighbors {
-  Load quiet;
-  Load flood;
+  ComparedLoad quiet;
+  ComparedLoad flood;
 };
 
 // In this order, because a flood's background work outlasts it.
-constexpr std::array kNeighbors = {Neighbors{Load::kQuietBesideRanges, Load::kFloodOfRanges},
-                                   Neighbors{Load::kQuietBesideSmallPuts, Load::kFloodOfSmallPuts},
-                                   Neighbors{Load::kQuietBesideLargePuts, Load::kFloodOfLargePuts}};
+constexpr std::array kNeighbors = {
+    Neighbors{ComparedLoad::kQuietBesideRanges, ComparedLoad::kFloodOfRanges},
+    Neighbors{ComparedLoad::kQuietBesideSmallPuts, ComparedLoad::kFloodOfSmallPuts},
+    Neighbors{ComparedLoad::kQuietBesideLargePuts, ComparedLoad::kFloodOfLargePuts}};
 
 // The load runs until it is killed.
 std::vector<std::string> FloodCommand(const LoadOptions& load, const Servers& servers) {
@@ -47,8 +48,8 @@ absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, options, data.path()));
   LoadDriver driver("neighbors", target, servers->endpoints(), context.comparison);
-  CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(Load::kPut, options)).status());
-  Comparison unrecorded;  // The flood would count as noise from another process.
+  CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(ComparedLoad::kPut, options)).status());
+  BenchComparison unrecorded;  // The flood would count as noise from another process.
   LoadDriver beside_flood("neighbors", target, servers->endpoints(), unrecorded);
   for (const Neighbors& loads : kNeighbors) {
     LoadOptions quiet = OptionsOf(loads.quiet, options);

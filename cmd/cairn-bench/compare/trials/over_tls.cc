@@ -10,7 +10,7 @@
 
 namespace cairn::bench {
 
-absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, Load kind, LoadOptions load,
+absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, ComparedLoad kind, LoadOptions load,
                                            const TrialContext& context) {
   CompareOptions options = context.options;
   options.tls = true;
@@ -22,7 +22,8 @@ absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, Load kind, LoadOp
       .Run(NameOf(kind), std::move(load));
 }
 
-absl::Status CompareOverTls(Load kind, const LoadOptions& load, int rounds, const TrialContext& context) {
+absl::Status CompareOverTls(ComparedLoad kind, const LoadOptions& load, int rounds,
+                            const TrialContext& context) {
   std::array order = {BenchTarget::kCairn, BenchTarget::kEtcd};
   for (int round = 0; round < rounds; ++round) {
     // Both or neither: ratios are taken within a round.
@@ -36,9 +37,9 @@ absl::Status CompareOverTls(Load kind, const LoadOptions& load, int rounds, cons
 }
 
 absl::Status RunLowRateTrial(const TrialContext& context) {
-  LoadOptions load = OptionsOf(Load::kPutLowRate, context.options);
+  LoadOptions load = OptionsOf(ComparedLoad::kPutLowRate, context.options);
   load.warm_up *= 2;  // A new member first prepares its log's files.
-  return CompareOverTls(Load::kPutLowRate, load, context.options.low_rate_rounds, context);
+  return CompareOverTls(ComparedLoad::kPutLowRate, load, context.options.low_rate_rounds, context);
 }
 
 }  // namespace cairn::bench

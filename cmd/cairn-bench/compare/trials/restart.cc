@@ -35,8 +35,9 @@ absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
   defaults.tuned = false;  // Memory is measured.
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, defaults, data.path()));
   LoadDriver driver("restart", target, servers->endpoints(), context.comparison);
-  CAIRN_ASSIGN_OR_RETURN(Measurement filled, driver.Fill(OptionsOf(Load::kFillMany, context.options)));
-  driver.Record(Load::kFillMany, std::move(filled));
+  CAIRN_ASSIGN_OR_RETURN(Measurement filled,
+                         driver.Fill(OptionsOf(ComparedLoad::kFillMany, context.options)));
+  driver.Record(ComparedLoad::kFillMany, std::move(filled));
   CAIRN_ASSIGN_OR_RETURN(const Clock::duration first_read, servers->Restart());
   Measurement restarted = MeasurementOf({&first_read, 1});
   for (const pid_t process : FindListeners(servers->endpoints())) {
@@ -45,10 +46,10 @@ absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
     restarted.servers.push_back(
         {.process = process, .name = NameOf(process), .anonymous_bytes = usage->anonymous_bytes});
   }
-  driver.Record(Load::kFirstRead, std::move(restarted));
+  driver.Record(ComparedLoad::kFirstRead, std::move(restarted));
   CAIRN_ASSIGN_OR_RETURN(const Clock::duration first_page,
-                         TimeFirstPage(*servers, OptionsOf(Load::kFillMany, context.options)));
-  driver.Record(Load::kFirstPage, MeasurementOf({&first_page, 1}));
+                         TimeFirstPage(*servers, OptionsOf(ComparedLoad::kFillMany, context.options)));
+  driver.Record(ComparedLoad::kFirstPage, MeasurementOf({&first_page, 1}));
   return absl::OkStatus();
 }
 

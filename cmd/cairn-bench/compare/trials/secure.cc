@@ -12,9 +12,9 @@
 namespace cairn::bench {
 namespace {
 
-absl::StatusOr<Measurement> MeasureNewCluster(Load load, const TrialContext& context) {
+absl::StatusOr<Measurement> MeasureNewCluster(ComparedLoad load, const TrialContext& context) {
   CompareOptions options = context.options;
-  options.secure = load == Load::kPutSecure;
+  options.secure = load == ComparedLoad::kPutSecure;
   sync();
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
@@ -32,7 +32,7 @@ absl::StatusOr<Measurement> MeasureNewCluster(Load load, const TrialContext& con
 
 absl::Status RunSecureTrial(const TrialContext& context) {
   if (context.options.secure) return absl::OkStatus();  // Every load logs in.
-  std::array order = {Load::kPutSecure, Load::kPutPlain};
+  std::array order = {ComparedLoad::kPutSecure, ComparedLoad::kPutPlain};
   for (int round = 0; round < context.options.secure_rounds; ++round) {
     CAIRN_ASSIGN_OR_RETURN(Measurement first, MeasureNewCluster(order[0], context));
     CAIRN_ASSIGN_OR_RETURN(Measurement second, MeasureNewCluster(order[1], context));

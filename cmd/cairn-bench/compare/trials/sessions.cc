@@ -24,8 +24,8 @@ absl::Status RunSessionTrial(const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
                          StartServers(BenchTarget::kCairn, options, context.directory));
   LoadDriver driver("sessions", BenchTarget::kCairn, servers->endpoints(), context.comparison);
-  CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(Load::kPut, options))).status());
-  std::array loads = {Load::kPutInSession, Load::kPutWithoutSession};
+  CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(ComparedLoad::kPut, options))).status());
+  std::array loads = {ComparedLoad::kPutInSession, ComparedLoad::kPutWithoutSession};
   for (int turn = 0; turn < options.session_turns; ++turn) {
     // Record both or neither: they are paired by index.
     CAIRN_ASSIGN_OR_RETURN(Measurement first, driver.Run(NameOf(loads[0]), OptionsOf(loads[0], options)));

@@ -54,16 +54,16 @@ absl::Status MeasureSustainedPuts(BenchTarget target, const TrialContext& contex
   CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
   CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, options, data.path()));
   LoadDriver driver("sustained puts", target, servers->endpoints(), context.comparison);
-  LoadOptions load = OptionsOf(Load::kPutPeak, options);
+  LoadOptions load = OptionsOf(ComparedLoad::kPutPeak, options);
   load.duration = std::chrono::milliseconds(1000 * options.sustained_put_seconds / kSustainedParts);
   double first_rate = 0;
   return RunWithCompaction(*servers, driver, load, [&](int part, const Measurement& measured) {
     if (part == 1) first_rate = measured.PerSecond();
     fmt::print(stderr, "Sustained puts, {}, part {}: {:.0f}/s, {:.2f} of the first\n", NameOf(target), part,
                measured.PerSecond(), measured.PerSecond() / first_rate);
-    driver.Record(Load::kPutEachPart, measured);
-    if (part == 1) driver.Record(Load::kPutFirstPart, measured);
-    if (part == kSustainedParts) driver.Record(Load::kPutLastPart, measured);
+    driver.Record(ComparedLoad::kPutEachPart, measured);
+    if (part == 1) driver.Record(ComparedLoad::kPutFirstPart, measured);
+    if (part == kSustainedParts) driver.Record(ComparedLoad::kPutLastPart, measured);
   });
 }
 
@@ -85,7 +85,7 @@ absl::Status RunLargeStoreTrial(const TrialContext& context) {
   CAIRN_ASSIGN_OR_RETURN(const auto servers,
                          StartServers(BenchTarget::kCairnSingle, options, context.directory));
   LoadDriver driver("large store", BenchTarget::kCairnSingle, servers->endpoints(), context.comparison);
-  LoadOptions load = OptionsOf(Load::kPutLargeStore, options);
+  LoadOptions load = OptionsOf(ComparedLoad::kPutLargeStore, options);
   load.key_space = live_bytes / static_cast<std::int64_t>(load.key_size + load.value_size);
   load.timeout = std::chrono::minutes(1);
   CAIRN_RETURN_IF_ERROR(driver.Fill(load).status());
@@ -94,7 +94,7 @@ absl::Status RunLargeStoreTrial(const TrialContext& context) {
   return RunWithCompaction(*servers, driver, load, [&](int part, Measurement measured) {
     peak_bytes = std::max(peak_bytes, BytesBelow(context.directory));
     measured.disk_per_live_byte = peak_bytes / static_cast<double>(live_bytes);
-    if (part == kSustainedParts) driver.Record(Load::kPutLargeStore, std::move(measured));
+    if (part == kSustainedParts) driver.Record(ComparedLoad::kPutLargeStore, std::move(measured));
   });
 }
 

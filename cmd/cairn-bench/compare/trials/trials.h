@@ -13,14 +13,15 @@ namespace cairn::bench {
 struct TrialContext {
   const CompareOptions& options;
   std::string directory;  // An empty directory for the servers' data.
-  Comparison& comparison;
+  BenchComparison& comparison;
 };
 
 // Runs a load on three new members with mutual TLS.
-absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, Load kind, LoadOptions load,
+absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, ComparedLoad kind, LoadOptions load,
                                            const TrialContext& context);
 // Records that for cairn and etcd, in turns.
-absl::Status CompareOverTls(Load kind, const LoadOptions& load, int rounds, const TrialContext& context);
+absl::Status CompareOverTls(ComparedLoad kind, const LoadOptions& load, int rounds,
+                            const TrialContext& context);
 
 // Measures the CPU of 200 puts a second on such clusters.
 absl::Status RunLowRateTrial(const TrialContext& context);

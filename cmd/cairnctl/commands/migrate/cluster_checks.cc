@@ -45,7 +45,7 @@ void CheckEtcdEndpoints(Readiness& report) {
                                  .advice = ""});
       continue;
     }
-    const auto advertises = [&](const kv::etcd::compare::Member& member) {
+    const auto advertises = [&](const kv::etcd::compare::EtcdMemberInfo& member) {
       return std::ranges::any_of(member.advertised_urls, [&](const std::string& url) {
         return url == endpoint.url || url.ends_with("://" + endpoint.url);
       });
@@ -65,7 +65,7 @@ void CheckEtcdEndpoints(Readiness& report) {
 
 void CheckEtcdVersions(Readiness& report) {
   std::set<std::string> versions;
-  for (const kv::etcd::compare::Member& member : report.cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : report.cluster.members) {
     if (!member.found()) continue;
     versions.insert(member.status.version());
     if (member.series() >= kOldestEtcd && member.series() <= kNewestEtcd) continue;
@@ -97,7 +97,7 @@ absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::etcd::
   CAIRN_ASSIGN_OR_RETURN(const kv::client::Endpoint endpoint, kv::client::ParseEndpoint(member.url()));
   if (endpoint.target.starts_with("unix:")) return absl::UnimplementedError("the endpoint is a Unix socket");
   const kv::client::TlsOptions& tls = options.tls.options;
-  kv::recovery::s3::HttpRequest request;
+  kv::recovery::s3::HttpClientRequest request;
   request.url = fmt::format("{}://{}/v2/keys/", member.etcd->endpoints().uses_tls(0) ? "https" : "http",
                             endpoint.target);
   request.ca_file = tls.ca_file;
@@ -173,7 +173,7 @@ void CheckEtcdCluster(const etcdserverpb::AlarmResponse& alarms, Readiness& repo
 
 void CheckEtcdV2Keys(const GlobalOptions& options, Readiness& report) {
   absl::Status failure;
-  for (const kv::etcd::compare::Member& member : report.cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : report.cluster.members) {
     if (!member.failure.ok() || member.learner || member.series() >= kFirstWithoutV2) continue;
     const absl::StatusOr<bool> serves =
         member.connection.balanced ? absl::StatusOr<bool>(absl::UnimplementedError("it is behind a proxy"))

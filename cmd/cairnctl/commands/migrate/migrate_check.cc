@@ -51,9 +51,9 @@ absl::Status CheckMigration(CommandContext& context, const FlagSet::Parsed& pars
                             const MigrateCheckFlags& flags) {
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   const kv::Progress progress = ProgressLines(context);
-  CAIRN_ASSIGN_OR_RETURN(kv::etcd::compare::Membership cluster,
+  CAIRN_ASSIGN_OR_RETURN(kv::etcd::compare::EtcdMemberList cluster,
                          kv::etcd::compare::FindMembers(AccessOf(context), progress));
-  for (const kv::etcd::compare::Member& member : cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : cluster.members) {
     if (member.found() && member.connection.etcd->maintenance().Version(0, context.call_options()).ok())
       return absl::FailedPreconditionError("the server is cairn: give --endpoints the URLs of etcd");
   }

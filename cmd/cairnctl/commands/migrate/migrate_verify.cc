@@ -43,7 +43,7 @@ struct ClusterComparison {
 struct ClusterToCompare {
   std::string_view name;
   kv::client::Client& client;
-  kv::etcd::compare::Access access;
+  kv::etcd::compare::EtcdEndpoints access;
   std::string trusted_member;  // Stands for the cluster, whatever the others hold. May be empty.
 };
 
@@ -327,7 +327,7 @@ absl::StatusOr<std::shared_ptr<kv::client::Client>> ChooseMember(const ClusterTo
   CAIRN_ASSIGN_OR_RETURN(auto cluster,
                          whole.Annotated(kv::etcd::compare::FindMembers(side.access, progress)));
   if (trusts) {
-    const kv::etcd::compare::Member* const member = cluster.Find(side.trusted_member);
+    const kv::etcd::compare::EtcdMemberInfo* const member = cluster.Find(side.trusted_member);
     if (member != nullptr && member->found() && !member->connection.balanced) return member->connection.etcd;
     return absl::FailedPreconditionError(
         fmt::format("--trust-etcd-member {} names no member that responds at a URL of its own",

@@ -18,9 +18,9 @@ namespace {
 constexpr std::chrono::seconds kPeerProbeTimeout{2};
 
 // Presents the certificate that the member presents to its peers, or else that of --cert.
-kv::recovery::s3::HttpRequest NewPeerProbe(const GlobalOptions& options,
-                                           const std::optional<kv::tls::Policy>& peer_tls) {
-  kv::recovery::s3::HttpRequest request;
+kv::recovery::s3::HttpClientRequest NewPeerProbe(const GlobalOptions& options,
+                                                 const std::optional<kv::tls::Policy>& peer_tls) {
+  kv::recovery::s3::HttpClientRequest request;
   request.use_proxy = false;
   request.probe.emplace();
   request.cert_file = options.tls.options.cert_file;
@@ -45,7 +45,7 @@ bool ProxyRejectsPreface(const raft::PeerUrl& url) {
 
 // What a proxy at `url` does that stops gRPC. Nothing unless a member of `cluster_id` responds there.
 std::optional<std::string_view> FindPeerPathFault(const raft::PeerUrl& url, std::uint64_t cluster_id,
-                                                  kv::recovery::s3::HttpRequest request) {
+                                                  kv::recovery::s3::HttpClientRequest request) {
   const auto send = [&](std::string_view path) {
     request.url = fmt::format("{}://{}{}", url.tls ? "https" : "http", url.host_and_port(), path);
     return kv::recovery::s3::HttpClient(absl::FromChrono(kPeerProbeTimeout)).Send(request);
@@ -71,7 +71,7 @@ std::optional<std::string_view> FindPeerPathFault(const raft::PeerUrl& url, std:
 
 void CheckEtcdPeerPaths(const GlobalOptions& options, const std::optional<kv::tls::Policy>& peer_tls,
                         Readiness& report) {
-  for (const kv::etcd::compare::Member& member : report.cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : report.cluster.members) {
     for (const std::string& text : member.peer_urls) {
       const absl::StatusOr<raft::PeerUrl> url = raft::ParsePeerUrl(text);
       if (!url.ok() || url->kind == raft::PeerUrl::HostKind::kUnix) continue;

@@ -19,13 +19,13 @@ const char* SeverityOf(const MigrationFinding& finding) {
   return kNames[static_cast<int>(finding.severity)];
 }
 
-const char* EtcdRoleOf(const kv::etcd::compare::Member& member) {
+const char* EtcdRoleOf(const kv::etcd::compare::EtcdMemberInfo& member) {
   if (member.learner) return "learner";
   if (!member.failure.ok()) return "unreachable";
   return member.status.leader() == member.id ? "leader" : "follower";
 }
 
-std::uint64_t DatabaseBytes(const kv::etcd::compare::Member& member) {
+std::uint64_t DatabaseBytes(const kv::etcd::compare::EtcdMemberInfo& member) {
   return static_cast<std::uint64_t>(member.status.dbsize());
 }
 
@@ -94,11 +94,11 @@ absl::StatusOr<double> OverheadOfHistory(const kv::etcd::compare::Connection& me
 }  // namespace
 
 // The rates are those of "Time and memory" in docs/from-etcd/migration.md.
-MigrationEstimate EstimateMigration(const kv::etcd::compare::Membership& cluster,
+MigrationEstimate EstimateMigration(const kv::etcd::compare::EtcdMemberList& cluster,
                                     const kv::etcd::compare::Comparison& comparison) {
   constexpr std::uint64_t kSpareBytes = 256 << 20;
   std::uint64_t file = 0;
-  for (const kv::etcd::compare::Member& member : cluster.members)
+  for (const kv::etcd::compare::EtcdMemberInfo& member : cluster.members)
     file = std::max(file, DatabaseBytes(member));
   // A record takes at least 35 bytes and its key in etcd's file. That bounds a skewed or failed sample.
   const double bound = 4 * static_cast<double>(file);
@@ -125,7 +125,7 @@ bool Readiness::complete() const { return std::ranges::none_of(findings, &Migrat
 
 std::string Readiness::Text() const {
   std::string text;
-  for (const kv::etcd::compare::Member& member : cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : cluster.members) {
     text += fmt::format("{:>16x}  {:<11}  {:<7}  {:>7}  {}\n", member.id, EtcdRoleOf(member),
                         kv::EscapeUnprintable(member.status.version()),
                         member.found() ? HumanBytes(DatabaseBytes(member)) : "",
@@ -163,7 +163,7 @@ std::string Readiness::Json() const {
                    {"load_ms", estimate.live_load_ms},
                    {"pause_ms", estimate.live_pause_ms}}},
                  {"findings", Object::array()}};
-  for (const kv::etcd::compare::Member& member : cluster.members) {
+  for (const kv::etcd::compare::EtcdMemberInfo& member : cluster.members) {
     json["members"].push_back({{"id", fmt::format("{:x}", member.id)},
                                {"name", member.name},
                                {"role", EtcdRoleOf(member)},

@@ -45,7 +45,7 @@ struct Readiness {
   [[nodiscard]] std::string Text() const;
   [[nodiscard]] std::string Json() const;
 
-  const kv::etcd::compare::Membership& cluster;
+  const kv::etcd::compare::EtcdMemberList& cluster;
   const kv::etcd::compare::Comparison& comparison;
   bool auth_enabled = false;
   MigrationEstimate estimate;
@@ -53,7 +53,7 @@ struct Readiness {
 };
 
 // Reads a sample of one member's history.
-MigrationEstimate EstimateMigration(const kv::etcd::compare::Membership& cluster,
+MigrationEstimate EstimateMigration(const kv::etcd::compare::EtcdMemberList& cluster,
                                     const kv::etcd::compare::Comparison& comparison);
 
 // The settings that other checks depend on. They keep their defaults if they could not be read.

@@ -34,7 +34,7 @@ using LiveVersions = std::map<std::string, kv::RevisionId, std::less<>>;
 
 // Of the rows up to the compact revision, etcd hashes those that are still live at the hashed revision, or
 // all if no key is. The placeholder of --bump-revision counts as live.
-bool IsHashed(const kv::etcd::Change& change, const FileHash& at, const LiveVersions& live) {
+bool IsHashed(const kv::etcd::EtcdChange& change, const FileHash& at, const LiveVersions& live) {
   if (change.id.main > at.revision) return false;
   if (change.id.main > at.compacted || change.kv.key.empty()) return true;
   if (live.empty()) return !change.deletion || change.id.main != at.compacted;
@@ -44,7 +44,7 @@ bool IsHashed(const kv::etcd::Change& change, const FileHash& at, const LiveVers
 
 absl::StatusOr<FileHash> HashHistory(kv::etcd::Snapshot& source, std::int64_t revision) {
   LiveVersions live;
-  const auto track = [&](const kv::etcd::Change& change) {
+  const auto track = [&](const kv::etcd::EtcdChange& change) {
     if (revision != 0 && change.id.main.value() > revision) return absl::OkStatus();
     const auto entry = live.insert_or_assign(std::string(change.kv.key), change.id).first;
     if (change.deletion) live.erase(entry);
@@ -58,7 +58,7 @@ absl::StatusOr<FileHash> HashHistory(kv::etcd::Snapshot& source, std::int64_t re
   if (result.revision < result.compacted)
     return absl::OutOfRangeError("mvcc: required revision has been compacted");
   const auto extend = [&](std::string_view key, std::string_view value) {
-    const std::optional<kv::etcd::Change> change = kv::etcd::DecodeChange(key, value);
+    const std::optional<kv::etcd::EtcdChange> change = kv::etcd::DecodeChange(key, value);
     if (!change) return source.InvalidRow(kv::etcd::kKeyBucket, key);
     if (IsHashed(*change, result, live))
       result.hash = kv::ExtendCrc32c(kv::ExtendCrc32c(result.hash, key), value);

@@ -29,7 +29,7 @@ absl::StatusOr<std::int64_t> CountLiveKeys(kv::etcd::Snapshot& source) {
   std::unordered_set<std::string> live;
   CAIRN_RETURN_IF_ERROR(
       source.file().Scan(kv::etcd::kKeyBucket, [&](std::string_view key, std::string_view value) {
-        const std::optional<kv::etcd::Change> change = kv::etcd::DecodeChange(key, value);
+        const std::optional<kv::etcd::EtcdChange> change = kv::etcd::DecodeChange(key, value);
         if (!change) return source.InvalidRow(kv::etcd::kKeyBucket, key);
         const auto entry = live.insert(std::string(change->kv.key)).first;
         if (change->deletion) live.erase(entry);

@@ -320,8 +320,8 @@ void Acceptor::ReadFirstBytes(int fd) {
     return;
   }
   connection->bytes.append(buffer.data(), static_cast<std::size_t>(got));
-  const Protocol protocol = ClassifyFirstBytes(connection->bytes);
-  if (protocol == Protocol::kNeedMore) return;
+  const DetectedProtocol protocol = ClassifyFirstBytes(connection->bytes);
+  if (protocol == DetectedProtocol::kNeedMore) return;
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
   HalfOpen ready = Take(connection);
   Deliver(
@@ -330,12 +330,13 @@ void Acceptor::ReadFirstBytes(int fd) {
 }
 
 // Closes the socket if the listener does not serve its protocol.
-void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection) {
+void Acceptor::Deliver(const ListenAddress& listener, DetectedProtocol protocol,
+                       AcceptedConnection connection) {
   const absl::MutexLock lock(&deliver_mu_);
   if (stopped_) return;
   connection.serves_http = listener.serves_http;
-  if (protocol == Protocol::kHttp2 && listener.serves_grpc) return http2_(std::move(connection));
-  if (protocol == Protocol::kHttp1 && listener.serves_http) http1_(std::move(connection));
+  if (protocol == DetectedProtocol::kHttp2 && listener.serves_grpc) return http2_(std::move(connection));
+  if (protocol == DetectedProtocol::kHttp1 && listener.serves_http) http1_(std::move(connection));
 }
 
 Acceptor::HalfOpen Acceptor::Take(std::list<HalfOpen>::iterator connection) {

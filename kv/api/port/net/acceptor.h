@@ -95,7 +95,7 @@ class Acceptor {
   absl::Status StartHandshakeThreads();
   void Admit(const Listener& listener, UniqueFd socket);
   void BeginHandshake(const ListenAddress& address, UniqueFd socket);
-  void Deliver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection);
+  void Deliver(const ListenAddress& listener, DetectedProtocol protocol, AcceptedConnection connection);
   void ReadFirstBytes(int fd);
   HalfOpen Take(std::list<HalfOpen>::iterator connection);  // Dropping the result closes it.
   void DropOlderHalf();

@@ -14,19 +14,20 @@ constexpr std::string_view kHttpMethods[] = {"GET ",     "HEAD ",    "POST ",  "
 
 }  // namespace
 
-Protocol ClassifyFirstBytes(std::string_view bytes) {
-  if (bytes.starts_with(kHttp2Preface)) return Protocol::kHttp2;
-  if (kHttp2Preface.starts_with(bytes)) return Protocol::kNeedMore;
+DetectedProtocol ClassifyFirstBytes(std::string_view bytes) {
+  if (bytes.starts_with(kHttp2Preface)) return DetectedProtocol::kHttp2;
+  if (kHttp2Preface.starts_with(bytes)) return DetectedProtocol::kNeedMore;
   // Empty lines may precede a request (RFC 9112 §2.2). If they use up the bytes that we look at, the HTTP
   // server checks the rest.
-  const Protocol undecided = bytes.size() < kFirstBytesNeeded ? Protocol::kNeedMore : Protocol::kHttp1;
+  const DetectedProtocol undecided =
+      bytes.size() < kFirstBytesNeeded ? DetectedProtocol::kNeedMore : DetectedProtocol::kHttp1;
   bytes = bytes.substr(0, kFirstBytesNeeded);
   bytes.remove_prefix(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));
   for (const std::string_view method : kHttpMethods) {
-    if (bytes.starts_with(method)) return Protocol::kHttp1;
+    if (bytes.starts_with(method)) return DetectedProtocol::kHttp1;
     if (method.starts_with(bytes)) return undecided;
   }
-  return Protocol::kUnknown;
+  return DetectedProtocol::kUnknown;
 }
 
 }  // namespace cairn::kv::api

@@ -169,7 +169,8 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
         .first->second;
   }
 
-  void HandOver(const ListenAddress& listener, Protocol protocol, AcceptedConnection connection) override {
+  void HandOver(const ListenAddress& listener, DetectedProtocol protocol,
+                AcceptedConnection connection) override {
     ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection.socket->descriptor(), nullptr);
     deliver_(listener, protocol, std::move(connection));
   }

@@ -22,7 +22,8 @@ class HandshakeThread {
     std::chrono::milliseconds half_open_timeout;
   };
   // Called on the thread; must not block.
-  using Deliver = std::function<void(const ListenAddress& listener, Protocol protocol, AcceptedConnection)>;
+  using Deliver =
+      std::function<void(const ListenAddress& listener, DetectedProtocol protocol, AcceptedConnection)>;
 
   static absl::StatusOr<std::unique_ptr<HandshakeThread>> Start(const Options& options, Deliver deliver);
   virtual ~HandshakeThread() = default;  // Closes the connections not yet delivered.

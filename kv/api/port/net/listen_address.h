@@ -5,16 +5,16 @@
 #include <string>
 
 namespace cairn::kv::tls {
-class Source;
+class CredentialsSource;
 }
 
 namespace cairn::kv {
 
 // One listener: its address, TLS credentials and protocols.
 struct ListenAddress {
-  std::string host;                            // A name or a literal address; empty: all interfaces.
-  std::uint16_t port = 0;                      // 0: any free one (see ApiServer::ports()).
-  std::shared_ptr<tls::Source> tls = nullptr;  // Null: plaintext.
+  std::string host;        // A name or a literal address; empty: all interfaces.
+  std::uint16_t port = 0;  // 0: any free one (see ApiServer::ports()).
+  std::shared_ptr<tls::CredentialsSource> tls = nullptr;  // Null: plaintext.
   bool serves_grpc = true;
   bool serves_http = true;
   bool prefers_http2 = false;  // In ALPN, if the client offers HTTP/1.1 too.

@@ -120,15 +120,15 @@ void TlsHandshake::BeginDetection() {
 
 void TlsHandshake::Detect() {
   std::array<char, 4096> buffer;
-  Protocol protocol = Protocol::kNeedMore;
-  while (protocol == Protocol::kNeedMore) {
+  DetectedProtocol protocol = DetectedProtocol::kNeedMore;
+  while (protocol == DetectedProtocol::kNeedMore) {
     const ReadResult read = socket_->Read(buffer);
     if (read.closed()) return Linger();
     if (read.bytes == 0) return;
     protocol = ClassifyFirstBytes(first_bytes_.append(buffer.data(), read.bytes));
   }
   socket_->RecheckTrust();  // A client could hold its handshake open across a reload.
-  if (protocol == Protocol::kUnknown || socket_->failed()) return Linger();
+  if (protocol == DetectedProtocol::kUnknown || socket_->failed()) return Linger();
   state_ = State::kDone;
   if (Clock::now() >= deadline_) return;
   host_.HandOver(listener_, protocol, {.socket = std::move(socket_), .first_bytes = std::move(first_bytes_)});

@@ -27,7 +27,7 @@ class TlsHandshake {
     using Lookup = bool (*)(const std::vector<std::string>& names, const std::string& address);
     virtual std::shared_future<bool> Resolve(Lookup lookup, const std::vector<std::string>& names,
                                              const std::string& address) = 0;
-    virtual void HandOver(const ListenAddress& listener, Protocol protocol,
+    virtual void HandOver(const ListenAddress& listener, DetectedProtocol protocol,
                           AcceptedConnection connection) = 0;
   };
 

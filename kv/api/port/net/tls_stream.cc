@@ -55,7 +55,7 @@ long TlsStream::Wire::Control(BIO* bio, int command, long /*number*/, void* /*po
 }
 
 std::unique_ptr<TlsStream> TlsStream::Open(tls::Owned<SSL> session, int socket,
-                                           std::shared_ptr<tls::Source> source,
+                                           std::shared_ptr<tls::CredentialsSource> source,
                                            std::shared_ptr<const tls::Credentials> credentials) {
   BIO* const bio = Wire::Method() == nullptr ? nullptr : BIO_new(Wire::Method());
   if (bio == nullptr) return nullptr;

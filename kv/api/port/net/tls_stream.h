@@ -16,7 +16,7 @@ class TlsStream {
  public:
   // Borrows the non-blocking `socket`. The client was verified with `credentials`. Null if memory is short.
   static std::unique_ptr<TlsStream> Open(tls::Owned<SSL> session, int socket,
-                                         std::shared_ptr<tls::Source> source,
+                                         std::shared_ptr<tls::CredentialsSource> source,
                                          std::shared_ptr<const tls::Credentials> credentials);
 
   // These methods append the records to send to `output`, so that many take one system call.
@@ -48,7 +48,7 @@ class TlsStream {
   TlsStream() = default;
   ReadResult StopReading(std::size_t total);
 
-  std::shared_ptr<tls::Source> source_;
+  std::shared_ptr<tls::CredentialsSource> source_;
   std::shared_ptr<const tls::Credentials> credentials_;
   Wire wire_;
   tls::Owned<SSL> session_;

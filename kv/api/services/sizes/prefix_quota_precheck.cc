@@ -77,7 +77,7 @@ UsageSamples SampleTightQuotas(const PrefixQuotaTable& table, const TxnRequest& 
 }
 
 // Whether the applier would get as far as the quotas, judging by the sender, the alarms and the leases.
-bool IsSubjectToQuotas(Backend& backend, const Caller& caller, const TxnRequest& txn) {
+bool IsSubjectToQuotas(Backend& backend, const CallerIdentity& caller, const TxnRequest& txn) {
   const std::shared_ptr<const auth::State> state = backend.access.state();
   const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(*state, caller.principal);
   if (!rights.ok() || backend.deps.alarms()->Has(AlarmType::kCorrupt)) return false;

@@ -85,7 +85,7 @@ class SizesPage {
     std::string encoded;
     for (const Bytes& part : piece.body) encoded += part.view;
     std::string_view last_key;
-    for (wire::Reader fields(encoded); fields.Next();) {
+    for (wire::FieldReader fields(encoded); fields.Next();) {
       if (fields.field() != etcdserverpb::RangeResponse::kKvsFieldNumber) continue;
       const std::optional<KeyValueView> kv = DecodeKeyValue(fields.bytes());
       if (!kv) return absl::DataLossError("store: a record is not a key and value");

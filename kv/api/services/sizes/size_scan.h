@@ -27,7 +27,7 @@ class SizeScan {
   cairn::v1::SizeReport report_ ABSL_GUARDED_BY(mu_);
   bool idle_ ABSL_GUARDED_BY(mu_) = true;
   std::chrono::steady_clock::time_point expires_ ABSL_GUARDED_BY(mu_);
-  Worker worker_{1};  // Last, since its thread uses the other fields.
+  BlockingPool worker_{1};  // Last, since its thread uses the other fields.
 };
 
 }  // namespace cairn::kv::api

@@ -74,7 +74,7 @@ struct Encoded {
 
 // Runs before parsing, which allocates an object per command.
 absl::Status CheckNumberOfCommands(std::string_view request) {
-  wire::Reader fields(request);
+  wire::FieldReader fields(request);
   std::size_t commands = 0;
   while (fields.Next()) {
     if (fields.field() == PipelineRequest::kCommandsFieldNumber && ++commands > kMaxCommandsInMessage) {
@@ -237,11 +237,11 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   void Trace(const Proposed& command, const Result& result) {
     const trace::Time now = trace::Clock::now();
     if (!ShouldTraceCall(call_.backend(), now - command.began)) return;
-    trace::Request request{.traceparent = call_.context().metadata.traceparent,
-                           .began = command.began,
-                           .ended = now,
-                           .progress = {.proposed = true},
-                           .request_bytes = command.bytes - kCommandOverheadBytes};
+    trace::TracedRequest request{.traceparent = call_.context().metadata.traceparent,
+                                 .began = command.began,
+                                 .ended = now,
+                                 .progress = {.proposed = true},
+                                 .request_bytes = command.bytes - kCommandOverheadBytes};
     if (result.ok()) {
       const auto& applied = static_cast<const KvResult&>(**result);
       request.progress.index = applied.log_index;

@@ -19,7 +19,7 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
   return std::string(TrimSpace(*bytes));
 }
 
-absl::StatusOr<Credentials> FetchWithWebIdentity(HttpClient& http, const AwsConfig& config) {
+absl::StatusOr<AwsCredentials> FetchWithWebIdentity(HttpClient& http, const AwsConfig& config) {
   if (config.Setting("role_arn").empty())
     return absl::UnauthenticatedError("AWS_ROLE_ARN or role_arn is missing");
   CAIRN_ASSIGN_OR_RETURN(const std::string token,
@@ -31,38 +31,39 @@ absl::StatusOr<Credentials> FetchWithWebIdentity(HttpClient& http, const AwsConf
                                            {"RoleSessionName", session.empty() ? "cairn" : session},
                                            {"Version", "2011-06-15"},
                                            {"WebIdentityToken", token}});
-  const HttpRequest request{
+  const HttpClientRequest request{
       .method = "POST", .url = url + "/", .body = form, .ca_file = config.Path(config.Setting("ca_bundle"))};
-  CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, http.Send(request));
+  CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse response, http.Send(request));
   if (const auto error = ErrorIn(response, "AssumeRoleWithWebIdentityResponse"))
     return error->ToStatus(token);
   return ParseWebIdentityCredentials(response.body);
 }
 
-absl::StatusOr<Credentials> FetchFromContainerAgent(HttpClient& http, const AwsConfig& config) {
+absl::StatusOr<AwsCredentials> FetchFromContainerAgent(HttpClient& http, const AwsConfig& config) {
   CAIRN_ASSIGN_OR_RETURN(const std::string url, ContainerCredentialsUrl(config));
   std::string token = config.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
   if (const std::string file = config.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {
     CAIRN_ASSIGN_OR_RETURN(token, ReadToken(file));
   }
-  HttpRequest request{.url = url, .ca_file = config.Path(config.Setting("ca_bundle")), .use_proxy = false};
+  HttpClientRequest request{
+      .url = url, .ca_file = config.Path(config.Setting("ca_bundle")), .use_proxy = false};
   if (!token.empty()) request.headers["Authorization"] = token;
-  CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, http.Send(request));
+  CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse response, http.Send(request));
   if (const auto error = ErrorIn(response, "")) return error->ToStatus(token);
   return ParseContainerCredentials(response.body);
 }
 
 // IMDSv2 only: no request but the first is sent without a session token.
-absl::StatusOr<Credentials> FetchFromInstanceProfile(HttpClient& http, const AwsConfig& config) {
+absl::StatusOr<AwsCredentials> FetchFromInstanceProfile(HttpClient& http, const AwsConfig& config) {
   CAIRN_ASSIGN_OR_RETURN(const std::string url, InstanceMetadataUrl(config));
-  HttpRequest request{.method = "PUT",
-                      .url = url + "/latest/api/token",
-                      .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
-                      .use_proxy = false,
-                      .short_timeout = true};
+  HttpClientRequest request{.method = "PUT",
+                            .url = url + "/latest/api/token",
+                            .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
+                            .use_proxy = false,
+                            .short_timeout = true};
   std::string token;
   const auto send = [&](std::string_view failure) -> absl::StatusOr<std::string> {
-    const absl::StatusOr<HttpResponse> response = http.Send(request);
+    const absl::StatusOr<HttpClientResponse> response = http.Send(request);
     if (!response.ok()) return Annotate(response.status(), failure);
     if (const auto error = ErrorIn(*response, "")) return Annotate(error->ToStatus(token), failure);
     const std::string_view body = TrimSpace(response->body);
@@ -80,7 +81,7 @@ absl::StatusOr<Credentials> FetchFromInstanceProfile(HttpClient& http, const Aws
   return ParseContainerCredentials(document);
 }
 
-absl::StatusOr<Credentials> FetchFromProcess(HttpClient& http, const AwsConfig& config) {
+absl::StatusOr<AwsCredentials> FetchFromProcess(HttpClient& http, const AwsConfig& config) {
   const absl::StatusOr<std::string> output =
       RunCredentialProcess(http, ValueOf(config.profile, "credential_process"));
   if (output.ok()) return ParseContainerCredentials(*output);
@@ -90,9 +91,9 @@ absl::StatusOr<Credentials> FetchFromProcess(HttpClient& http, const AwsConfig& 
 }
 
 // Returns nullopt if neither key is set.
-std::optional<absl::StatusOr<Credentials>> StaticKeys(const Strings& values, const char* id,
-                                                      const char* secret, const char* token) {
-  Credentials found{
+std::optional<absl::StatusOr<AwsCredentials>> StaticKeys(const Strings& values, const char* id,
+                                                         const char* secret, const char* token) {
+  AwsCredentials found{
       .key_id = ValueOf(values, id), .secret = ValueOf(values, secret), .token = ValueOf(values, token)};
   if (found.key_id.empty() && found.secret.empty()) return std::nullopt;
   if (found.key_id.empty() || found.secret.empty())
@@ -115,14 +116,14 @@ absl::Status RejectSources(const AwsConfig& config, std::initializer_list<const 
 
 }  // namespace
 
-absl::StatusOr<Credentials> CredentialChain::Get(const AwsConfig& config) {
-  absl::StatusOr<Credentials> found = Find(config);
+absl::StatusOr<AwsCredentials> CredentialChain::Get(const AwsConfig& config) {
+  absl::StatusOr<AwsCredentials> found = Find(config);
   if (found.ok() && HasControlCharacter(found->key_id))
     return absl::UnauthenticatedError("the AWS access key ID has a line break or control character");
   return found;
 }
 
-absl::StatusOr<Credentials> CredentialChain::Find(const AwsConfig& config) {
+absl::StatusOr<AwsCredentials> CredentialChain::Find(const AwsConfig& config) {
   if (auto keys =
           StaticKeys(config.environment, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"))
     return *keys;
@@ -147,11 +148,11 @@ absl::StatusOr<Credentials> CredentialChain::Find(const AwsConfig& config) {
                   config.profile_name, config.files));
 }
 
-absl::StatusOr<Credentials> CredentialChain::Cached(Fetch fetch, const AwsConfig& config,
-                                                    std::string_view source) {
+absl::StatusOr<AwsCredentials> CredentialChain::Cached(Fetch fetch, const AwsConfig& config,
+                                                       std::string_view source) {
   const absl::MutexLock lock(&mu_);
   if (absl::Now() < refresh_) return fetched_;
-  absl::StatusOr<Credentials> fresh = fetch(http_, config);
+  absl::StatusOr<AwsCredentials> fresh = fetch(http_, config);
   const absl::Time now = absl::Now();
   if (!fresh.ok() && now >= fetched_.expiry) return Annotate(fresh.status(), source);
   if (fresh.ok()) fetched_ = *std::move(fresh);

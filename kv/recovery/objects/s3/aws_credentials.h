@@ -12,19 +12,19 @@ class CredentialChain {
  public:
   explicit CredentialChain(HttpClient& http) : http_(http) {}
 
-  absl::StatusOr<Credentials> Get(const AwsConfig& config);
+  absl::StatusOr<AwsCredentials> Get(const AwsConfig& config);
   // Call when the server rejects them.
   void Invalidate();
 
  private:
-  using Fetch = absl::StatusOr<Credentials> (*)(HttpClient&, const AwsConfig&);
+  using Fetch = absl::StatusOr<AwsCredentials> (*)(HttpClient&, const AwsConfig&);
 
-  absl::StatusOr<Credentials> Find(const AwsConfig& config);
-  absl::StatusOr<Credentials> Cached(Fetch fetch, const AwsConfig& config, std::string_view source);
+  absl::StatusOr<AwsCredentials> Find(const AwsConfig& config);
+  absl::StatusOr<AwsCredentials> Cached(Fetch fetch, const AwsConfig& config, std::string_view source);
 
   HttpClient& http_;
   absl::Mutex mu_;
-  Credentials fetched_ ABSL_GUARDED_BY(mu_) = {.expiry = absl::InfinitePast()};
+  AwsCredentials fetched_ ABSL_GUARDED_BY(mu_) = {.expiry = absl::InfinitePast()};
   absl::Time refresh_ ABSL_GUARDED_BY(mu_) = absl::InfinitePast();
 };
 

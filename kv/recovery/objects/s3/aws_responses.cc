@@ -35,11 +35,11 @@ absl::Time TimeOrNever(const std::string& text) {
   return absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ? time : absl::InfiniteFuture();
 }
 
-absl::StatusOr<Credentials> CredentialsFrom(const auto& field, const char* token_name) {
-  Credentials found{.key_id = field("AccessKeyId"),
-                    .secret = field("SecretAccessKey"),
-                    .token = field(token_name),
-                    .expiry = TimeOrNever(field("Expiration"))};
+absl::StatusOr<AwsCredentials> CredentialsFrom(const auto& field, const char* token_name) {
+  AwsCredentials found{.key_id = field("AccessKeyId"),
+                       .secret = field("SecretAccessKey"),
+                       .token = field(token_name),
+                       .expiry = TimeOrNever(field("Expiration"))};
   if (found.key_id.empty() || found.secret.empty())
     return absl::UnavailableError("the response has no credentials");
   return found;
@@ -73,7 +73,7 @@ absl::Status AwsError::ToStatus(const std::string& token) const {
   return {CodeOf(*this), text.substr(0, 500)};
 }
 
-std::optional<AwsError> ErrorIn(const HttpResponse& response, std::string_view root) {
+std::optional<AwsError> ErrorIn(const HttpClientResponse& response, std::string_view root) {
   const bool success = response.status / 100 == 2;
   if (success && root.empty()) return std::nullopt;
   const pugi::xml_document document = ParseXml(response.body);
@@ -128,7 +128,7 @@ std::set<std::string> ParseDeletedKeys(std::string_view xml) {
   return keys;
 }
 
-absl::StatusOr<ObjectRange> ParseRange(HttpResponse response, std::uint64_t offset) {
+absl::StatusOr<ObjectRange> ParseRange(HttpClientResponse response, std::uint64_t offset) {
   const std::uint64_t end = offset + response.body.size();
   ObjectRange range{
       .bytes = std::move(response.body), .object_bytes = end, .version = ValueOf(response.headers, "etag")};
@@ -142,7 +142,7 @@ absl::StatusOr<ObjectRange> ParseRange(HttpResponse response, std::uint64_t offs
   return absl::UnknownError("the server did not send the requested range");
 }
 
-absl::StatusOr<Credentials> ParseWebIdentityCredentials(std::string_view xml) {
+absl::StatusOr<AwsCredentials> ParseWebIdentityCredentials(std::string_view xml) {
   const pugi::xml_document document = ParseXml(xml);
   const pugi::xml_node node =
       document.document_element().first_element_by_path("AssumeRoleWithWebIdentityResult/Credentials");
@@ -150,7 +150,7 @@ absl::StatusOr<Credentials> ParseWebIdentityCredentials(std::string_view xml) {
                          "SessionToken");
 }
 
-absl::StatusOr<Credentials> ParseContainerCredentials(std::string_view json) {
+absl::StatusOr<AwsCredentials> ParseContainerCredentials(std::string_view json) {
   const nlohmann::json document = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
   const auto field = [&](const char* name) {
     return document.contains(name) && document[name].is_string() ? document[name].get<std::string>() : "";

@@ -22,7 +22,7 @@ struct AwsError {
 };
 
 // Unless `root` is empty, success is a complete document with that root: S3 can fail after it has sent 200.
-std::optional<AwsError> ErrorIn(const HttpResponse& response, std::string_view root);
+std::optional<AwsError> ErrorIn(const HttpClientResponse& response, std::string_view root);
 
 struct UnfinishedUpload {
   std::string key;
@@ -41,9 +41,9 @@ struct Listing {
 absl::StatusOr<Listing> ParseListing(std::string_view xml);
 absl::StatusOr<std::string> ParseUploadId(std::string_view xml);
 std::set<std::string> ParseDeletedKeys(std::string_view xml);
-absl::StatusOr<ObjectRange> ParseRange(HttpResponse response, std::uint64_t offset);
-absl::StatusOr<Credentials> ParseWebIdentityCredentials(std::string_view xml);
-absl::StatusOr<Credentials> ParseContainerCredentials(std::string_view json);
+absl::StatusOr<ObjectRange> ParseRange(HttpClientResponse response, std::uint64_t offset);
+absl::StatusOr<AwsCredentials> ParseWebIdentityCredentials(std::string_view xml);
+absl::StatusOr<AwsCredentials> ParseContainerCredentials(std::string_view json);
 
 std::string CompleteUploadDocument(const std::vector<std::string>& etags);
 std::string DeleteDocument(const std::vector<std::string>& keys);

@@ -43,7 +43,7 @@ std::string_view HostHeaderOf(std::string_view origin) {
 
 }  // namespace
 
-void SignRequest(HttpRequest& request, const Credentials& credentials, const std::string& region,
+void SignRequest(HttpClientRequest& request, const AwsCredentials& credentials, const std::string& region,
                  absl::Time now) {
   const std::string_view url = request.url;
   const std::size_t path = url.find('/', url.find("://") + 3);

@@ -8,7 +8,7 @@
 
 namespace cairn::kv::recovery::s3 {
 
-struct Credentials {
+struct AwsCredentials {
   std::string key_id = {};
   std::string secret = {};
   std::string token = {};
@@ -17,7 +17,7 @@ struct Credentials {
 
 // Adds the headers of Signature Version 4 for S3. Any thread.
 // REQUIRES: the URL has a path and is in canonical form, and the headers' names are in lower case.
-void SignRequest(HttpRequest& request, const Credentials& credentials, const std::string& region,
+void SignRequest(HttpClientRequest& request, const AwsCredentials& credentials, const std::string& region,
                  absl::Time now);
 
 // The value for Content-MD5. Empty if OpenSSL lacks MD5, as it does in FIPS mode.

@@ -56,7 +56,7 @@ class Transfer {
     curl_slist_free_all(headers_);
   }
 
-  absl::StatusOr<HttpResponse> Run(const HttpRequest& request) {
+  absl::StatusOr<HttpClientResponse> Run(const HttpClientRequest& request) {
     for (const auto& [name, value] : request.headers) {
       if (HasControlCharacter(value))
         return absl::InvalidArgumentError("the value for " + name + " has a line break or control character");
@@ -79,7 +79,7 @@ class Transfer {
  private:
   void Set(CURLoption option, auto value) { curl_easy_setopt(curl_, option, value); }
 
-  void Describe(const HttpRequest& request) {
+  void Describe(const HttpClientRequest& request) {
     Set(CURLOPT_URL, request.url.c_str());
     Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
     Set(CURLOPT_HTTPHEADER, headers_);
@@ -162,7 +162,7 @@ class Transfer {
   const absl::Duration timeout_;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> error_ = {};
-  HttpResponse response_;
+  HttpClientResponse response_;
   bool awaits_lookup_ = false;
   curl_off_t bytes_ = 0;
   std::chrono::steady_clock::time_point progressed_ = std::chrono::steady_clock::now();
@@ -183,11 +183,11 @@ HttpClient::Handle HttpClient::TakeHandle() {
   return handle;
 }
 
-absl::StatusOr<HttpResponse> HttpClient::Send(const HttpRequest& request) {
+absl::StatusOr<HttpClientResponse> HttpClient::Send(const HttpClientRequest& request) {
   if (PastFinalDeadline()) return absl::CancelledError("cancelled");
   Handle handle = TakeHandle();
   if (handle == nullptr) return absl::InternalError("libcurl could not start");
-  absl::StatusOr<HttpResponse> response =
+  absl::StatusOr<HttpClientResponse> response =
       Transfer(*this, handle.get(), request.short_timeout ? timeout_ / 6 : timeout_).Run(request);
   const absl::MutexLock lock(&mu_);
   // A retry gets a new connection and a new name lookup.

@@ -22,7 +22,7 @@ struct HttpProbe {
   bool http2 = false;  // With TLS it is offered beside HTTP/1.1; without, it is used at once.
 };
 
-struct HttpRequest {
+struct HttpClientRequest {
   std::string method = "GET";
   std::string url;
   Strings headers = {};
@@ -35,7 +35,7 @@ struct HttpRequest {
   std::optional<HttpProbe> probe = std::nullopt;
 };
 
-struct HttpResponse {
+struct HttpClientResponse {
   long status = 0;
   Strings headers = {};  // By their names in lower case.
   std::string body = {};
@@ -49,7 +49,7 @@ class HttpClient {
   explicit HttpClient(absl::Duration timeout);
 
   // Unavailable and DeadlineExceeded may pass on a retry.
-  absl::StatusOr<HttpResponse> Send(const HttpRequest& request);
+  absl::StatusOr<HttpClientResponse> Send(const HttpClientRequest& request);
   // Returns false as soon as it is cancelled.
   bool Sleep(absl::Duration duration) { return !cancelled_.WaitForNotificationWithTimeout(duration); }
   // See ObjectStore::Cancel().

@@ -54,9 +54,9 @@ absl::Duration Backoff(int attempt) {
 
 }  // namespace
 
-absl::StatusOr<HttpResponse> S3Client::Send(Request request) {
+absl::StatusOr<HttpClientResponse> S3Client::Send(Request request) {
   AddBodyHeaders(request);
-  absl::StatusOr<HttpResponse> response = SendWithRetries(request);
+  absl::StatusOr<HttpClientResponse> response = SendWithRetries(request);
   if (response.ok()) return response;
   const std::string url = fmt::format("s3://{}/{}{}", bucket_, request.key, ValueOf(request.query, "prefix"));
   if (absl::IsNotFound(response.status())) return absl::NotFoundError(url + " is missing");
@@ -65,7 +65,7 @@ absl::StatusOr<HttpResponse> S3Client::Send(Request request) {
                   fmt::format("cannot {} {}", request.key.empty() ? on_bucket : request.method, url));
 }
 
-absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
+absl::StatusOr<HttpClientResponse> S3Client::SendWithRetries(const Request& request) {
   for (int attempt = 1;; ++attempt) {
     CAIRN_ASSIGN_OR_RETURN(const AwsConfig config, AwsConfig::Load(environment_));
     CAIRN_ASSIGN_OR_RETURN(const int attempts, MaxAttempts(config));
@@ -73,7 +73,7 @@ absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
     // One stalled connection should not delay the archive for long. Completing an upload may be slow.
     const bool short_timeout =
         attempt == 1 && attempts > 1 && request.method != "POST" && request.body.size() <= 2 << 20;
-    absl::StatusOr<HttpResponse> response = Attempt(request, config, region, short_timeout);
+    absl::StatusOr<HttpClientResponse> response = Attempt(request, config, region, short_timeout);
     if (!response.ok() && Region(config) != region)
       response = Attempt(request, config, Region(config), short_timeout);
     // A timeout is slow to repeat, and delays the report of an outage.
@@ -83,20 +83,20 @@ absl::StatusOr<HttpResponse> S3Client::SendWithRetries(const Request& request) {
   }
 }
 
-absl::StatusOr<HttpResponse> S3Client::Attempt(const Request& request, const AwsConfig& config,
-                                               const std::string& region, bool short_timeout) {
+absl::StatusOr<HttpClientResponse> S3Client::Attempt(const Request& request, const AwsConfig& config,
+                                                     const std::string& region, bool short_timeout) {
   CAIRN_ASSIGN_OR_RETURN(const std::string bucket_url, BucketUrl(config, bucket_, region));
-  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, credentials_.Get(config));
-  HttpRequest http{.method = request.method,
-                   .url = bucket_url + "/" + UriEncode(request.key, /*keep_slashes=*/true),
-                   .headers = request.headers,
-                   .body = request.body,
-                   .ca_file = config.Path(config.Setting("ca_bundle")),
-                   .short_timeout = short_timeout};
+  CAIRN_ASSIGN_OR_RETURN(const AwsCredentials credentials, credentials_.Get(config));
+  HttpClientRequest http{.method = request.method,
+                         .url = bucket_url + "/" + UriEncode(request.key, /*keep_slashes=*/true),
+                         .headers = request.headers,
+                         .body = request.body,
+                         .ca_file = config.Path(config.Setting("ca_bundle")),
+                         .short_timeout = short_timeout};
   if (!request.query.empty()) http.url += "?" + CanonicalQuery(request.query);
   if (request.creates_object) CAIRN_RETURN_IF_ERROR(AddEncryptionHeaders(config, http.headers));
   SignRequest(http, credentials, region, absl::Now());
-  CAIRN_ASSIGN_OR_RETURN(HttpResponse response, http_.Send(http));
+  CAIRN_ASSIGN_OR_RETURN(HttpClientResponse response, http_.Send(http));
   std::optional<AwsError> error = ErrorIn(response, request.root);
   if (!error && request.method == "PUT" && !response.headers.contains("etag"))
     return absl::UnavailableError("the response has no ETag; is this the right endpoint?");

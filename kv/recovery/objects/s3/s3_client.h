@@ -24,13 +24,13 @@ class S3Client {
   S3Client(std::string bucket, absl::Duration timeout) : bucket_(std::move(bucket)), http_(timeout) {}
 
   // Returns only a successful response. Errors name the bucket and key.
-  absl::StatusOr<HttpResponse> Send(Request request);
+  absl::StatusOr<HttpClientResponse> Send(Request request);
   void Cancel() { http_.Cancel(); }
 
  private:
-  absl::StatusOr<HttpResponse> SendWithRetries(const Request& request);
-  absl::StatusOr<HttpResponse> Attempt(const Request& request, const AwsConfig& config,
-                                       const std::string& region, bool short_timeout);
+  absl::StatusOr<HttpClientResponse> SendWithRetries(const Request& request);
+  absl::StatusOr<HttpClientResponse> Attempt(const Request& request, const AwsConfig& config,
+                                             const std::string& region, bool short_timeout);
   std::string Region(const AwsConfig& config);
 
   const std::string bucket_;

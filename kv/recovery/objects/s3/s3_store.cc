@@ -69,14 +69,14 @@ class Upload final : public ObjectWriter {
                           .query = {{"uploads", ""}},
                           .root = "InitiateMultipartUploadResult",
                           .creates_object = true};
-      CAIRN_ASSIGN_OR_RETURN(const HttpResponse started, client_.Send(start));
+      CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse started, client_.Send(start));
       CAIRN_ASSIGN_OR_RETURN(id_, ParseUploadId(started.body));
     }
     const Request request{.method = "PUT",
                           .key = key_,
                           .query = {{"partNumber", std::to_string(etags_.size() + 1)}, {"uploadId", id_}},
                           .body = part_};
-    CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, client_.Send(request));
+    CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse response, client_.Send(request));
     etags_.push_back(ValueOf(response.headers, "etag"));
     part_.clear();
     return absl::OkStatus();
@@ -101,7 +101,7 @@ class Pages {
   absl::StatusOr<Listing> Next() {
     if (!sent_.insert(request_.query).second || sent_.size() > 10'000)
       return absl::UnknownError("the server's listing does not end");
-    CAIRN_ASSIGN_OR_RETURN(const HttpResponse response, client_.Send(request_));
+    CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse response, client_.Send(request_));
     CAIRN_ASSIGN_OR_RETURN(Listing listing, ParseListing(response.body));
     more_ = !listing.next.empty();
     request_.query.erase("start-after");

@@ -32,10 +32,10 @@ Measurement Second(int requests, int millis) {
 }
 
 // Two rounds of puts: cairn is 2.5 times as fast as etcd.
-Comparison Puts() {
-  Comparison comparison;
-  comparison.measurements[{BenchTarget::kCairn, Load::kPut}] = {Second(500, 2), Second(550, 2)};
-  comparison.measurements[{BenchTarget::kEtcd, Load::kPut}] = {Second(200, 4), Second(220, 4)};
+BenchComparison Puts() {
+  BenchComparison comparison;
+  comparison.measurements[{BenchTarget::kCairn, ComparedLoad::kPut}] = {Second(500, 2), Second(550, 2)};
+  comparison.measurements[{BenchTarget::kEtcd, ComparedLoad::kPut}] = {Second(200, 4), Second(220, 4)};
   return comparison;
 }
 
@@ -64,8 +64,8 @@ TEST(Goals, SupportLowerIsBetter) {
 }
 
 TEST(Goals, AbsoluteGoalNeedsNoBaseline) {
-  Comparison comparison;
-  comparison.measurements[{BenchTarget::kCairn, Load::kPutPaced}] = {Second(100, 7)};
+  BenchComparison comparison;
+  comparison.measurements[{BenchTarget::kCairn, ComparedLoad::kPutPaced}] = {Second(100, 7)};
   const std::vector<GoalResult> results = EvaluateGoals(comparison);
   ASSERT_EQ(results.size(), 1U);
   EXPECT_NEAR(results[0].ratio.median, 7, 0.1);
@@ -74,9 +74,10 @@ TEST(Goals, AbsoluteGoalNeedsNoBaseline) {
 
 // Etcd was to do 200 a second, and did 100: its requests waited longer and longer.
 TEST(Goals, SkipLatencyOfAnOverloadedBaseline) {
-  Comparison comparison;
-  comparison.measurements[{BenchTarget::kCairn, Load::kPutPaced}] = {Second(200, 7), Second(200, 7)};
-  comparison.measurements[{BenchTarget::kEtcd, Load::kPutPaced}] = {Second(100, 500), Second(200, 14)};
+  BenchComparison comparison;
+  comparison.measurements[{BenchTarget::kCairn, ComparedLoad::kPutPaced}] = {Second(200, 7), Second(200, 7)};
+  comparison.measurements[{BenchTarget::kEtcd, ComparedLoad::kPutPaced}] = {Second(100, 500),
+                                                                            Second(200, 14)};
   for (auto& [key, rounds] : comparison.measurements) {
     for (Measurement& measurement : rounds) measurement.options = {.clients = 8, .rate = 200};
   }
@@ -98,12 +99,12 @@ TEST(Goals, AimIsStricterThanThreshold) {
 }
 
 TEST(ComparisonWarnings, ReportNoiseAndInMemoryData) {
-  Comparison comparison = Puts();
+  BenchComparison comparison = Puts();
   EXPECT_THAT(ComparisonWarnings(comparison), IsEmpty());
   comparison.external_cpu = 0.4;
   EXPECT_THAT(ComparisonWarnings(comparison), ElementsAre(HasSubstr("up to 40 % of its CPU")));
   comparison.external_cpu = 0;
-  comparison.measurements[{BenchTarget::kEtcd, Load::kPut}][1] = Second(400, 4);
+  comparison.measurements[{BenchTarget::kEtcd, ComparedLoad::kPut}][1] = Second(400, 4);
   EXPECT_THAT(ComparisonWarnings(comparison), ElementsAre(HasSubstr("rounds differ by up to 67 %")));
   comparison = Puts();
   comparison.in_memory = true;

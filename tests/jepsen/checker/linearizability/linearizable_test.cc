@@ -37,7 +37,7 @@ class HistoryBuilder {
                 .known = true,
                 .applied = swapped});
   }
-  Verdict Check() { return CheckLinearizable(history_, {}); }
+  HistoryVerdict Check() { return CheckLinearizable(history_, {}); }
 
  private:
   HistoryBuilder& Add(KeyOperation operation) {
@@ -57,7 +57,7 @@ TEST(Linearizable, AStaleReadHasAWitnessOfTwoOperations) {
   HistoryBuilder builder;
   for (Nanoseconds time = 0; time < 1000; time += 10) builder.Put(time, time + 5, std::to_string(time % 70));
   builder.Put(1000, 1005, "8").Put(1010, 1015, "9").Get(1020, 1025, "8").Get(1030, 1035, "9");
-  const Verdict verdict = builder.Check();
+  const HistoryVerdict verdict = builder.Check();
   EXPECT_EQ(verdict.validity, Validity::kInvalid);
   ASSERT_EQ(verdict.operations.size(), 2U);
   EXPECT_EQ(verdict.operations[0].fields["value"], "9");
@@ -95,7 +95,7 @@ TEST(Linearizable, AFailedCasObservedAnotherValue) {
 }
 
 // The rest have revisions.
-Verdict CheckLines(const std::vector<std::string>& lines) {
+HistoryVerdict CheckLines(const std::vector<std::string>& lines) {
   KeyHistory history;
   for (const std::string& line : lines) {
     const absl::StatusOr<std::optional<KeyOperation>> operation = ParseKeyOperation(line, history.texts);
@@ -129,7 +129,7 @@ TEST(Linearizable, ForgedRevisionsAreFoundWhereTheValuesAreRight) {
 }
 
 TEST(Linearizable, RevisionOrderMustAgreeWithRealTime) {
-  const Verdict verdict = CheckLines({Put(1, 0, 5, 8, 1), Put(2, 10, 15, 7, 2)});
+  const HistoryVerdict verdict = CheckLines({Put(1, 0, 5, 8, 1), Put(2, 10, 15, 7, 2)});
   EXPECT_EQ(verdict.validity, Validity::kInvalid);
   EXPECT_THAT(verdict.reason, HasSubstr("contradicts real-time order"));
   EXPECT_EQ(verdict.operations.size(), 2U);
@@ -154,7 +154,7 @@ TEST(Linearizable, DecidesManyClientsOnOneRegister) {
   EXPECT_EQ(CheckLinearizable(right, {}).validity, Validity::kValid);
   clients.stale_read = true;
   KeyHistory wrong = Simulate(clients);
-  const Verdict verdict = CheckLinearizable(wrong, {});
+  const HistoryVerdict verdict = CheckLinearizable(wrong, {});
   EXPECT_EQ(verdict.validity, Validity::kInvalid);
   EXPECT_LT(verdict.operations.size(), 100U);
 }
@@ -168,7 +168,7 @@ TEST(Linearizable, FindsAnOrderDespiteDiscardedStates) {
 
 TEST(Linearizable, ATimeoutIsUndecided) {
   KeyHistory history = Simulate({.operations = 20'000, .clients = 20, .revisions = false});
-  const Verdict verdict = CheckLinearizable(history, {.time = std::chrono::milliseconds(0)});
+  const HistoryVerdict verdict = CheckLinearizable(history, {.time = std::chrono::milliseconds(0)});
   EXPECT_EQ(verdict.validity, Validity::kUndecided);
   EXPECT_THAT(verdict.reason, HasSubstr("time ran out"));
 }

@@ -82,7 +82,7 @@ std::string Show(const KeyHistory& history) {
 }
 
 // What a person is shown has to be impossible without all the rest.
-void ExpectWitnessInvalid(const Verdict& verdict, KeyHistory& history) {
+void ExpectWitnessInvalid(const HistoryVerdict& verdict, KeyHistory& history) {
   std::vector<KeyOperation> operations;
   for (const Operation& operation : verdict.operations) {
     operations.push_back(**ParseKeyOperation(ToJson(operation), history.texts));
@@ -151,7 +151,7 @@ void CompareWithDefinition(std::uint64_t seed, Make make, Change change, Inspect
       right = fits();
     }
     illegal += right ? 0 : 1;
-    const Verdict verdict = CheckLinearizable(history, {});
+    const HistoryVerdict verdict = CheckLinearizable(history, {});
     ASSERT_EQ(verdict.validity, right ? Validity::kValid : Validity::kInvalid)
         << "history " << i << "\n"
         << Show(history) << verdict.reason << "\n"
@@ -169,12 +169,16 @@ TEST(RandomHistories, ValuesMatchBruteForce) {
 
 TEST(RandomHistories, RevisionsMatchBruteForce) {
   const auto make = [](Rng& rng) { return SmallHistory(rng, /*revisions=*/true); };
-  const auto inspect = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
+  const auto inspect = [](const HistoryVerdict& verdict, KeyHistory&) {
+    EXPECT_FALSE(verdict.operations.empty());
+  };
   CompareWithDefinition(2, make, ChangeResponse, inspect);
 }
 
 TEST(RandomHistories, AppendsMatchBruteForce) {
-  const auto inspect = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
+  const auto inspect = [](const HistoryVerdict& verdict, KeyHistory&) {
+    EXPECT_FALSE(verdict.operations.empty());
+  };
   CompareWithDefinition(3, SmallTexts, ChangeText, inspect);
 }
 

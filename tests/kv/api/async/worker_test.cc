@@ -13,7 +13,7 @@ namespace {
 TEST(Worker, OneThreadRunsAllJobsInOrder) {
   std::vector<int> ran;
   {
-    Worker worker(100);
+    BlockingPool worker(100);
     for (int i = 0; i < 100; ++i) ASSERT_TRUE(worker.Run([&ran, i] { ran.push_back(i); }));
   }
   ASSERT_EQ(ran.size(), 100U);
@@ -21,7 +21,7 @@ TEST(Worker, OneThreadRunsAllJobsInOrder) {
 }
 
 TEST(Worker, SeveralThreadsRunJobsConcurrently) {
-  Worker worker(3, 3);
+  BlockingPool worker(3, 3);
   auto* barrier = new absl::Barrier(3);  // Opens only when all three have arrived.
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(worker.Run([barrier] {
@@ -33,7 +33,7 @@ TEST(Worker, SeveralThreadsRunJobsConcurrently) {
 TEST(Worker, RejectsJobsWhenTheQueueIsFull) {
   absl::Notification began;
   absl::Notification end;
-  Worker worker(1);
+  BlockingPool worker(1);
   ASSERT_TRUE(worker.Run([&] {
     began.Notify();
     end.WaitForNotification();
@@ -48,7 +48,7 @@ TEST(Worker, AJobPassesTheBacklogOfAnotherFlow) {
   std::string order;
   absl::Notification queued;
   {
-    Worker worker(100);
+    BlockingPool worker(100);
     worker.Run([&] { queued.WaitForNotification(); }, {.connection = 1});
     for (int i = 0; i < 3; ++i) worker.Run([&] { order += 'a'; }, {.connection = 1});
     worker.Run([&] { order += 'b'; }, {.connection = 2});

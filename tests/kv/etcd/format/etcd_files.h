@@ -43,8 +43,8 @@ using BoltContents = std::map<std::string, std::map<std::string, std::string>>;
 // Small pages make deep trees of few rows.
 inline constexpr std::size_t kTestPageBytes = 128;
 
-inline etcd::bolt::Writer WriterInto(std::string& file) {
-  return etcd::bolt::Writer(
+inline etcd::bolt::BucketWriter WriterInto(std::string& file) {
+  return etcd::bolt::BucketWriter(
       [&file](std::uint64_t offset, std::string_view bytes) {
         const std::size_t end = offset + bytes.size();
         file.resize(std::max(file.size(), end + recovery::BackupPadding(end)));
@@ -56,7 +56,7 @@ inline etcd::bolt::Writer WriterInto(std::string& file) {
 
 inline std::string WriteBolt(const BoltContents& contents) {
   std::string file;
-  etcd::bolt::Writer writer = WriterInto(file);
+  etcd::bolt::BucketWriter writer = WriterInto(file);
   absl::Status status;
   for (const auto& [name, rows] : contents) {
     for (const auto& [key, value] : rows) status.Update(writer.Put(key, value));
@@ -69,7 +69,7 @@ inline std::string WriteBolt(const BoltContents& contents) {
 
 inline absl::StatusOr<BoltContents> ReadBolt(std::string_view bytes) {
   MemoryFile file(bytes);
-  CAIRN_ASSIGN_OR_RETURN(etcd::bolt::Reader reader, etcd::bolt::Reader::Open(file));
+  CAIRN_ASSIGN_OR_RETURN(etcd::bolt::BucketReader reader, etcd::bolt::BucketReader::Open(file));
   BoltContents contents;
   for (const auto& [name, header] : reader.buckets()) {
     auto& rows = contents[name];

@@ -30,7 +30,7 @@ TEST(Bolt, TreesOfEverySizeAreReadBack) {
 TEST(Bolt, ACycleIsRejected) {
   std::string file = WriteBolt(EtcdContents(100));
   MemoryFile input(file);
-  const std::string root = etcd::bolt::Reader::Open(input)->buckets().at("key").substr(0, 8);
+  const std::string root = etcd::bolt::BucketReader::Open(input)->buckets().at("key").substr(0, 8);
   file.replace(FromLittleEndian(root) * kTestPageBytes + 24, 8, root);  // Its first child.
   EXPECT_THAT(ErrorOfSnapshot(file), HasSubstr("do not form a tree"));
 }

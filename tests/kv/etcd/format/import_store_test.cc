@@ -43,7 +43,7 @@ class Migration : public testing::Test {
 
   [[nodiscard]] BoltContents Export(const std::string& name) const {
     std::string file;
-    etcd::bolt::Writer writer = WriterInto(file);
+    etcd::bolt::BucketWriter writer = WriterInto(file);
     EXPECT_EQ(etcd::ExportStore(View::Take(Open(name)).value(), writer, IgnoreProgress), absl::OkStatus());
     return ReadBolt(file).value();
   }
@@ -108,7 +108,7 @@ TEST_F(Migration, ImportWritesWhatTheApplierWrites) {
   const auto applied = Open("applied");
   const auto imported = Open("imported");
   ASSERT_GT(applied->current(), Revision{1500});
-  schema::State expected = applied->state();
+  schema::StateRow expected = applied->state();
   expected.applied = imported->state().applied;
   EXPECT_TRUE(imported->state() == expected);
   EXPECT_TRUE(Rows(*imported, Family::kRevisions) == Rows(*applied, Family::kRevisions));
@@ -150,7 +150,7 @@ TEST_F(Migration, ThePlaceholderOfABumpedRevisionIsNoKey) {
 
 TEST_F(Migration, ALeaseKeepsItsCheckpointedTime) {
   Import(EtcdContents(3), "store");
-  const Lease expected{.ttl_seconds = 60, .deadline = ClusterTime{20'000}};
+  const GrantedLease expected{.ttl_seconds = 60, .deadline = ClusterTime{20'000}};
   EXPECT_TRUE(Open("store")->leases().Find(LeaseId{7}) == expected);
 }
 
@@ -195,7 +195,7 @@ TEST_F(Migration, AStreamOmitsCompactedRecordsWhileTheIndexIsBehindAndAPartlyWri
   BoltContents streamed = StreamEdited("store", [this](WriteBatch& batch) {
     for (const auto& [key, value] : Rows(*Open("later"), Family::kRevisions))
       batch.Put(Family::kRevisions, key, value);
-    schema::State state;
+    schema::StateRow state;
     state.revision = Revision{9};
     batch.Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
     batch.Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(Revision{7}));

@@ -19,7 +19,7 @@ namespace {
 
 absl::Status MakeSnapshot(const std::string& path, std::size_t revisions, std::size_t value_bytes) {
   std::ofstream file(path, std::ios::binary);
-  bolt::Writer writer([&](std::uint64_t offset, std::string_view bytes) {
+  bolt::BucketWriter writer([&](std::uint64_t offset, std::string_view bytes) {
     file.seekp(static_cast<std::streamoff>(offset)) << bytes << std::flush;
     return file ? absl::OkStatus() : absl::UnavailableError("cannot write " + path);
   });

@@ -63,7 +63,7 @@ class AgreementModel {
   struct Member {
     std::vector<State> history;
     Agreement agreement;
-    Comparison comparison;
+    DataComparison comparison;
     std::uint64_t data = 0;
   };
 
@@ -80,8 +80,8 @@ class AgreementModel {
     if (!origin.has_ballot()) {
       if (!HasSummaryFor(state, state)) return Summarize(state, state);
       const auto verdict = members_[state.member() - 1].comparison.Decide(state, present);
-      if (verdict.kind == Comparison::Verdict::Kind::kStop) stopped_ = true;
-      if (verdict.kind != Comparison::Verdict::Kind::kTake) return;
+      if (verdict.kind == DataComparison::Verdict::Kind::kStop) stopped_ = true;
+      if (verdict.kind != DataComparison::Verdict::Kind::kTake) return;
       state.clear_summary();
       if (members_[verdict.member - 1].history.back().summary().digest() != verdict.digest) return;
       origin.set_digest(verdict.digest);

@@ -7,7 +7,7 @@ namespace {
 
 class Comparisons : public testing::Test {
  protected:
-  using Kind = Comparison::Verdict::Kind;
+  using Kind = DataComparison::Verdict::Kind;
   using Summary = kv::v1::DataSummary;
 
   // Members 1 to 3 vote, and 4 is a learner.
@@ -27,10 +27,12 @@ class Comparisons : public testing::Test {
     }
     return state;
   }
-  Comparison::Verdict Decide(const std::vector<State>& present) { return comparison_.Decide(own_, present); }
+  DataComparison::Verdict Decide(const std::vector<State>& present) {
+    return comparison_.Decide(own_, present);
+  }
 
   State own_ = With(1, 7);
-  Comparison comparison_;
+  DataComparison comparison_;
 };
 
 TEST_F(Comparisons, ADifferenceOutlastsTheMemberThatShowedIt) {
@@ -51,7 +53,7 @@ TEST_F(Comparisons, AMemberThatIsTooFarBehindOrOfAnEarlierReleaseMakesNoMajority
   State earlier;
   earlier.set_member(2);
   for (const State& peer : {earlier, With(2, 0, Summary::BEHIND)}) {
-    const Comparison::Verdict verdict = Decide({peer});
+    const DataComparison::Verdict verdict = Decide({peer});
     EXPECT_EQ(verdict.kind, Kind::kStop);
     EXPECT_NE(verdict.problem.find("n3 (3), or restart with --trust-etcd-member=1 "), std::string::npos);
   }
@@ -59,7 +61,7 @@ TEST_F(Comparisons, AMemberThatIsTooFarBehindOrOfAnEarlierReleaseMakesNoMajority
 }
 
 TEST_F(Comparisons, AMinoritySufficesIfAllOtherVotersAreTooFarBehind) {
-  const Comparison::Verdict verdict = Decide({With(2, 0, Summary::BEHIND), With(3, 0, Summary::BEHIND)});
+  const DataComparison::Verdict verdict = Decide({With(2, 0, Summary::BEHIND), With(3, 0, Summary::BEHIND)});
   EXPECT_EQ(verdict.kind, Kind::kTake);
   EXPECT_NE(verdict.problem, "");
 }

@@ -105,7 +105,7 @@ TEST_F(Replays, AnAlarmRejectsPutsUntilItIsDisarmed) {
 TEST_F(Replays, TheMinimumTtlFollowsTheElectionTimeout) {
   Replay slow(*database_, {.rules = {}, .election_timeout = std::chrono::seconds(5)});
   ASSERT_EQ(slow.Apply(Nested(8, Field(1, 3) + Field(2, 7))), absl::OkStatus());
-  EXPECT_EQ(database_->leases().leases->Find(kv::LeaseId{7}).value_or(kv::Lease()).ttl_seconds, 8);
+  EXPECT_EQ(database_->leases().leases->Find(kv::LeaseId{7}).value_or(kv::GrantedLease()).ttl_seconds, 8);
 }
 
 TEST_F(Replays, TransactionsThatOnlyEtcdAcceptsAreApplied) {

@@ -43,7 +43,7 @@ class FollowingMember final : public raft::Group, public RevisionFeed {
   int proposals_left = INT32_MAX;
   MemoryStoreDirectory directory;
   MemberUnderTest member{directory};
-  etcd::takeover::LocalCluster local{*this, member.database(), *this};
+  etcd::takeover::LocalGroup local{*this, member.database(), *this};
 };
 
 }  // namespace cairn::kv::test

@@ -18,7 +18,7 @@ class RandomEtcd {
 
   void Change() {
     const std::string key = fmt::format("k{}", random_() % 6);
-    etcd::Change change{.id = {.main = Next(revision())}, .kv = {.key = key, .value = {}}};
+    etcd::EtcdChange change{.id = {.main = Next(revision())}, .kv = {.key = key, .value = {}}};
     const std::string value(random_() % 8 == 0 ? 260'000 : 3, static_cast<char>(random_()));
     change.deletion = live_rows_.contains(key) && random_() % 2 == 0;
     if (change.deletion) {

@@ -54,7 +54,7 @@ class SnapshotFetchTest : public testing::Test {
     raft::EntryId reached;
     SnapshotFetch fetch({.url = "peer", .fence = {.index = kLast}}, store_directory, options_.store, reached);
     for (std::vector<Response> responses;;) {
-      CAIRN_ASSIGN_OR_RETURN(const Call call, fetch.Step(responses));
+      CAIRN_ASSIGN_OR_RETURN(const RepairCall call, fetch.Step(responses));
       if (call.urls.empty()) return absl::OkStatus();
       std::string data = snapshot_->manifest();
       if (call.request.has_chunk())

@@ -20,7 +20,7 @@ const std::vector<LeaseId> kIds = {LeaseId{1},
 
 TEST(LeaseRows, ALeaseComesBackAsItWasWritten) {
   for (const LeaseId id : kIds) {
-    const Lease lease{.ttl_seconds = 9'000'000'000, .deadline = ClusterTime{~std::uint64_t{0} >> 1}};
+    const GrantedLease lease{.ttl_seconds = 9'000'000'000, .deadline = ClusterTime{~std::uint64_t{0} >> 1}};
     const auto read = schema::DecodeLease(schema::LeaseRow(id), schema::EncodeLease(lease));
     ASSERT_TRUE(read.ok()) << read.status();
     EXPECT_EQ(read->id, id);
@@ -41,7 +41,7 @@ TEST(LeaseRows, TheKeysOfALeaseAreInItsBoundsAndInNoOthers) {
 }
 
 TEST(LeaseRows, DamageIsFound) {
-  const Lease lease{.ttl_seconds = 60, .deadline = ClusterTime{1}};
+  const GrantedLease lease{.ttl_seconds = 60, .deadline = ClusterTime{1}};
   const std::string row = schema::LeaseRow(LeaseId{7});
   const std::string value = schema::EncodeLease(lease);
   EXPECT_TRUE(absl::IsDataLoss(schema::DecodeLease(row.substr(1), value).status()));

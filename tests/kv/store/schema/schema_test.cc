@@ -61,11 +61,11 @@ TEST(Schema, IndexRowsSortByKeyThenNewestFirst) {
 }
 
 TEST(Schema, RowsSurviveARoundTripAndRejectDamage) {
-  const schema::State state{.applied = {.term = raft::Term{3}, .index = raft::Index{9}},
-                            .time = ClusterTime{77},
-                            .revision = Revision{5},
-                            .live_keys = 4,
-                            .sum = 0x8000000000000001};
+  const schema::StateRow state{.applied = {.term = raft::Term{3}, .index = raft::Index{9}},
+                               .time = ClusterTime{77},
+                               .revision = Revision{5},
+                               .live_keys = 4,
+                               .sum = 0x8000000000000001};
   EXPECT_EQ(*schema::DecodeState(schema::EncodeState(state)), state);
   EXPECT_FALSE(schema::DecodeState("\xff").ok());
   const schema::Compaction compaction{.done = kNeverCompacted, .target = Revision{7}, .next = Id(3, 1)};
@@ -122,10 +122,10 @@ std::string GoldenRows() {
                           .lease = LeaseId{-1}});
   std::string tombstone;
   AppendKeyValue(tombstone, {.key = user_key, .value = {}, .mod = Revision{301}});
-  const schema::State state{.applied = {.term = raft::Term{3}, .index = raft::Index{900}},
-                            .time = ClusterTime{77'000},
-                            .revision = Revision{301},
-                            .live_keys = 4};
+  const schema::StateRow state{.applied = {.term = raft::Term{3}, .index = raft::Index{900}},
+                               .time = ClusterTime{77'000},
+                               .revision = Revision{301},
+                               .live_keys = 4};
   Members members;
   members.config.voters = {raft::NodeId{1}};
   members.config.learners = {raft::NodeId{2}};
@@ -158,7 +158,7 @@ std::string GoldenRows() {
       schema::EncodeVersionRow(
           {.versions = {sized, {.id = Id(9, 1), .deletion = true}}, .until = deletion.id}));
   row("meta/state", schema::kStateRow, schema::EncodeState(state));
-  schema::State summed = state;
+  schema::StateRow summed = state;
   summed.sum = 0xfedcba9876543210;
   row("meta/summed", schema::kStateRow, schema::EncodeState(summed));
   row("meta/format", schema::kFormatRow, schema::EncodeRevision(Revision{schema::kFormat}));

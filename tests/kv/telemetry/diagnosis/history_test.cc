@@ -7,8 +7,8 @@ namespace {
 
 // One entry per second; five elections and five slow writes in second 10.
 cairn::v1::MemberDetails DetailsAfter(std::uint64_t seconds) {
-  History history;
-  Sample sample;
+  CounterHistory history;
+  CounterSample sample;
   for (std::uint64_t second = 1; second <= seconds; ++second) {
     sample.time += std::chrono::seconds(1);
     sample.commit = second;

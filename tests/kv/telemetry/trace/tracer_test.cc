@@ -10,8 +10,8 @@
 namespace cairn::kv::trace {
 namespace {
 
+using raft::EntryTimeline;
 using raft::Index;
-using raft::Timeline;
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 using ::testing::ElementsAre;
@@ -34,17 +34,17 @@ TEST(Traceparent, FollowsTheW3cRules) {
 }
 
 TEST(Timeline, ForgetsOverwrittenAndOldEntries) {
-  Timeline timeline;
-  timeline.Record(Timeline::kAppended, Index{1}, Index{5}, At(1));
-  timeline.Record(Timeline::kAppended, Index{6}, Index{9}, At(2));
-  timeline.Record(Timeline::kAppended, Index{4}, Index{4}, At(3));
-  for (std::uint64_t i = 2; i < Timeline::kMaxBatches; ++i)
-    timeline.Record(Timeline::kAppended, Index{10 * i}, Index{10 * i}, At(4));
-  EXPECT_EQ(timeline.Find(Timeline::kAppended, Index{3}), At(1));
-  EXPECT_EQ(timeline.Find(Timeline::kAppended, Index{4}), At(3));
-  EXPECT_FALSE(timeline.Find(Timeline::kAppended, Index{6}));
-  timeline.Record(Timeline::kAppended, Index{1'000'000}, Index{1'000'000}, At(5));
-  EXPECT_FALSE(timeline.Find(Timeline::kAppended, Index{3}));
+  EntryTimeline timeline;
+  timeline.Record(EntryTimeline::kAppended, Index{1}, Index{5}, At(1));
+  timeline.Record(EntryTimeline::kAppended, Index{6}, Index{9}, At(2));
+  timeline.Record(EntryTimeline::kAppended, Index{4}, Index{4}, At(3));
+  for (std::uint64_t i = 2; i < EntryTimeline::kMaxBatches; ++i)
+    timeline.Record(EntryTimeline::kAppended, Index{10 * i}, Index{10 * i}, At(4));
+  EXPECT_EQ(timeline.Find(EntryTimeline::kAppended, Index{3}), At(1));
+  EXPECT_EQ(timeline.Find(EntryTimeline::kAppended, Index{4}), At(3));
+  EXPECT_FALSE(timeline.Find(EntryTimeline::kAppended, Index{6}));
+  timeline.Record(EntryTimeline::kAppended, Index{1'000'000}, Index{1'000'000}, At(5));
+  EXPECT_FALSE(timeline.Find(EntryTimeline::kAppended, Index{3}));
 }
 
 TEST(SlowLog, KeepsTheSlowestUntilTheyExpire) {
@@ -80,25 +80,25 @@ TEST(PeerNotifier, RejectsOtherClustersAndSkipsInvalidEntries) {
 
 class TracerTest : public ::testing::Test {
  protected:
-  // `stages` are in the order of Timeline::Stage.
-  Request Write(const std::vector<int>& stages, int ended) {
+  // `stages` are in the order of EntryTimeline::Stage.
+  TracedRequest Write(const std::vector<int>& stages, int ended) {
     for (std::size_t i = 0; i < stages.size(); ++i)
-      replica_.timeline.Record(static_cast<Timeline::Stage>(i), Index{1}, Index{1}, At(stages[i]));
+      replica_.timeline.Record(static_cast<EntryTimeline::Stage>(i), Index{1}, Index{1}, At(stages[i]));
     return {.ended = At(ended), .progress = {.proposed = true, .index = Index{1}}};
   }
-  std::vector<std::int64_t> Parts(const Request& request) const {
+  std::vector<std::int64_t> Parts(const TracedRequest& request) const {
     const Breakdown parts = BreakdownOf(request, replica_.timeline);
     const milliseconds ms(1);
     return {parts.queue / ms, parts.fsync / ms, parts.quorum / ms,
             parts.apply / ms, parts.read / ms,  parts.other / ms};
   }
-  bool IsSlow(const Request& request) {
+  bool IsSlow(const TracedRequest& request) {
     tracer_.Record(request, [] { return std::string(); });
     return tracer_.slow_log().TakeUnreported().count > 0;
   }
 
   raft::ReplicaMetrics replica_;
-  const Member member_{replica_, raft::ClusterId{1}, "", nullptr, nullptr, nullptr};
+  const TracedMember member_{replica_, raft::ClusterId{1}, "", nullptr, nullptr, nullptr};
   Tracer tracer_{{}, member_};
 };
 
@@ -113,7 +113,7 @@ TEST_F(TracerTest, StagesAddUpToTheDuration) {
 
 TEST_F(TracerTest, AWriteThatTimesOutNamesTheStageWhereTheLogWaits) {
   const auto timed_out = [&](const std::vector<int>& stages, int began = 0) {
-    Request request = Write(stages, 31);
+    TracedRequest request = Write(stages, 31);
     request.began = At(began);
     request.progress.index.reset();
     return Parts(request);

@@ -26,7 +26,7 @@ class TlsPort : public testing::Test, public tls::TestPki {
  protected:
   void Listen(Acceptor::Options options = {}) {
     std::signal(SIGPIPE, SIG_IGN);
-    source_ = tls::Source::Open("client", policy, [this](const tls::Failure& failure) {
+    source_ = tls::CredentialsSource::Open("client", policy, [this](const tls::HandshakeFailure& failure) {
                 if (failed_.HasBeenNotified()) return;
                 failure_ = failure;
                 failed_.Notify();
@@ -114,7 +114,7 @@ class TlsPort : public testing::Test, public tls::TestPki {
   bool hold_handshakes_ = false;  // The thread that reports a failure waits for release_.
   absl::Notification release_;
   absl::Notification failed_;
-  tls::Failure failure_;
+  tls::HandshakeFailure failure_;
   absl::Notification delivered_;
   EventLoop loop_;
   bool ready_ = false;
@@ -122,7 +122,7 @@ class TlsPort : public testing::Test, public tls::TestPki {
   UniqueFd socket_{::socket(AF_INET, SOCK_STREAM, 0)};
   tls::Owned<SSL_CTX> context_{SSL_CTX_new(TLS_client_method())};
   tls::Owned<SSL> client_{SSL_new(context_.get())};
-  std::shared_ptr<tls::Source> source_;
+  std::shared_ptr<tls::CredentialsSource> source_;
   std::unique_ptr<Acceptor> acceptor_;
 };
 
