@@ -50,7 +50,7 @@ constexpr std::size_t kMaxKeyFileBytes = 64 << 10;
 using DigestContext = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
 using EcdsaSignature = std::unique_ptr<ECDSA_SIG, decltype(&ECDSA_SIG_free)>;
 
-const unsigned char* BytesOf(std::string_view text) {
+const unsigned char* UnsignedBytes(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 unsigned char* WritableBytesOf(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
@@ -77,9 +77,9 @@ absl::StatusOr<std::shared_ptr<EVP_PKEY>> LoadKey(const std::string& path, const
         BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())), &BIO_free);
     return function(input.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr);  // No prompt.
   };
-  EVP_PKEY* key = method.is_hmac()
-                      ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr, BytesOf(bytes), bytes.size())
-                      : read(&PEM_read_bio_PrivateKey);
+  EVP_PKEY* key = method.is_hmac() ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr,
+                                                                  UnsignedBytes(bytes), bytes.size())
+                                   : read(&PEM_read_bio_PrivateKey);
   if (key == nullptr && half == KeyHalf::kPublic) key = read(&PEM_read_bio_PUBKEY);
   if (key == nullptr && half == KeyHalf::kPublic) {
     const std::unique_ptr<X509, decltype(&X509_free)> certificate(read(&PEM_read_bio_X509), &X509_free);
@@ -114,7 +114,7 @@ int EcdsaWidth(const EVP_PKEY& key) { return (EVP_PKEY_get_bits(&key) + 7) / 8; 
 
 // OpenSSL encodes an ECDSA signature in DER; a JWT has its two numbers side by side, at a fixed width.
 std::optional<std::string> EcdsaFromDer(std::string_view der, int width) {
-  const unsigned char* input = BytesOf(der);
+  const unsigned char* input = UnsignedBytes(der);
   const EcdsaSignature signature(d2i_ECDSA_SIG(nullptr, &input, std::ssize(der)), &ECDSA_SIG_free);
   std::string fixed(2 * static_cast<std::size_t>(width), '\0');
   if (signature == nullptr ||
@@ -129,8 +129,8 @@ std::optional<std::string> EcdsaFromDer(std::string_view der, int width) {
 std::string EcdsaToDer(std::string_view fixed, int width) {
   const EcdsaSignature signature(ECDSA_SIG_new(), &ECDSA_SIG_free);
   if (std::ssize(fixed) != 2 * std::ptrdiff_t{width} || signature == nullptr ||
-      ECDSA_SIG_set0(signature.get(), BN_bin2bn(BytesOf(fixed), width, nullptr),
-                     BN_bin2bn(BytesOf(fixed) + width, width, nullptr)) != 1) {
+      ECDSA_SIG_set0(signature.get(), BN_bin2bn(UnsignedBytes(fixed), width, nullptr),
+                     BN_bin2bn(UnsignedBytes(fixed) + width, width, nullptr)) != 1) {
     return "";
   }
   std::string der(static_cast<std::size_t>(std::max(0, i2d_ECDSA_SIG(signature.get(), nullptr))), '\0');
@@ -177,10 +177,11 @@ std::optional<std::string> JwtKey::Sign(std::string_view text) const {
   const DigestContext context =
       NewDigestContext(&EVP_DigestSignInit_ex, *method_, *key_, RSA_PSS_SALTLEN_DIGEST);
   std::size_t size = 0;
-  if (context == nullptr || EVP_DigestSign(context.get(), nullptr, &size, BytesOf(text), text.size()) != 1)
+  if (context == nullptr ||
+      EVP_DigestSign(context.get(), nullptr, &size, UnsignedBytes(text), text.size()) != 1)
     return std::nullopt;
   std::string signature(size, '\0');
-  if (EVP_DigestSign(context.get(), WritableBytesOf(signature), &size, BytesOf(text), text.size()) != 1)
+  if (EVP_DigestSign(context.get(), WritableBytesOf(signature), &size, UnsignedBytes(text), text.size()) != 1)
     return std::nullopt;
   signature.resize(size);
   if (method_->is_ecdsa()) return EcdsaFromDer(signature, EcdsaWidth(*key_));
@@ -199,8 +200,8 @@ bool JwtKey::Verify(std::string_view text, std::string_view signature) const {
   // etcd verifies PSS with any salt length.
   const DigestContext context =
       NewDigestContext(&EVP_DigestVerifyInit_ex, *method_, *key_, RSA_PSS_SALTLEN_AUTO);
-  return context != nullptr &&
-         EVP_DigestVerify(context.get(), BytesOf(encoded), encoded.size(), BytesOf(text), text.size()) == 1;
+  return context != nullptr && EVP_DigestVerify(context.get(), UnsignedBytes(encoded), encoded.size(),
+                                                UnsignedBytes(text), text.size()) == 1;
 }
 
 }  // namespace cairn::kv::auth

@@ -11,7 +11,7 @@ namespace {
 // A slot, its control block and the allocation of its events, rounded up.
 constexpr std::size_t kSlotOverhead = 256;
 
-std::size_t SizeOf(const RevisionEvents& events) {
+std::size_t SizeInRing(const RevisionEvents& events) {
   std::size_t bytes = kSlotOverhead;
   for (const Event& event : events.events) bytes += sizeof(Event) + event.record.size();
   return bytes;
@@ -21,7 +21,9 @@ std::size_t SizeOf(const RevisionEvents& events) {
 
 RevisionSlot::RevisionSlot(std::shared_ptr<const RevisionEvents> events,
                            std::shared_ptr<ByteBudget> previous_budget)
-    : events_(std::move(events)), previous_budget_(std::move(previous_budget)), bytes_(SizeOf(*events_)) {}
+    : events_(std::move(events)),
+      previous_budget_(std::move(previous_budget)),
+      bytes_(SizeInRing(*events_)) {}
 
 RevisionSlot::~RevisionSlot() {
   absl::MutexLock lock(&mu_);  // Only for the thread-safety analysis.

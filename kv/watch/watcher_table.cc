@@ -7,7 +7,7 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::size_t kMaxRetired = 1024;
+constexpr std::size_t kMaxRetiredWatchers = 1024;
 
 }  // namespace
 
@@ -39,7 +39,7 @@ void WatcherTable::Erase(WatcherState& watcher) {
 void WatcherTable::Retire(WatcherState& watcher) {
   CAIRN_ASSERT(watcher.group == nullptr, "watch {} is still in its group", watcher.id);
   retired_.push_back(watcher.id);
-  if (retired_.size() <= kMaxRetired) return;
+  if (retired_.size() <= kMaxRetiredWatchers) return;
   WatcherState* const oldest = Find(retired_.front());
   CAIRN_ASSERT(oldest != nullptr, "id={}", retired_.front());
   Erase(*oldest);

@@ -68,7 +68,7 @@ grpc::ByteBuffer BytesOf(const google::protobuf::MessageLite& message) {
 }
 
 // Uses realistically large numbers, because small varints are shorter.
-pb::ResponseHeader Header() {
+pb::ResponseHeader EchoHeader() {
   pb::ResponseHeader header;
   header.set_cluster_id(0xc0ffee1234567890);
   header.set_member_id(0x1234567890c0ffee);
@@ -79,13 +79,13 @@ pb::ResponseHeader Header() {
 
 pb::PutResponse MakePutResponse() {
   pb::PutResponse response;
-  *response.mutable_header() = Header();
+  *response.mutable_header() = EchoHeader();
   return response;
 }
 
 pb::RangeResponse MakeGetResponse(std::size_t value_size) {
   pb::RangeResponse response;
-  *response.mutable_header() = Header();
+  *response.mutable_header() = EchoHeader();
   response.set_count(1);
   mvccpb::KeyValue& pair = *response.add_kvs();
   pair.set_key(std::string(32, 'k'));

@@ -10,7 +10,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const char* NameOf(KeyOrder order) {
+const char* KeyOrderName(KeyOrder order) {
   switch (order) {
     case KeyOrder::kUniform:
       return "uniform";
@@ -32,7 +32,7 @@ Json LoadAsJson(const LoadOptions& options) {
   json["key_size"] = options.key_size;
   json["value_size"] = options.value_size;
   json["key_space"] = options.key_space;
-  json["keys"] = NameOf(options.keys);
+  json["keys"] = KeyOrderName(options.keys);
   if (options.keys == KeyOrder::kZipf) json["zipf_exponent"] = options.zipf_exponent;
   if (options.operation == "range") json["range_size"] = options.range_size;
   if (options.operation == "mixed") json["read_ratio"] = options.read_ratio;

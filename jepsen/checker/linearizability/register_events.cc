@@ -10,7 +10,7 @@ namespace {
 
 using Kind = RegisterEvent::Kind;
 
-constexpr Nanoseconds kNever = KeyOperation::kNever;
+constexpr Nanoseconds kNeverCompletes = KeyOperation::kNever;
 constexpr Nanoseconds kNotNeeded = -1;
 
 // The latest time at which a call may need each value.
@@ -18,13 +18,13 @@ class Demand {
  public:
   explicit Demand(const std::vector<RegisterCall>& calls) {
     for (const RegisterCall& call : calls) {
-      if (call.end != kNever || call.required) Need(call.step, call.end);
+      if (call.end != kNeverCompletes || call.required) Need(call.step, call.end);
     }
     // An optional CAS needs its expected value only as long as its result is needed.
     for (bool changed = true; changed;) {
       changed = false;
       for (const RegisterCall& call : calls) {
-        if (call.end == kNever && !call.required && !call.step.observes() && !call.step.blind()) {
+        if (call.end == kNeverCompletes && !call.required && !call.step.observes() && !call.step.blind()) {
           changed = Need(call.step, Until(call.step.value)) || changed;
         }
       }
@@ -70,14 +70,14 @@ std::vector<RegisterEvent> EventsOf(const std::vector<RegisterCall>& calls) {
   for (std::uint32_t i = 0; i < calls.size(); ++i) {
     const RegisterCall& call = calls[i];
     Moment end{.time = call.end, .kind = Kind::kComplete, .call = i};
-    if (call.end == kNever && !call.required) {
+    if (call.end == kNeverCompletes && !call.required) {
       end = {.time = call.step.observes() ? kNotNeeded : demand.Until(call.step.value),
              .kind = Kind::kExpire,
              .call = i};
       if (end.time < call.start) continue;
     }
     moments.push_back({.time = call.start, .kind = Kind::kInvoke, .call = i});
-    if (end.time != kNever) moments.push_back(end);
+    if (end.time != kNeverCompletes) moments.push_back(end);
   }
   std::sort(moments.begin(), moments.end());
 

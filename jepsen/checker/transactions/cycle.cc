@@ -9,8 +9,8 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr EdgeKindSet kAll = {EdgeKind::kWriteWrite, EdgeKind::kWriteRead, EdgeKind::kReadWrite,
-                              EdgeKind::kRealTime, EdgeKind::kPass};
+constexpr EdgeKindSet kAllEdges = {EdgeKind::kWriteWrite, EdgeKind::kWriteRead, EdgeKind::kReadWrite,
+                                   EdgeKind::kRealTime, EdgeKind::kPass};
 
 // Finds shortest cycles by 0-1 breadth-first search.
 class CycleSearch {
@@ -140,7 +140,7 @@ constexpr std::array<Search, 8> kSearches = {{
      {EdgeKind::kWriteWrite, EdgeKind::kWriteRead, EdgeKind::kRealTime, EdgeKind::kPass}},
     {EdgeKind::kReadWrite,
      {EdgeKind::kWriteWrite, EdgeKind::kWriteRead, EdgeKind::kRealTime, EdgeKind::kPass}},
-    {EdgeKind::kReadWrite, kAll},
+    {EdgeKind::kReadWrite, kAllEdges},
 }};
 
 }  // namespace
@@ -156,7 +156,7 @@ std::string_view Cycle::Name() const {
 
 std::optional<Cycle> FindCycle(const DependencyGraph& graph) {
   const std::vector<Dependency> on_cycles =
-      EdgesOnCycles(Adjacency(graph.vertices(), graph.dependencies(), kAll));
+      EdgesOnCycles(Adjacency(graph.vertices(), graph.dependencies(), kAllEdges));
   if (on_cycles.empty()) return std::nullopt;
   for (const Search& search : kSearches) {
     // With fewer edge kinds, the components are smaller.
@@ -164,7 +164,7 @@ std::optional<Cycle> FindCycle(const DependencyGraph& graph) {
     std::erase_if(edges, [&](const Dependency& edge) {
       return edge.kind != search.first && !search.rest.Has(edge.kind);
     });
-    edges = EdgesOnCycles(Adjacency(graph.vertices(), edges, kAll));
+    edges = EdgesOnCycles(Adjacency(graph.vertices(), edges, kAllEdges));
     std::vector<Dependency> shortest = Shortest(graph, edges, search.first, search.rest);
     if (!shortest.empty()) return Cycle{std::move(shortest)};
   }

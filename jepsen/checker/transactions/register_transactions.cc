@@ -83,7 +83,7 @@ struct Found {
   std::size_t stuck = 0;  // If invalid: the operation that no order got past.
 };
 
-Found Search(const History& history, const Groups& groups, const Group& group, Budget& budget) {
+Found SearchGroups(const History& history, const Groups& groups, const Group& group, Budget& budget) {
   auto transactions = std::make_shared<std::vector<RegisterAccesses>>();
   std::vector<KeyOperation> operations;
   std::vector<std::size_t> positions;  // History index of each operation.
@@ -117,7 +117,7 @@ HistoryVerdict CheckRegisterTransactions(const History& history) {
     const CheckLimits limits;
     Budget budget(Budget::Clock::now() + limits.time, limits.bytes);
     for (const auto& [root, group] : groups.all()) {
-      const Found found = Search(history, groups, group, budget);
+      const Found found = SearchGroups(history, groups, group, budget);
       if (found.validity == Validity::kValid) continue;
       verdict.validity = found.validity;
       if (found.validity == Validity::kUndecided) {

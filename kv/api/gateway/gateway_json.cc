@@ -84,7 +84,7 @@ absl::Status NotAMessage() { return absl::InvalidArgumentError("expected a JSON 
 std::string FirstLine(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
 // Rejects unknown fields.
-absl::StatusOr<std::string> Encode(const Types& types, std::string_view json) {
+absl::StatusOr<std::string> EncodeFromJson(const Types& types, std::string_view json) {
   pb::io::ArrayInputStream in(json.data(), static_cast<int>(json.size()));
   std::string bytes;
   pb::io::StringOutputStream out(&bytes);
@@ -120,10 +120,10 @@ absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json)
   if (json == "null") return Bytes::Own("");  // An empty message, as in etcd.
   if (!json.starts_with('{')) return NotAMessage();
   const Types& types = TypesOf(method);
-  absl::StatusOr<std::string> bytes = Encode(types, json);
+  absl::StatusOr<std::string> bytes = EncodeFromJson(types, json);
   if (!bytes.ok()) {  // Retry without unknown fields and line breaks in base64.
     const absl::StatusOr<std::string> pruned = WithoutUnknownFields(json, *types.request_type);
-    if (pruned.ok()) bytes = Encode(types, *pruned);
+    if (pruned.ok()) bytes = EncodeFromJson(types, *pruned);
   }
   if (!bytes.ok()) return bytes.status();
   return Bytes::Own(*std::move(bytes));

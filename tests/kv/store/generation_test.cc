@@ -18,7 +18,7 @@
 namespace cairn::kv::test {
 namespace {
 
-std::shared_ptr<Generation> OpenGeneration(bool& removed) {
+std::shared_ptr<Generation> OpenRemovable(bool& removed) {
   Members members;
   members.config.voters = {raft::NodeId{1}};
   members.members = {MemberInfo{.id = raft::NodeId{1}}};
@@ -29,7 +29,7 @@ std::shared_ptr<Generation> OpenGeneration(bool& removed) {
 
 TEST(Generation, ARetiredOneIsClosedAndRemovedByTheWorkerAndNotByItsLastReader) {
   bool removed = false;
-  std::shared_ptr<Generation> generation = OpenGeneration(removed);
+  std::shared_ptr<Generation> generation = OpenRemovable(removed);
   ManualWorker worker;
   generation->SetCloseExecutor([&worker](absl::AnyInvocable<void()> close) {
     worker.Post(Worker::Urgency::kWhenIdle, std::move(close));
@@ -45,7 +45,7 @@ TEST(Generation, ARetiredOneIsClosedAndRemovedByTheWorkerAndNotByItsLastReader) 
 
 TEST(Generation, ARetiredOneIsRemovedInlineWithoutAWorker) {
   bool removed = false;
-  std::shared_ptr<Generation> generation = OpenGeneration(removed);
+  std::shared_ptr<Generation> generation = OpenRemovable(removed);
   generation->SetCloseExecutor([](const absl::AnyInvocable<void()>&) {});
   generation->Retire();
   generation.reset();
@@ -54,13 +54,13 @@ TEST(Generation, ARetiredOneIsRemovedInlineWithoutAWorker) {
 
 TEST(Generation, OneThatIsNotRetiredKeepsItsFiles) {
   bool removed = false;
-  OpenGeneration(removed).reset();
+  OpenRemovable(removed).reset();
   EXPECT_FALSE(removed);
 }
 
 TEST(Generation, AStreamedReadHoldsNoRecordsInMemoryBetweenItsPieces) {
   bool removed = false;
-  const std::shared_ptr<Generation> generation = OpenGeneration(removed);
+  const std::shared_ptr<Generation> generation = OpenRemovable(removed);
   Writer writer(generation, {});
   for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(writer.Put(key, "1", LeaseId{0}, std::nullopt).ok());
   writer.EndEntry({.term = raft::Term{1}, .index = raft::Index{1}}, ClusterTime{1});

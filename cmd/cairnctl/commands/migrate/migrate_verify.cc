@@ -133,7 +133,7 @@ absl::StatusOr<Users> UsersOf(const ComparedCluster& cluster) {
 }
 
 // Asks each endpoint until one responds.
-absl::StatusOr<bool> IsCairn(const ComparedCluster& cluster) {
+absl::StatusOr<bool> RunsCairn(const ComparedCluster& cluster) {
   absl::Status status;
   for (std::size_t endpoint = 0; endpoint < cluster.client.endpoints().size(); ++endpoint) {
     status = cluster.client.maintenance().Version(endpoint, cluster.call).status();
@@ -152,7 +152,7 @@ absl::StatusOr<Roles> RolesOf(const ComparedCluster& cluster) {
     CAIRN_ASSIGN_OR_RETURN(const auto role, cluster.Annotated(auth.RoleGet(name, cluster.call)));
     for (authpb::Permission permission : role.perm()) {
       if (permission.key().empty() && !permission.range_end().empty()) {
-        CAIRN_ASSIGN_OR_RETURN(const bool is_lowest_key, IsCairn(cluster));
+        CAIRN_ASSIGN_OR_RETURN(const bool is_lowest_key, RunsCairn(cluster));
         if (is_lowest_key) permission.set_key(std::string(1, '\0'));
       }
       if (!kv::auth::GrantsAccessInEtcd(permission)) continue;
@@ -167,7 +167,7 @@ absl::StatusOr<Roles> RolesOf(const ComparedCluster& cluster) {
 
 absl::StatusOr<bool> HasAuthEnabled(const ComparedCluster& cluster) {
   kv::client::Auth auth(cluster.client.caller());
-  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn(cluster));
+  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, RunsCairn(cluster));
   if (is_cairn) {
     const auto response = auth.Status(cluster.call);
     if (response.ok()) return response->enabled();
@@ -321,7 +321,7 @@ absl::StatusOr<std::shared_ptr<kv::client::Client>> ChooseMember(const ClusterTo
                                                                  ClusterComparison& result) {
   const ComparedCluster whole{.name = side.name, .client = side.client, .call = side.access.call};
   CAIRN_RETURN_IF_ERROR(whole.Header().status());
-  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn(whole));
+  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, RunsCairn(whole));
   const bool trusts = !side.trusted_member.empty();
   if (is_cairn && !trusts) return nullptr;
   CAIRN_ASSIGN_OR_RETURN(auto cluster,

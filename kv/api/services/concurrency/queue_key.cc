@@ -25,7 +25,7 @@ std::string QueueBegin(std::string_view name) { return std::string(name) + kSepa
 std::string QueueEnd(std::string_view name) { return std::string(name) + static_cast<char>(kSeparator + 1); }
 
 // etcd prints the number with its sign.
-std::string Hex(LeaseId lease) { return fmt::format("{:x}", lease.value()); }
+std::string LeaseInHex(LeaseId lease) { return fmt::format("{:x}", lease.value()); }
 
 void AddCreatedAt(TxnRequest& txn, const std::string& key, Revision created) {
   Compare& compare = *txn.add_compare();
@@ -76,7 +76,7 @@ WatchCreateRequest WatchFrom(Revision from) {
 }  // namespace
 
 QueueKey::QueueKey(std::string_view name, LeaseId lease)
-    : key_(QueueBegin(name) + Hex(lease)), name_bytes_(name.size()), lease_(lease) {}
+    : key_(QueueBegin(name) + LeaseInHex(lease)), name_bytes_(name.size()), lease_(lease) {}
 
 TxnRequest JoinQueue(const QueueKey& key, const std::string& value) {
   TxnRequest txn;

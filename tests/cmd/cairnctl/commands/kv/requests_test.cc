@@ -104,7 +104,7 @@ TEST(Requests, PutReadsInputOnlyWhenNothingElseGivesTheValue) {
   EXPECT_FALSE(flags.Request({"k", "v"}).ok());
 }
 
-FlagSet::Parsed Arguments(const Words& keys, const Words& command = {}) {
+FlagSet::Parsed ParsedArguments(const Words& keys, const Words& command = {}) {
   FlagSet::Parsed parsed;
   parsed.arguments = keys;
   parsed.before_dashes = keys.size();
@@ -114,7 +114,7 @@ FlagSet::Parsed Arguments(const Words& keys, const Words& command = {}) {
 }
 
 TEST(WatchPlan, KeysComeBeforeTheDashesAndTheCommandAfter) {
-  const auto plan = MakeWatchPlan({}, Arguments({"a", "b"}, {"echo", "x"}), {});
+  const auto plan = MakeWatchPlan({}, ParsedArguments({"a", "b"}, {"echo", "x"}), {});
   ASSERT_TRUE(plan.ok());
   EXPECT_EQ(plan->options.key, "a");
   EXPECT_EQ(plan->options.range_end, "b");
@@ -122,19 +122,19 @@ TEST(WatchPlan, KeysComeBeforeTheDashesAndTheCommandAfter) {
 }
 
 TEST(WatchPlan, TheEnvironmentCanNameTheKey) {
-  const auto plan = MakeWatchPlan({}, Arguments({}, {"echo"}), {.key = "a", .range_end = "b"});
+  const auto plan = MakeWatchPlan({}, ParsedArguments({}, {"echo"}), {.key = "a", .range_end = "b"});
   ASSERT_TRUE(plan.ok());
   EXPECT_EQ(plan->options.range_end, "b");
-  EXPECT_FALSE(MakeWatchPlan({}, Arguments({"x"}), {.key = "a", .range_end = ""}).ok());
+  EXPECT_FALSE(MakeWatchPlan({}, ParsedArguments({"x"}), {.key = "a", .range_end = ""}).ok());
 }
 
 TEST(WatchPlan, RejectsTooFewTooManyAndContradictions) {
-  EXPECT_FALSE(MakeWatchPlan({}, Arguments({}), {}).ok());
-  EXPECT_FALSE(MakeWatchPlan({}, Arguments({"a", "b", "c"}), {}).ok());
+  EXPECT_FALSE(MakeWatchPlan({}, ParsedArguments({}), {}).ok());
+  EXPECT_FALSE(MakeWatchPlan({}, ParsedArguments({"a", "b", "c"}), {}).ok());
   WatchFlags prefix;
   prefix.prefix = true;
-  EXPECT_FALSE(MakeWatchPlan(prefix, Arguments({"a", "b"}), {}).ok());
-  FlagSet::Parsed dashes_only = Arguments({"a"});
+  EXPECT_FALSE(MakeWatchPlan(prefix, ParsedArguments({"a", "b"}), {}).ok());
+  FlagSet::Parsed dashes_only = ParsedArguments({"a"});
   dashes_only.dashes = true;
   EXPECT_FALSE(MakeWatchPlan({}, dashes_only, {}).ok());
 }
