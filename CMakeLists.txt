@@ -20,11 +20,10 @@ add_subdirectory(raft)
 add_subdirectory(kv)
 add_subdirectory(jepsen)
 add_subdirectory(cmd)
-cairn_cold(cairnctl cairnctl_parts cairnd cairnd_parts cairn_node cairn_resources cairn_config cairn_datadir cairn_diagnosis
-  cairn_membership cairn_member_lifecycle cairn_repair cairn_repair_runtime cairn_swap cairn_compare cairn_api_admin cairn_api_peer
-  cairn_proto_admin_stubs cairn_proto_etcd_stubs cairn_proto_health_stubs cairn_proto_ctl cairn_proto_diagnosis cairn_proto_members
-  cairn_proto_member_changes cairn_proto_repair cairn_proto_usage cairn_proto_survey cairn_supervisor cairn_preflight cairn_swap_layout
-  cairn_jepsen_process cairn_jepsen_nemesis cairn_jepsen_run cairn_torture_parts)
+cairn_cold(-O1 cairnctl cairnctl_parts cairnd cairnd_parts cairn_node cairn_preflight cairn_offline cairn_maintenance cairn_profile
+  cairn_compare cairn_proto_etcd_stubs cairn_proto_members cairn_jepsen_process cairn_jepsen_nemesis cairn_jepsen_run
+  cairn_torture_parts)
+cairn_cold(-Og cairn_config cairn_diagnosis cairn_proto_admin cairn_proto_ctl cairn_proto_test_stubs)
 if(CAIRN_TESTS)
   add_subdirectory(tests)
 endif()

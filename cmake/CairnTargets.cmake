@@ -91,18 +91,16 @@ function(cairn_library name)
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
 endfunction()
 
-# cairn_cold(TARGET...): for code that is on no request's path and moves no bulk data. -O1 compiles a third faster (ADR 17).
-function(cairn_cold)
+# cairn_cold(LEVEL TARGET...): for code that is on no request's path and moves no bulk data. -O1 compiles a third faster than
+# -O2, and -Og up to a third faster again (ADR 17).
+function(cairn_cold level)
   if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS_RELEASE MATCHES "-O2" AND NOT CAIRN_PROFILE)
-    set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
+    set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:${level}>)
   endif()
 endfunction()
 
-# cairn_layers(FOLDER...): adds kv's folders, and the target that checks their order.
+# cairn_layers(FOLDER...): adds the target that checks the order of kv's folders.
 function(cairn_layers)
-  foreach(folder IN LISTS ARGN)
-    add_subdirectory(${folder})
-  endforeach()
   list(JOIN ARGN "," layers)
   add_custom_target(cairn_check_layers ALL
     COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DLAYERS=${layers} -P ${PROJECT_SOURCE_DIR}/cmake/CheckLayers.cmake

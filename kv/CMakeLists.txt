@@ -7,4 +7,94 @@ cairn_layers(
   api/gateway api/admin api
   recovery/objects recovery/backup recovery/repair recovery/archive etcd/format etcd/compare etcd/swap etcd/takeover
   node)
+
+find_package(Boost 1.81 CONFIG REQUIRED)
+find_library(CAIRN_CRYPT crypt REQUIRED)
+
+# A library is defined in the lowest folder that has all its sources. Libraries are few, because each compiles the same
+# templates again (ADR 17).
+foreach(folder tls client config telemetry api recovery etcd node)
+  add_subdirectory(${folder})
+endforeach()
 add_dependencies(cairn_node cairn_check_layers)
+
+cairn_library(cairn_kv_model
+  SOURCES model/alarm.cc model/command.cc model/errors.cc model/key_intervals.cc model/key_value.cc model/member.cc
+          model/message_writer.cc model/moment.cc model/prefix_quota.cc model/range.cc model/session_command.cc model/stamp.cc
+          model/text.cc model/user_command.cc model/wire.cc
+          limits/shared_limit.cc
+  DEPS cairn_base absl::inlined_vector absl::synchronization absl::time)
+
+cairn_library(cairn_store
+  SOURCES auth/change.cc auth/errors.cc auth/jwt_key.cc auth/jwt_signer.cc auth/merged_roles.cc auth/password.cc
+          auth/password_file.cc auth/password_queue.cc auth/rights.cc auth/state.cc auth/tokens.cc
+          lease/expiry.cc lease/expiry_order.cc lease/lease_table.cc lease/session_table.cc
+          store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
+          store/range/scratch_file.cc store/range/sorted_runs.cc
+          store/response/response_memory.cc store/response/spill_files.cc
+          store/attached_keys.cc store/compare.cc store/digest.cc store/generation.cc store/history.cc store/record_cache.cc
+          store/record_readahead.cc store/store.cc store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc
+          store/writer.cc
+          store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/live_records.cc
+          store/compaction/reclaimer.cc store/compaction/row_removal.cc
+          store/count/count_keys.cc store/count/key_change_log.cc store/count/rank_cache.cc store/count/rank_table.cc
+          store/count/refine_ranks.cc store/count/stored_ranks.cc
+          store/directory/disk_store_directory.cc store/directory/incoming_files.cc store/directory/snapshot_transfer.cc
+          store/directory/store_check.cc store/directory/store_directory.cc
+          store/index/index_writer.cc store/index/key_index.cc store/index/key_table.cc
+          store/prefix_quota/quota_ledger.cc store/prefix_quota/quota_rows.cc store/prefix_quota/recount.cc
+          store/rocksdb/atomic_flush.cc store/rocksdb/background_errors.cc store/rocksdb/compaction_backlog.cc
+          store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_log.cc
+          store/rocksdb/rocks_options.cc store/rocksdb/rocks_status.cc store/rocksdb/rocks_tables.cc
+          store/schema/alarms_codec.cc store/schema/auth_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc
+          store/schema/lease_rows.cc store/schema/members_codec.cc store/schema/schema.cc store/schema/session_rows.cc
+          store/schema/stored_responses.cc store/schema/version_rows.cc
+          store/stamps/read_stamps.cc store/stamps/resolve_time.cc store/stamps/stamp_clock.cc store/stamps/stamp_rows.cc
+  DEPS cairn_core cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica ${CAIRN_CRYPT} ${CAIRN_ROCKSDB}
+       absl::any_invocable absl::btree absl::flat_hash_map absl::strings absl::synchronization nlohmann_json::nlohmann_json
+       OpenSSL::Crypto
+  PCH grpc)
+
+cairn_library(cairn_apply
+  SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/range_index.cc watch/response.cc watch/stream.cc
+          watch/watch_response_builder.cc watch/watcher_table.cc
+          apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_key.cc apply/command_keys.cc
+          apply/command_table.cc apply/compact.cc apply/database.cc apply/declare_size.cc apply/delete_range.cc apply/dispatch.cc
+          apply/divergence_detector.cc apply/follow_state.cc apply/integrity.cc apply/lease.cc apply/lease_keys.cc
+          apply/membership.cc apply/prefix_quota.cc apply/publish_member.cc apply/put.cc apply/result.cc apply/session.cc
+          apply/source.cc apply/space_cost.cc apply/state_machine.cc apply/txn.cc apply/update_member.cc apply/validate.cc
+          space/auto_compaction.cc space/backend_quota.cc space/compaction_schedule.cc space/disk_monitor.cc
+          space/disk_reporter.cc
+  DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable
+       absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::synchronization Boost::headers
+  PCH grpc)
+
+cairn_library(cairn_maintenance
+  SOURCES datadir/checksummed_file.cc datadir/copy_file.cc datadir/data_directory.cc datadir/directory_check.cc
+          datadir/finding_file.cc datadir/former_files.cc datadir/former_member.cc datadir/identity.cc datadir/locked_directory.cc
+          datadir/member_folder.cc datadir/pinned_paths.cc datadir/repair_files.cc datadir/seen_peers.cc datadir/storage_guard.cc
+          datadir/swap_marker.cc
+          membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
+          membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/peers_of.cc
+          membership/plan.cc membership/publisher.cc membership/sole_membership.cc membership/stored_member.cc
+          membership/version_check.cc
+          supervisor/controller.cc supervisor/health_policy.cc supervisor/join_backoff.cc supervisor/joiner.cc
+          supervisor/leader_duties.cc supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc
+          supervisor/progress_monitor.cc supervisor/reports.cc supervisor/run_check.cc supervisor/strangers.cc
+          supervisor/supervisor.cc
+          integrity/quarantine.cc integrity/scrub.cc integrity/scrubbed_log.cc integrity/state_comparison.cc
+          integrity/repair/entry_fetch.cc integrity/repair/open_snapshots.cc integrity/repair/repair_procedure.cc
+          integrity/repair/service.cc integrity/repair/snapshot_fetch.cc integrity/repair/source_search.cc
+  DEPS cairn_apply cairn_checked_channel cairn_config cairn_kv_model cairn_log cairn_proto_admin cairn_proto_etcd
+       cairn_proto_server cairn_replica cairn_store cairn_telemetry cairn_transport absl::any_invocable absl::synchronization
+       absl::time OpenSSL::Crypto
+  PCH grpc)
+
+# The repair and the swap, which serve the ports while the member is not running.
+cairn_library(cairn_offline
+  SOURCES recovery/repair/majority_monitor.cc recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc
+          recovery/repair/peer_client.cc recovery/repair/repair_server.cc recovery/repair/report.cc
+          etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc
+          etcd/swap/peer_server.cc etcd/swap/peers.cc
+  DEPS cairn_api cairn_archive cairn_etcd_format cairn_maintenance cairn_proto_admin
+  PCH grpc)

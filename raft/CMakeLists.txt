@@ -1,6 +1,16 @@
 add_subdirectory(base)
 add_subdirectory(core)
 add_subdirectory(log)
-add_subdirectory(lineage)
 add_subdirectory(transport)
-add_subdirectory(replica)
+
+cairn_library(cairn_replica
+  SOURCES lineage/lineage.cc lineage/lineage_tracker.cc
+          replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc
+          replica/outgoing_snapshots.cc replica/peer_table.cc replica/reconcile.cc replica/replay.cc replica/replica.cc
+          replica/timeline.cc
+          replica/fairness/delay_window.cc replica/fairness/flow_scheduler.cc replica/fairness/quiet_flows.cc
+          replica/requests/admission.cc replica/requests/client_requests.cc replica/requests/leader_queue.cc
+          replica/requests/pending_proposals.cc replica/requests/pending_reads.cc
+          replica/runtime/apply_worker.cc replica/runtime/inbox.cc replica/runtime/inline_executor.cc
+          replica/runtime/log_worker.cc replica/runtime/runtime.cc
+  DEPS cairn_base cairn_core cairn_log absl::strings absl::synchronization)

@@ -5,15 +5,18 @@ cairn_library(cairnctl_parts
           cli/signals.cc
           commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
           commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc
-          commands/diagnose/alarm.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/diagnose/collect_reports.cc
+          commands/diagnose/alarm.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc
+          commands/diagnose/collect_reports.cc
           commands/diagnose/defrag.cc commands/diagnose/doctor.cc commands/diagnose/endpoint.cc commands/diagnose/slow_requests.cc
           commands/diagnose/state_verdict.cc
           commands/history/change_report.cc commands/history/diff.cc commands/history/differences.cc commands/history/history.cc
           commands/history/key_selection.cc commands/history/known_leases.cc commands/history/timeline.cc
-          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_checks.cc commands/history/undo_plan.cc
+          commands/history/timeline_command.cc commands/history/undo.cc commands/history/undo_checks.cc
+          commands/history/undo_plan.cc
           commands/history/undo_writer.cc
           commands/kv/compaction.cc commands/kv/del.cc commands/kv/edit.cc commands/kv/get.cc commands/kv/key_levels.cc
-          commands/kv/ls.cc commands/kv/mirror.cc commands/kv/put.cc commands/kv/put_line.cc commands/kv/requests.cc commands/kv/txn.cc
+          commands/kv/ls.cc commands/kv/mirror.cc commands/kv/put.cc commands/kv/put_line.cc commands/kv/requests.cc
+          commands/kv/txn.cc
           commands/kv/watch.cc
           commands/lease/lease.cc commands/lease/lock.cc
           commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member.cc
@@ -28,11 +31,13 @@ cairn_library(cairnctl_parts
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
-          launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc launcher/small_file.cc
-          output/auth_text.cc output/go_json.cc output/go_text.cc output/json_line.cc output/kubernetes_value.cc output/perf_report.cc
+          launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc
+          launcher/small_file.cc
+          output/auth_text.cc output/go_json.cc output/go_text.cc output/json_line.cc output/kubernetes_value.cc
+          output/perf_report.cc
           output/pretty_value.cc output/printer.cc output/printer_fields.cc output/printer_json.cc output/printer_protobuf.cc
           output/printer_simple.cc output/printer_table.cc output/rows.cc output/space_report.cc
-  DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_etcd_format cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
-       cairn_config cairn_proto_admin_stubs cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
+  DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_maintenance cairn_etcd_format cairn_tls cairn_version cairn_diagnosis
+       nlohmann_json::nlohmann_json cairn_config cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts cairn_monotonic_waits PCH client)

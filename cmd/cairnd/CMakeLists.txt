@@ -1,8 +1,7 @@
 # Everything but main(), so that it can be tested without a process.
-cairn_library(cairnd_parts SOURCES stop_signal.cc test_clock.cc DEPS cairn_logging)
-cairn_library(cairn_node_heap SOURCES heap.cc DEPS cairn_profile)
+cairn_library(cairnd_parts SOURCES stop_signal.cc test_clock.cc DEPS cairn_telemetry)
 if(CAIRN_TCMALLOC)
   set_source_files_properties(heap.cc PROPERTIES COMPILE_DEFINITIONS CAIRN_WITH_TCMALLOC SKIP_PRECOMPILE_HEADERS ON)
 endif()
-cairn_binary(cairnd SOURCES lost_storage.cc main.cc run_member.cc
-  DEPS cairnd_parts cairn_monotonic_waits cairn_node cairn_node_heap cairn_grpc_log cairn_version PCH grpc)
+cairn_binary(cairnd SOURCES heap.cc lost_storage.cc main.cc run_member.cc
+  DEPS cairnd_parts cairn_monotonic_waits cairn_node cairn_profile cairn_grpc_log cairn_version PCH grpc)

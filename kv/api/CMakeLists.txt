@@ -1,4 +1,80 @@
-cairn_library(cairn_api
-  SOURCES server.cc
-  DEPS cairn_api_admin cairn_api_gateway cairn_api_peer
+find_package(ZLIB REQUIRED)
+# Separate, because cairnctl links it.
+cairn_library(cairn_api_http
+  SOURCES port/net/acceptor.cc port/net/batch_scheduling.cc port/net/event_loop.cc port/net/first_bytes.cc
+          port/net/handshake_thread.cc port/net/remote_address.cc port/net/socket.cc port/net/tls_handshake.cc
+          port/net/tls_stream.cc port/net/unix_listener.cc
+          port/http/gzip.cc port/http/http_access.cc port/http/http_body.cc port/http/http_connection.cc
+          port/http/http_connection_table.cc port/http/http_exchange.cc port/http/http_parser.cc port/http/http_request.cc
+          port/http/http_response.cc port/http/http_server.cc port/http/websocket_connection.cc
+  DEPS cairn_kv_model cairn_tls absl::any_invocable absl::strings absl::synchronization)
+# Only this library includes its headers that include Boost.
+target_link_libraries(cairn_api_http PRIVATE Boost::headers ZLIB::ZLIB)
+
+# Always the shared library, so that an update of the system patches it.
+find_path(CAIRN_NGHTTP2_INCLUDE nghttp2/nghttp2.h REQUIRED)
+find_library(CAIRN_NGHTTP2 nghttp2 REQUIRED)
+# Separate, because its fuzzers need no services.
+cairn_library(cairn_api_http2
+  SOURCES protocol/call_context.cc protocol/client_metadata.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc
+          protocol/wire.cc
+          port/http2/buffer_pool.cc port/http2/connection_window.cc port/http2/delivery_queue.cc port/http2/early_reset_filter.cc
+          port/http2/frame_limits.cc port/http2/grpc_framing.cc port/http2/grpc_stream.cc port/http2/http2_connection.cc
+          port/http2/http2_server.cc port/http2/http2_session.cc port/http2/http2_stream.cc port/http2/http_stream.cc
+          port/http2/request_head.cc port/http2/stream_buffer.cc
+          port/peer/peer_call.cc port/peer/peer_loop.cc port/peer/peer_port_server.cc
+  DEPS cairn_api_http cairn_kv_model cairn_replica cairn_store ${CAIRN_NGHTTP2} absl::hash gRPC::grpc++
   PCH grpc)
+target_include_directories(cairn_api_http2 SYSTEM PUBLIC ${CAIRN_NGHTTP2_INCLUDE})
+
+# Distributions have added these functions to older versions.
+file(STRINGS ${CAIRN_NGHTTP2_INCLUDE}/nghttp2/nghttp2.h has_reset_limit REGEX "set_stream_reset_rate_limit")
+if(has_reset_limit)
+  target_compile_definitions(cairn_api_http2 PRIVATE CAIRN_NGHTTP2_LIMITS_RESETS)
+endif()
+file(STRINGS ${CAIRN_NGHTTP2_INCLUDE}/nghttp2/nghttp2.h has_glitch_limit REGEX "set_glitch_rate_limit")
+if(has_glitch_limit)
+  target_compile_definitions(cairn_api_http2 PRIVATE CAIRN_NGHTTP2_LIMITS_GLITCHES)
+endif()
+
+set(page_files common/base.css common/dom.js common/chart.js
+    page.html page.css api.js view.js bytes.js address.js permissions.js charts.js overview.js recovery.js slow.js usage.js
+    level.js value.js live_changes.js key_details.js keys.js leases.js locks.js page.js)
+list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/admin/ui/)
+list(JOIN page_files "," joined)
+set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
+add_custom_command(
+  OUTPUT ${page_source}
+  COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${CMAKE_CURRENT_SOURCE_DIR}/admin/ui/embed.cmake
+  DEPENDS ${page_files} admin/ui/embed.cmake ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
+  VERBATIM)
+
+cairn_library(cairn_api
+  SOURCES async/completion_queue.cc async/worker.cc
+          access/access_control.cc access/access_table.cc access/audit_log.cc access/phase_table.cc
+          backend/backend.cc backend/call_count.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc
+          backend/queue_index.cc backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
+          rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/leader_rules.cc rpc/poller.cc
+          rpc/raft_submitter.cc rpc/round_interval.cc rpc/server_call.cc rpc/stream_load.cc rpc/unary_call.cc
+          services/auth_changes.cc services/auth_login.cc services/auth_reads.cc services/cluster_service.cc
+          services/diagnostics.cc services/dispatch.cc services/downgrade.cc services/health_service.cc
+          services/history_service.cc services/internal_request.cc services/kv_service.cc services/lease_service.cc
+          services/maintenance_service.cc services/member_details.cc services/migration_service.cc services/raise_version.cc
+          services/response_space.cc services/results.cc services/session_service.cc services/space_check.cc
+          services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
+          services/concurrency/observe_stream.cc services/concurrency/queue_call.cc services/concurrency/queue_key.cc
+          services/sizes/near_misses.cc services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc
+          services/sizes/prefix_sizes.cc services/sizes/size_scan.cc
+          services/streams/lease_keep_alive.cc services/streams/range_stream.cc services/streams/session_pipeline.cc
+          services/streams/snapshot_stream.cc services/streams/watch_service.cc
+          peer/offline_server.cc peer/peer_services.cc
+          gateway/gateway.cc gateway/gateway_call.cc gateway/gateway_json.cc gateway/gateway_json_stream.cc
+          gateway/gateway_paths.cc gateway/gateway_prune.cc
+          admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/probe_port.cc admin/process_stats.cc
+          admin/profile_routes.cc admin/status_page.cc admin/tls_metrics.cc
+          server.cc
+  DEPS cairn_api_http cairn_api_http2 cairn_apply cairn_diagnosis cairn_maintenance cairn_proto_admin cairn_proto_server
+       cairn_proto_session cairn_replica cairn_store cairn_telemetry cairn_transport nlohmann_json::nlohmann_json
+       prometheus-cpp::core
+  PCH grpc)
+target_sources(cairn_api PRIVATE ${page_source})

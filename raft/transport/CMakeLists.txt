@@ -25,7 +25,7 @@ cairn_library(cairn_transport
     transport.cc
     unary_calls.cc
     wire_convert.cc
-  DEPS cairn_replica cairn_lineage cairn_proto_raft gRPC::grpc++
+  DEPS cairn_replica cairn_proto_server gRPC::grpc++
   PCH grpc)
 
 cairn_library(cairn_grpc_log SOURCES grpc/grpc_log.cc DEPS gRPC::gpr PCH none)

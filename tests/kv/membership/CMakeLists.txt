@@ -1,5 +1,5 @@
 cairn_test(kv_membership_test
   SOURCES member_changes_test.cc plan_test.cc publisher_test.cc
-  DEPS cairn_membership
+  DEPS cairn_maintenance
   PCH grpc)
-cairn_test(kv_managed_test SOURCES join_credentials_test.cc DEPS cairn_member_lifecycle PCH grpc)
+cairn_test(kv_managed_test SOURCES join_credentials_test.cc DEPS cairn_maintenance PCH grpc)

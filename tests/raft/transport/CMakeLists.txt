@@ -19,7 +19,7 @@ cairn_test(raft_transport_test
     stream_pacer_test.cc
     pieces_test.cc
     transport_test.cc
-  DEPS cairn_api_peer_port cairn_transport
+  DEPS cairn_api_http2 cairn_transport
   PCH grpc)
 
 cairn_reads_source_tree(golden_test.cc)
@@ -27,6 +27,6 @@ cairn_reads_source_tree(golden_test.cc)
 # The peer that broken_stream_test kills.
 cairn_binary(raft_transport_peer
   SOURCES peer_process.cc recorder.cc
-  DEPS cairn_api_peer_port cairn_transport GTest::gtest
+  DEPS cairn_api_http2 cairn_transport GTest::gtest
   PCH grpc)
 add_dependencies(raft_transport_test raft_transport_peer)

@@ -1,0 +1,25 @@
+# What --backup-dir needs, without libcurl and libsodium.
+cairn_library(cairn_backup
+  SOURCES objects/staged_file.cc objects/timed_calls.cc
+          backup/backup_directory.cc backup/backup_format.cc backup/backup_reader.cc backup/backup_schedule.cc
+          backup/backup_source.cc backup/directory_target.cc backup/restore_store.cc backup/restored_directory.cc backup/sha256.cc
+  DEPS cairn_config cairn_maintenance cairn_proto_server absl::strings absl::synchronization absl::time OpenSSL::Crypto
+  PCH grpc)
+
+find_package(CURL 7.88 REQUIRED)
+find_package(pugixml CONFIG REQUIRED)
+pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)
+cairn_library(cairn_archive
+  SOURCES objects/directory_store.cc objects/encrypted_store.cc objects/object_key.cc objects/open_store.cc
+          objects/range_reader.cc objects/read_ahead.cc
+          objects/s3/aws_config.cc objects/s3/aws_credentials.cc objects/s3/aws_endpoint.cc objects/s3/aws_responses.cc
+          objects/s3/aws_signature.cc objects/s3/credential_process.cc objects/s3/http_client.cc objects/s3/s3_client.cc
+          objects/s3/s3_store.cc
+          archive/archive_reader.cc archive/archiver.cc archive/base_backup.cc archive/catalog.cc archive/change_counter.cc
+          archive/change_source.cc archive/cleanup.cc archive/clock_periods.cc archive/find_target.cc archive/find_time.cc
+          archive/format.cc archive/inventory.cc archive/lost_manifests.cc archive/restore.cc archive/restore_member.cc
+          archive/retention.cc archive/rows.cc archive/segment_reader.cc archive/target.cc archive/uploader.cc archive/verify.cc
+  DEPS cairn_backup cairn_proto_server absl::cleanup
+  PCH grpc)
+target_link_libraries(cairn_archive PRIVATE CURL::libcurl OpenSSL::Crypto PkgConfig::sodium nlohmann_json::nlohmann_json
+                      pugixml::pugixml)
