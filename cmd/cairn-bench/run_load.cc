@@ -7,10 +7,9 @@
 #include "cmd/cairn-bench/load/measure.h"
 #include "cmd/cairn-bench/load/rate_search.h"
 #include "cmd/cairn-bench/load_flags.h"
+#include "cmd/cairn-bench/report/html_report.h"
 #include "cmd/cairn-bench/report/json_report.h"
-#include "cmd/cairn-bench/report/page_data.h"
 #include "cmd/cairn-bench/report/text_report.h"
-#include "cmd/cairn-bench/report/write_page.h"
 #include "cmd/cairn-bench/subcommands.h"
 #include "raft/base/status.h"
 

@@ -1,6 +1,6 @@
 // Fuzzes an HTTP/2 connection as a whole, and gRPC's framing alone. PortHarness asserts the order of events,
 // valid response fields, the absence of busy loops, and that a disconnect releases everything.
-#include "cmd/cairn-bench/lean/split_messages.h"
+#include "cmd/cairn-bench/lean/lean_connection.h"
 #include "kv/api/port/http/gzip.h"
 #include "kv/api/port/http2/grpc_framing.h"
 #include "tests/fuzz/target.h"

@@ -11,6 +11,7 @@
 #include "cmd/cairn-bench/compare/compare_options.h"
 #include "cmd/cairn-bench/operation/operation.h"
 #include "jepsen/cluster/cluster.h"
+#include "kv/client/client.h"
 #include "kv/client/endpoint.h"
 
 namespace cairn::bench {
@@ -45,5 +46,13 @@ absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::
                                                                      std::size_t nodes,
                                                                      const CompareOptions& options,
                                                                      const std::string& directory);
+
+// The user of all loads in a secure comparison. It is not root, so that permissions are checked. The password
+// is no secret: the cluster is temporary, and also requires a client certificate.
+inline constexpr char kLoadUser[] = "bench";
+inline constexpr char kLoadPassword[] = "bench";
+
+// Creates that user with access to all keys, and enables authentication. `root` has root's certificate.
+absl::Status EnableAuthForLoads(kv::client::Client& root, std::chrono::seconds timeout);
 
 }  // namespace cairn::bench

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/comparison.h"
-#include "cmd/cairn-bench/compare/round_stats.h"
 
 namespace cairn::bench {
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <sys/types.h>
 
 #include <cstdint>
 #include <span>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/comparison.h"
+#include "cmd/cairn-bench/operation/operation.h"
 
 namespace cairn::bench {
 
@@ -38,5 +40,22 @@ double ShareOfRate(const Measurement& measurement, double share);
 
 // Builds a Measurement from durations that were timed sequentially, without a load.
 Measurement MeasurementOf(std::span<const Clock::duration> times);
+
+// Measures the CPU used since construction by processes unrelated to the benchmark.
+class ExternalCpu {
+ public:
+  // `excluded` lists the benchmark's processes, including this one.
+  explicit ExternalCpu(std::vector<pid_t> excluded);
+
+  // The fraction of all cores, from 0 to 1.
+  double Share() const;
+
+ private:
+  double Seconds() const;
+
+  const std::vector<pid_t> excluded_;
+  const Clock::time_point began_;
+  const double before_;
+};
 
 }  // namespace cairn::bench

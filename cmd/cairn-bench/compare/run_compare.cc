@@ -16,8 +16,8 @@
 
 #include "cmd/cairn-bench/compare/compare_report.h"
 #include "cmd/cairn-bench/compare/runner.h"
+#include "cmd/cairn-bench/report/html_report.h"
 #include "cmd/cairn-bench/report/json_report.h"
-#include "cmd/cairn-bench/report/write_page.h"
 #include "cmd/cairn-bench/subcommands.h"
 #include "jepsen/cluster/interrupt.h"
 #include "raft/base/status.h"

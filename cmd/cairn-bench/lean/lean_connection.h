@@ -1,18 +1,49 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+#include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <endian.h>
 #include <google/protobuf/message_lite.h>
 #include <nghttp2/nghttp2.h>
 #include <poll.h>
 
 #include <chrono>
+#include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <string_view>
 
-#include "cmd/cairn-bench/lean/dialled_socket.h"
+#include "cmd/cairn-bench/operation/operation.h"
+#include "kv/client/endpoint.h"
+#include "kv/tls/openssl.h"
+#include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::bench {
+
+// A client's connection, with or without TLS. Only Dial() blocks. After an error it is unusable.
+class DialledSocket {
+ public:
+  // Verifies the server as the client library does.
+  static absl::StatusOr<DialledSocket> Dial(const kv::client::Endpoint& endpoint, Clock::time_point deadline);
+
+  // Passes on some of what has arrived. The descriptor stays readable if there is more.
+  absl::Status Read(absl::FunctionRef<absl::Status(std::string_view)> take);
+  // Keeps what the kernel does not take for the next call. `bytes` may be empty.
+  absl::Status Write(std::string_view bytes);
+
+  [[nodiscard]] bool blocked() const { return !unsent_.empty(); }
+  [[nodiscard]] int descriptor() const { return socket_.get(); }
+
+ private:
+  absl::Status StartTls(const kv::client::Endpoint& endpoint, Clock::time_point deadline);
+
+  UniqueFd socket_;
+  kv::tls::Owned<SSL> session_;  // On memory buffers, so that many records take one system call.
+  std::string unsent_;
+};
 
 // A gRPC call with one request message. It can be started again once it has ended.
 class LeanCall {
@@ -80,5 +111,26 @@ class LeanConnection {
   bool has_settings_ = false;
   absl::Status failure_;
 };
+
+inline constexpr std::size_t kPrefixBytes = 5;  // A flag for compression, and the length.
+
+// Passes the complete gRPC messages in `received` to `on_message`, and leaves the start of the next one.
+template <class OnMessage>
+absl::Status SplitMessages(std::string& received, const OnMessage& on_message) {
+  constexpr std::size_t kMaxMessageBytes = 256 << 20;
+  std::string_view rest = received;
+  while (rest.size() >= kPrefixBytes) {
+    std::uint32_t size = 0;
+    std::memcpy(&size, &rest[1], sizeof size);
+    size = be32toh(size);
+    if (rest[0] != 0 || size > kMaxMessageBytes)
+      return absl::InternalError("the response is compressed, too large or not gRPC");
+    if (rest.size() - kPrefixBytes < size) break;
+    CAIRN_RETURN_IF_ERROR(on_message(rest.substr(kPrefixBytes, size)));
+    rest.remove_prefix(kPrefixBytes + size);
+  }
+  received.erase(0, received.size() - rest.size());
+  return absl::OkStatus();
+}
 
 }  // namespace cairn::bench

@@ -7,6 +7,10 @@
 #include <algorithm>
 #include <chrono>
 
+#include "kv/client/client.h"
+#include "kv/client/retry.h"
+#include "raft/base/status.h"
+
 namespace cairn::bench {
 namespace {
 
@@ -54,6 +58,47 @@ absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
                     endpoint.tls != nullptr ? " and that --cacert, --cert and --key are right for it" : ""));
   }
   return channels;
+}
+
+absl::StatusOr<std::vector<kv::client::Endpoint>> SelectEndpoints(const LoadOptions& options) {
+  if (options.target == EndpointFilter::kAll) return options.endpoints;
+  kv::client::Client client(options.endpoints, {.user = options.user, .password = options.password});
+  std::vector<kv::client::Endpoint> chosen;
+  for (std::size_t i = 0; i < options.endpoints.size(); ++i) {
+    const auto status = client.maintenance().Status(i);
+    if (!status.ok()) return status.status();
+    const bool leads = status->leader() == status->header().member_id();
+    if (leads == (options.target == EndpointFilter::kLeader)) chosen.push_back(options.endpoints[i]);
+  }
+  if (chosen.empty()) {
+    return absl::NotFoundError(options.target == EndpointFilter::kLeader
+                                   ? "none of the endpoints is the leader; name all of them"
+                                   : "none of the endpoints is a follower; name all of them");
+  }
+  return chosen;
+}
+
+absl::StatusOr<std::unique_ptr<LoadLogin>> LoadLogin::Open(const LoadOptions& options) {
+  if (options.user.empty()) return nullptr;
+  std::unique_ptr<LoadLogin> login(new LoadLogin(options));
+  CAIRN_RETURN_IF_ERROR(kv::client::ToStatus(login->Get().status, login->endpoints_.name(0)));
+  return login;
+}
+
+void LoadLogin::Attach(grpc::ClientContext& context) {
+  const kv::client::Login::Token token = Get().token;
+  if (token == nullptr) {
+    context.TryCancel();  // Without a token it would run as the user of the client certificate.
+  } else if (!token->empty()) {
+    context.AddMetadata("token", *token);
+  }
+}
+
+void LoadLogin::OnError(const grpc::Status& status, kv::client::SteadyTime start) {
+  // All requests in flight fail together; one login serves them all.
+  if (!kv::client::IsStaleToken(status.error_message()) || start < invalidated_at_.load()) return;
+  invalidated_at_ = std::chrono::steady_clock::now();
+  endpoints_.login().Invalidate(Get().token);
 }
 
 }  // namespace cairn::bench

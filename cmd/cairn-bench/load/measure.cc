@@ -1,27 +1,52 @@
 #include "cmd/cairn-bench/load/measure.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <cstdio>
 #include <map>
 #include <memory>
 #include <thread>
+#include <utility>
 
 #include "cmd/cairn-bench/kubernetes/control_plane.h"
 #include "cmd/cairn-bench/lean/lean_loop.h"
-#include "cmd/cairn-bench/load/closed_loop.h"
 #include "cmd/cairn-bench/load/connections.h"
-#include "cmd/cairn-bench/load/listener_search.h"
-#include "cmd/cairn-bench/load/open_loop.h"
+#include "cmd/cairn-bench/load/load_loop.h"
 #include "cmd/cairn-bench/load/process_usage.h"
-#include "cmd/cairn-bench/load/select_endpoints.h"
 #include "cmd/cairn-bench/load/watcher_group.h"
 #include "jepsen/cluster/interrupt.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
+namespace {
+
+constexpr const char* kClearLine = "\r\033[K";
+
+}  // namespace
+
+ProgressLine::ProgressLine(std::string title)
+    : title_(std::move(title)), terminal_(isatty(STDERR_FILENO) == 1) {}
+
+ProgressLine::~ProgressLine() {
+  if (terminal_) fmt::print(stderr, "{}", kClearLine);
+}
+
+void ProgressLine::Show(Clock::duration at, std::int64_t succeeded, std::int64_t failed) {
+  if (!terminal_) return;
+  const std::chrono::duration<double> now = at;
+  const std::chrono::duration<double> since = at - last_;
+  const double rate =
+      since.count() > 0 ? static_cast<double>(succeeded - last_succeeded_) / since.count() : 0;
+  fmt::print(stderr, "{}{} {:.0f} s: {:.0f} a second, {} errors", kClearLine, title_, now.count(), rate,
+             failed);
+  last_ = at;
+  last_succeeded_ = succeeded;
+}
+
 namespace {
 
 using Channels = std::vector<std::shared_ptr<grpc::Channel>>;

@@ -6,6 +6,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
+
+#include "kv/client/endpoint.h"
 
 namespace cairn::bench {
 
@@ -22,5 +25,9 @@ std::optional<ProcessUsage> UsageOf(pid_t process);
 
 // The command name, as in `ps`; empty if there is no such process.
 std::string NameOf(pid_t process);
+
+// Returns the distinct local processes that listen at the endpoints. Skips remote endpoints, and processes
+// that this one may not inspect.
+std::vector<pid_t> FindListeners(const std::vector<kv::client::Endpoint>& endpoints);
 
 }  // namespace cairn::bench

@@ -13,11 +13,10 @@
 #include <thread>
 #include <vector>
 
-#include "cmd/cairn-bench/load/load_login.h"
+#include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/load_stats.h"
-#include "cmd/cairn-bench/load/phase.h"
-#include "cmd/cairn-bench/load/thread_utilization.h"
+#include "cmd/cairn-bench/load/load_thread.h"
 
 namespace cairn::bench {
 

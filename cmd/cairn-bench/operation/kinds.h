@@ -8,7 +8,7 @@
 #include <span>
 #include <string_view>
 
-#include "cmd/cairn-bench/load/load_login.h"
+#include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/workload.h"
 #include "cmd/cairn-bench/operation/operation.h"

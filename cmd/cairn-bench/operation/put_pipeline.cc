@@ -1,4 +1,4 @@
-#include "cmd/cairn-bench/operation/streaming.h"
+#include "cmd/cairn-bench/operation/rpc_operation.h"
 #include "kv/client/proto.h"
 
 namespace cairn::bench {

@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "cmd/cairn-bench/operation/streaming.h"
+#include "cmd/cairn-bench/operation/rpc_operation.h"
 #include "kv/client/proto.h"
 
 namespace cairn::bench {

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cmd/cairn-bench/report/percentiles.h"
-#include "cmd/cairn-bench/report/warnings.h"
+#include "cmd/cairn-bench/report/text_report.h"
 
 namespace cairn::bench {
 namespace {

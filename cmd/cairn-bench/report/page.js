@@ -1,4 +1,4 @@
-// Fills the page from the data that cmd/cairn-bench/report/page_data.cc put into it.
+// Fills the page from the data that cmd/cairn-bench/report/html_report.cc put into it.
 
 const result = JSON.parse(document.getElementById("data").textContent);
 const find = (selector) => document.querySelector(selector);

@@ -1,8 +1,13 @@
 cairn_test(cairn_bench_test
-  SOURCES compare/scoped_directory_test.cc compare/goals_test.cc compare/external_cpu_test.cc compare/round_stats_test.cc echo/echo_server_test.cc
-          load/watcher_group_test.cc load/closed_loop_test.cc load/key_chooser_test.cc load/listener_search_test.cc load/measure_test.cc
-          load/open_loop_test.cc load/load_stats_test.cc load/workload_test.cc operation/kinds_test.cc report/json_report_test.cc load_flags_test.cc
-          lean/lean_loop_test.cc load/rate_search_test.cc ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
+  SOURCES compare/comparison_test.cc compare/goals_test.cc compare/load_driver_test.cc compare/scoped_directory_test.cc
+          echo/echo_server_test.cc
+          load/load_loop_test.cc load/load_stats_test.cc load/measure_test.cc load/process_usage_test.cc load/rate_search_test.cc
+          load/watcher_group_test.cc load/workload_test.cc
+          operation/kinds_test.cc
+          report/json_report_test.cc
+          load_flags_test.cc
+          lean/lean_loop_test.cc
+          ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairn_bench_parts
   PCH client)
 

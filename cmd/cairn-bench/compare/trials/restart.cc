@@ -5,7 +5,6 @@
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
-#include "cmd/cairn-bench/load/listener_search.h"
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "raft/base/status.h"
 

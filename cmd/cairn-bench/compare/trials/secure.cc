@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "cmd/cairn-bench/compare/bench_target.h"
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/load_user.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
@@ -41,6 +41,38 @@ absl::Status RunSecureTrial(const TrialContext& context) {
     std::swap(order[0], order[1]);
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, ComparedLoad kind, LoadOptions load,
+                                           const TrialContext& context) {
+  CompareOptions options = context.options;
+  options.tls = true;
+  options.secure = false;  // Kubernetes has a client certificate, but no user.
+  sync();
+  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, options, data.path()));
+  return LoadDriver("mutual TLS", target, servers->endpoints(), context.comparison)
+      .Run(NameOf(kind), std::move(load));
+}
+
+absl::Status CompareOverTls(ComparedLoad kind, const LoadOptions& load, int rounds,
+                            const TrialContext& context) {
+  std::array order = {BenchTarget::kCairn, BenchTarget::kEtcd};
+  for (int round = 0; round < rounds; ++round) {
+    // Both or neither: ratios are taken within a round.
+    CAIRN_ASSIGN_OR_RETURN(Measurement first, MeasureOverTls(order[0], kind, load, context));
+    CAIRN_ASSIGN_OR_RETURN(Measurement second, MeasureOverTls(order[1], kind, load, context));
+    context.comparison.measurements[{order[0], kind}].push_back(std::move(first));
+    context.comparison.measurements[{order[1], kind}].push_back(std::move(second));
+    std::swap(order[0], order[1]);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunLowRateTrial(const TrialContext& context) {
+  LoadOptions load = OptionsOf(ComparedLoad::kPutLowRate, context.options);
+  load.warm_up *= 2;  // A new member first prepares its log's files.
+  return CompareOverTls(ComparedLoad::kPutLowRate, load, context.options.low_rate_rounds, context);
 }
 
 }  // namespace cairn::bench

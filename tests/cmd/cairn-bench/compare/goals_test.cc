@@ -8,7 +8,6 @@
 #include <string>
 
 #include "cmd/cairn-bench/compare/compare_report.h"
-#include "cmd/cairn-bench/compare/comparison_warnings.h"
 
 namespace cairn::bench {
 namespace {

@@ -6,7 +6,6 @@
 #include <chrono>
 
 #include "cmd/cairn-bench/report/text_report.h"
-#include "cmd/cairn-bench/report/warnings.h"
 
 namespace cairn::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "cmd/cairn-bench/compare/external_cpu.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,9 +1,8 @@
-#include "cmd/cairn-bench/load/listener_search.h"
+#include "cmd/cairn-bench/load/process_usage.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "cmd/cairn-bench/load/process_usage.h"
 #include "tests/kv/client/fake_cluster.h"
 
 namespace cairn::bench {

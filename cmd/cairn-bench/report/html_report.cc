@@ -1,12 +1,14 @@
-#include "cmd/cairn-bench/report/page_data.h"
+#include "cmd/cairn-bench/report/html_report.h"
 
 #include <fmt/format.h>
 
+#include <cerrno>
 #include <cmath>
+#include <fstream>
 
-#include "cmd/cairn-bench/report/percentiles.h"
+#include "cmd/cairn-bench/report/page_files.h"
 #include "cmd/cairn-bench/report/text_report.h"
-#include "cmd/cairn-bench/report/warnings.h"
+#include "raft/base/errno_text.h"
 
 namespace cairn::bench {
 namespace {
@@ -96,6 +98,14 @@ Json PageData(const Measurement& measurement) {
           {"warnings", WarningsOf(measurement)},
           {"goals", Json::array()},
           {"loads", Json::array({LoadData("Latency", {{.name = label, .measurement = &measurement}})})}};
+}
+
+absl::Status WritePage(const std::string& path, const nlohmann::ordered_json& data, std::string_view text) {
+  const std::string title = data.at("headline").get<std::string>();
+  std::ofstream file(path, std::ios::binary);
+  file << jepsen::report::HtmlPage(kPageFiles, title, text, data) << std::flush;
+  if (!file) return absl::UnavailableError(fmt::format("cannot write {}: {}", path, ErrnoText(errno)));
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::bench

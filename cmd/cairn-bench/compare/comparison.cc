@@ -1,4 +1,4 @@
-#include "cmd/cairn-bench/compare/round_stats.h"
+#include "cmd/cairn-bench/compare/comparison.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <nlohmann/json.hpp>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cmd/cairn-bench/load/measure.h"
@@ -19,5 +22,8 @@ nlohmann::ordered_json LoadData(const std::string& name, const std::vector<Named
 
 // The page's data for one measurement alone.
 nlohmann::ordered_json PageData(const Measurement& measurement);
+
+// Writes a self-contained HTML report. `text` is the fallback without JavaScript.
+absl::Status WritePage(const std::string& path, const nlohmann::ordered_json& data, std::string_view text);
 
 }  // namespace cairn::bench
