@@ -1,18 +1,22 @@
-// cairn-torture run: injects faults into a cluster under load and checks the history.
-
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cmd/cairn-torture/run_flags.h"
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/nemesis/nemesis.h"
+#include "jepsen/run/migration.h"
+#include "jepsen/run/step_fault.h"
 #include "jepsen/workload/workload.h"
 
 namespace cairn::torture {
 namespace {
+
+// cairn-torture run: injects faults into a cluster under load and checks the history.
 
 constexpr char kIntroduction[] =
     "Starts a cluster on this machine, injects faults under load, heals it and checks\nthe history: PASS "
@@ -130,6 +134,104 @@ int Run(int argc, char** argv) {
   AddServerFlags(app, options);
   app.get_option("--secure")->excludes("--endpoints");
   return ParseAndRun(app, argc, argv, options, [&] { options.time = std::chrono::seconds(seconds); });
+}
+
+// cairn-torture failover: measures write unavailability after a leader failure.
+
+int Failover(int argc, char** argv) {
+  jepsen::RunOptions options = OptionsWithoutNemesis();
+  jepsen::FailoverOptions& failover = options.failover.emplace();
+  std::string signal = "KILL";
+  bool cut_off = false;
+  double max_median_ms = 0;
+  double max_ms = 0;
+
+  CLI::App app(
+      "Kills the leader of a cluster again and again, under load, and measures the time from the signal to\n"
+      "the first acknowledgement of a write that began after it. Everything is checked as in a run.",
+      "cairn-torture failover");
+  AddServerFlags(app, options);
+  app.add_option("--kills", failover.times, "how many times")
+      ->check(CLI::Range(1, 100000))
+      ->capture_default_str();
+  app.add_option("--signal", signal, "KILL, or STOP (and CONT afterwards)")
+      ->check(CLI::IsMember({"KILL", "STOP"}))
+      ->capture_default_str();
+  app.add_flag("--cut-off", cut_off, "partition the leader instead of signalling it")->excludes("--signal");
+  app.add_option("--max-median-ms", max_median_ms, "fail if the median is longer (default: no limit)")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--max-ms", max_ms, "fail if any failover takes longer (default: no limit)")
+      ->check(CLI::PositiveNumber);
+  return ParseAndRun(app, argc, argv, options, [&] {
+    if (signal == "STOP") failover.fault = jepsen::LeaderFault::kPause;
+    if (cut_off) failover.fault = jepsen::LeaderFault::kIsolate;
+    if (max_median_ms > 0) failover.max_median_ms = max_median_ms;
+    if (max_ms > 0) failover.max_ms = max_ms;
+  });
+}
+
+// cairn-torture kills: kills members repeatedly and checks that no acknowledged write is lost.
+
+int Kills(int argc, char** argv) {
+  jepsen::RunOptions options = OptionsWithoutNemesis();
+  jepsen::KillOptions& kills = options.kills.emplace();
+
+  CLI::App app(
+      "Kills the nodes of a cluster in turn, under load, as fast as they come back, so many times.\n"
+      "Everything is checked as in a run.",
+      "cairn-torture kills");
+  AddServerFlags(app, options);
+  app.add_option("--kills", kills.times, "how many times")
+      ->check(CLI::Range(1, 100000))
+      ->capture_default_str();
+  app.add_flag("--all-at-once", kills.all_at_once, "all nodes each time");
+  return ParseAndRun(app, argc, argv, options);
+}
+
+namespace {
+
+// cairn-torture migrate: replaces etcd with cairn under load, with faults at chosen steps.
+
+std::string StepsAndFaults() {
+  std::vector<std::string_view> faults;
+  for (const jepsen::StepFaultKind& kind : jepsen::kStepFaultKinds) faults.push_back(kind.name);
+  return fmt::format("Steps of live: {}\nSteps of swap: {}\nFaults: {}", fmt::join(jepsen::kLiveSteps, ", "),
+                     fmt::join(jepsen::kSwapSteps, ", "), fmt::join(faults, ", "));
+}
+
+}  // namespace
+
+int Migrate(int argc, char** argv) {
+  jepsen::RunOptions options = OptionsWithoutNemesis();
+  jepsen::MigrationOptions& migration = options.migration.emplace();
+  options.max_rate = 100;
+  options.min_rate = 0;  // Much of the run is downtime. The scenario itself waits for successful operations.
+  std::vector<std::string> workloads = {"lease", "lock"};
+
+  CLI::App app(
+      "Replaces an etcd cluster with cairn under load, and injects faults at chosen steps.\n"
+      "One history spans both, and is checked as in a run.",
+      "cairn-torture migrate");
+  AddServerFlags(app, options);
+  for (const char* flag : {"--target", "--secure"}) app.remove_option(app.get_option(flag));
+  app.add_option("--way", migration.way,
+                 "live: follow etcd and cut over; swap: start on etcd's data directories")
+      ->check(CLI::IsMember({"live", "swap"}))
+      ->capture_default_str();
+  app.add_option("--etcd", migration.etcd, "etcd's program")->check(CLI::ExistingFile)->capture_default_str();
+  app.add_option("--at", migration.faults, "inject FAULT when STEP begins; may be repeated")
+      ->type_name("STEP FAULT");
+  app.add_flag("--diverged", migration.diverged,
+               "give one of etcd's members a wrong value, which cairn must not take");
+  app.add_option("--workload", workloads, "workloads besides register and watch, separated by commas")
+      ->delimiter(',')
+      ->capture_default_str();
+  app.add_option("--max-rate", options.max_rate, "operations a second of each workload (default: 100)")
+      ->check(CLI::Range(10, 1'000'000));
+  app.footer(StepsAndFaults());
+  return ParseAndRun(app, argc, argv, options, [&] {
+    options.workloads.insert(options.workloads.end(), workloads.begin(), workloads.end());
+  });
 }
 
 }  // namespace cairn::torture
