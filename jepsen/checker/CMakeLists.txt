@@ -1,11 +1,8 @@
 cairn_library(cairn_jepsen_checker
-  SOURCES analysis.cc auth.cc balances.cc bank.cc call.cc check_file.cc counter.cc event_log.cc header_revisions.cc
-          history_checkers.cc known_bugs.cc lease.cc list_append.cc lock.cc member_list.cc queue.cc records.cc registry.cc
-          serializable.cc sets.cc time_order.cc watch.cc
-          transactions/components.cc transactions/cycle.cc transactions/dependency_graph.cc transactions/register_transactions.cc
-          transactions/versions.cc
-          linearizability/decide_register.cc linearizability/describe.cc linearizability/hidden_writes.cc
-          linearizability/key_check.cc linearizability/linearizable.cc linearizability/register_events.cc
+  SOURCES analysis.cc auth.cc bank.cc check_file.cc counter.cc event_log.cc header_revisions.cc history_checkers.cc lease.cc
+          list_append.cc lock.cc member_list.cc queue.cc records.cc serializable.cc sets.cc time_order.cc watch.cc
+          transactions/cycle.cc transactions/dependency_graph.cc transactions/register_transactions.cc transactions/versions.cc
+          linearizability/hidden_writes.cc linearizability/linearizable.cc linearizability/register_events.cc
           linearizability/register_search.cc linearizability/revision_order.cc linearizability/revision_search.cc
           linearizability/revision_walk.cc linearizability/shrink.cc
   DEPS cairn_jepsen_history absl::flat_hash_map absl::flat_hash_set)

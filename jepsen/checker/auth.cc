@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 namespace {

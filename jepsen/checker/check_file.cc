@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "jepsen/checker/header_revisions.h"
-#include "jepsen/checker/registry.h"
+#include "jepsen/checker/history_checkers.h"
 #include "jepsen/history/foreign/jepsen_files.h"
 #include "jepsen/history/history_format.h"
 #include "jepsen/history/history_reader.h"

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/linearizability/linearizable.h"
-#include "jepsen/checker/verdict.h"
 #include "jepsen/history/foreign/jepsen_shape.h"
 
 namespace cairn::jepsen {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "jepsen/checker/call.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 

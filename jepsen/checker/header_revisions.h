@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/checker/verdict.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

@@ -1,12 +1,15 @@
 #pragma once
 
-#include "jepsen/checker/verdict.h"
+#include <string_view>
+#include <vector>
+
+#include "jepsen/checker/analysis.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {
 
-// Adapters from the checkers of typed records to the Checker signature (registry.h). A history with a missing
-// field is undecided.
+// Adapters from the checkers of typed records to the Checker signature (history_checkers.h). A history with a
+// missing field is undecided.
 HistoryVerdict CheckListAppendHistory(const History& history);
 HistoryVerdict CheckAuthHistory(const History& history);
 HistoryVerdict CheckBankHistory(const History& history);
@@ -21,5 +24,11 @@ HistoryVerdict CheckLeaseHistory(const History& history);
 HistoryVerdict CheckLockHistory(const History& history);
 HistoryVerdict CheckUnfencedLockHistory(const History& history);
 HistoryVerdict CheckMemberHistory(const History& history);
+
+// Checks one guarantee of a history.
+using Checker = HistoryVerdict (*)(const History& history);
+
+// The checkers of a workload; empty if it is unknown.
+std::vector<Checker> CheckersOf(std::string_view workload);
 
 }  // namespace cairn::jepsen

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 namespace {

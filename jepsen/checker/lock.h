@@ -5,7 +5,6 @@
 #include <string>
 
 #include "jepsen/checker/analysis.h"
-#include "jepsen/checker/call.h"
 
 namespace cairn::jepsen {
 

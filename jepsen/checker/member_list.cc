@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/transactions/versions.h"
 
 namespace cairn::jepsen {

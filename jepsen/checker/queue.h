@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "jepsen/checker/analysis.h"
-#include "jepsen/checker/call.h"
 
 namespace cairn::jepsen {
 

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "jepsen/checker/auth.h"
-#include "jepsen/checker/balances.h"
 #include "jepsen/checker/bank.h"
 #include "jepsen/checker/counter.h"
+#include "jepsen/checker/event_log.h"
 #include "jepsen/checker/lease.h"
 #include "jepsen/checker/list_append.h"
 #include "jepsen/checker/lock.h"
@@ -13,7 +13,6 @@
 #include "jepsen/checker/queue.h"
 #include "jepsen/checker/serializable.h"
 #include "jepsen/checker/sets.h"
-#include "jepsen/checker/watch_history.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

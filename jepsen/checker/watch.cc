@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/event_log.h"
-#include "jepsen/checker/known_bugs.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "jepsen/checker/analysis.h"
-#include "jepsen/checker/watch_history.h"
+#include "jepsen/checker/event_log.h"
 
 namespace cairn::jepsen {
 

@@ -39,7 +39,7 @@ struct Header {
   std::string workload = {};
   std::uint32_t nodes = 0;
   std::uint64_t seed = 0;
-  // Names of the server bugs that the checkers tolerate (checker/known_bugs.h).
+  // Names of the server bugs that the checkers tolerate (checker/analysis.h).
   std::vector<std::string> known_bugs = {};
 };
 

@@ -14,8 +14,8 @@
 #include <system_error>
 #include <utility>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/check_file.h"
-#include "jepsen/checker/known_bugs.h"
 #include "jepsen/cluster/command.h"
 #include "jepsen/nemesis/managed/membership_observer.h"
 #include "jepsen/report/write_report.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/checker/verdict.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/cluster/isolate.h"
 #include "jepsen/cluster/step_log.h"
 #include "jepsen/run/diverged_etcd.h"

@@ -48,8 +48,8 @@ struct NewCluster {
   std::optional<std::int64_t> compacted = {};  // History before this revision may be gone.
 };
 
-// Generates and records client operations while faults are injected. The checkers (jepsen/checker/registry.h)
-// later validate them from the history alone.
+// Generates and records client operations while faults are injected. The checkers
+// (jepsen/checker/history_checkers.h) later validate them from the history alone.
 //
 // The constructor starts the clients. One thread then calls Stop(), FinalRead() and the destructor, in order.
 class Workload {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "jepsen/checker/verdict.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/history/operation.h"
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/linearizability/budget.h"
 #include "jepsen/checker/linearizability/register_events.h"
-#include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
 
 namespace cairn::jepsen {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/checker/verdict.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/history/key_history.h"
 
 namespace cairn::jepsen {
@@ -27,5 +27,13 @@ void SortByRevision(std::vector<KeyOperation>& operations, bool by_key);
 // Checks that the store-wide revision order agrees with real time, and that no two writes share a revision.
 // Skips operations without a revision. REQUIRES: sorted by revision, not by key.
 RevisionVerdict CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const TextPool& texts);
+
+// Formatting of operations and values for verdicts.
+
+// "nothing", or the value in quotes if it is not a plain word.
+std::string NameOf(TextId value, const TextPool& texts);
+
+// "process 3 (get k1: 7, at revision 12)".
+std::string Describe(const KeyOperation& operation, const TextPool& texts);
 
 }  // namespace cairn::jepsen

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/linearizability/budget.h"
-#include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/model/versioned_register.h"
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/linearizability/describe.h"
 #include "jepsen/checker/linearizability/hidden_writes.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 #include "jepsen/model/step.h"
 
 namespace cairn::jepsen {

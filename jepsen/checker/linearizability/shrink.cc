@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "jepsen/checker/linearizability/register_search.h"
+
 namespace cairn::jepsen {
 namespace {
 
@@ -106,6 +108,18 @@ std::vector<std::size_t> ShrinkRegisterWitness(const std::vector<RegisterCall>& 
 bool IsInvalidBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget) {
   constexpr std::size_t kCalls = 100;
   return ShortestInvalidSuffix(UpTo(calls, {}, calls[stuck].end), kCalls, budget).has_value();
+}
+
+RegisterResult DecideRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,
+                              Budget& budget) {
+  for (std::size_t max_states = 512;; max_states *= 16) {
+    const RegisterResult result = SearchRegister(calls, initial, max_states, budget);
+    if (result.validity != Validity::kUndecided || !result.stuck.has_value()) return result;
+    // Either the valid order was pruned, or none exists. A short suffix often proves the latter.
+    if (IsInvalidBefore(calls, *result.stuck, budget.Within(std::chrono::seconds(3)))) {
+      return {.validity = Validity::kInvalid, .stuck = result.stuck};
+    }
+  }
 }
 
 }  // namespace cairn::jepsen

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "jepsen/checker/verdict.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "jepsen/checker/analysis.h"
-#include "jepsen/checker/call.h"
 #include "jepsen/checker/transactions/cycle.h"
 
 namespace cairn::jepsen {

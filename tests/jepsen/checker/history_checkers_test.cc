@@ -6,7 +6,7 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/analysis.h"
 
 namespace cairn::jepsen {
 namespace {
