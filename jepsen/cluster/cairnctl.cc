@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
+#include <sstream>
+#include <utility>
 
 #include "jepsen/cluster/command.h"
 #include "raft/base/status.h"
@@ -45,6 +48,68 @@ absl::StatusOr<std::string> Cairnctl::Run(const std::vector<std::string>& argume
 absl::StatusOr<std::string> Cairnctl::Output(const std::vector<std::string>& arguments) const {
   CAIRN_ASSIGN_OR_RETURN(const CommandResult result, RunCommand(With(arguments), kCairnctlTimeout));
   return result.output;
+}
+
+namespace pb = kv::client::pb;
+
+absl::StatusOr<pb::RangeResponse> ReadAllKeys(TortureCluster& cluster, std::int64_t revision,
+                                              std::optional<std::size_t> node) {
+  pb::RangeRequest request;
+  request.set_key(std::string(1, '\0'));
+  request.set_range_end(request.key());
+  request.set_revision(revision);
+  if (!node) return cluster.client().kv().Get(request);
+  request.set_serializable(true);
+  constexpr std::chrono::minutes kTimeout{1};  // A long run has a million keys.
+  return cluster.client_for(*node).caller().Call(kv::client::CallKind::kRead,
+                                                 {.timeout = kTimeout, .attempt_timeout = kTimeout}, node,
+                                                 request, &pb::KV::Stub::Range);
+}
+
+absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string output,
+                         Cairnctl(cluster).Run({"snapshot", "status", path, "-w", "json"}));
+  // The output may have a warning too.
+  std::istringstream status(output.substr(std::min(output.find('{'), output.size())));
+  try {
+    nlohmann::json fields;
+    status >> fields;
+    return SavedSnapshot{
+        .path = path, .revision = fields.at("revision"), .end = std::chrono::steady_clock::now()};
+  } catch (const nlohmann::json::exception& error) {
+    return absl::InternalError(fmt::format("cannot read the status of {}: {}", path, error.what()));
+  }
+}
+
+absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t node) {
+  const std::string path = cluster.node(node).config().directory + ".snapshot";
+  const auto start = std::chrono::steady_clock::now();
+  const absl::StatusOr<std::string> saved = Cairnctl(cluster, node).Run({"snapshot", "save", path});
+  if (!saved.ok()) return absl::UnavailableError(saved.status().message());
+  CAIRN_ASSIGN_OR_RETURN(SavedSnapshot snapshot, VerifySnapshot(cluster, path));
+  snapshot.node = node;
+  snapshot.start = start;
+  snapshot.may_lack = saved->find("may lack") != std::string::npos;
+  if (auto state = ReadAllKeys(cluster, snapshot.revision, node); state.ok())
+    snapshot.state = *std::move(state);
+  return snapshot;
+}
+
+absl::Status RestoreCluster(TortureCluster& cluster, const std::vector<std::string>& arguments) {
+  for (std::size_t i = 0; i < cluster.servers(); ++i) {
+    ServerNode& node = cluster.node(i);
+    CAIRN_RETURN_IF_ERROR(node.Wipe());
+    std::vector<std::string> command = {"snapshot",
+                                        "restore",
+                                        "--data-dir=" + node.data(),
+                                        "--name=" + node.config().name,
+                                        "--initial-cluster=" + cluster.initial_cluster(),
+                                        "--initial-advertise-peer-urls=" + node.config().peer_url()};
+    command.insert(command.begin() + 2, arguments.begin(), arguments.end());
+    CAIRN_RETURN_IF_ERROR(Cairnctl(cluster).Run(command).status());
+  }
+  CAIRN_RETURN_IF_ERROR(cluster.StartAll());
+  return cluster.WaitAllServing(std::chrono::minutes(1));
 }
 
 }  // namespace cairn::jepsen

@@ -4,13 +4,14 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "jepsen/cluster/archive_destination.h"
-#include "jepsen/cluster/clock_gain.h"
+#include "jepsen/cluster/clock_faults.h"
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/namespaces.h"
 #include "jepsen/cluster/network.h"
@@ -127,5 +128,31 @@ class TortureCluster {
   std::unique_ptr<kv::client::Client> client_;
   std::unique_ptr<kv::client::Client> hidden_client_;  // Null if external.
 };
+
+// Helpers that partition a cluster until its network is healed. Main thread only. Cut() is one-way.
+inline void Cut(TortureCluster& cluster, std::size_t from, std::size_t to) {
+  cluster.network().SetLink(from, to, {.cut = true});
+}
+
+inline void CutBothWays(TortureCluster& cluster, std::size_t a, std::size_t b) {
+  Cut(cluster, a, b);
+  Cut(cluster, b, a);
+}
+
+// Both ways, between `node` and all others.
+inline void SetLinksOf(TortureCluster& cluster, std::size_t node, const LinkRules& rules) {
+  for (std::size_t other = 0; other < cluster.size(); ++other) {
+    if (other == node) continue;
+    cluster.network().SetLink(node, other, rules);
+    cluster.network().SetLink(other, node, rules);
+  }
+}
+
+inline void Isolate(TortureCluster& cluster, std::size_t node) { SetLinksOf(cluster, node, {.cut = true}); }
+
+// Isolates `node` so that its messages arrive late, instead of being lost.
+inline void StallLinksOf(TortureCluster& cluster, std::size_t node) {
+  SetLinksOf(cluster, node, {.stalled = true});
+}
 
 }  // namespace cairn::jepsen

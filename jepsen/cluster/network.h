@@ -7,19 +7,74 @@
 #include <sys/types.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 #include <thread>
 #include <vector>
 
-#include "jepsen/cluster/dialer_search.h"
 #include "jepsen/cluster/link.h"
-#include "jepsen/cluster/links.h"
-#include "jepsen/cluster/pipe.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
+
+// One direction of a proxied connection: a queue of data and EOF, each with an arrival time. The sockets are
+// non-blocking and not owned.
+class Pipe {
+ public:
+  using Time = Link::Time;
+
+  // Reading stops while `buffer_bytes` are in flight.
+  Pipe(int from, int to, std::size_t buffer_bytes) : from_(from), to_(to), buffer_bytes_(buffer_bytes) {}
+
+  // Queues available data from the source, unless the buffer is full.
+  void Read(Link& link, Time now, Rng& rng);
+  // Forwards the data that is due at `now`.
+  void Write(Time now);
+  // Makes queued data due by `latest`, after the link has improved.
+  void CapArrivals(Time latest);
+
+  bool wants_to_read() const { return !ended_ && waiting_bytes_ < buffer_bytes_; }
+  // When the next chunk is due; nullopt if there is none.
+  std::optional<Time> next_arrival() const;
+  bool done() const { return done_; }      // EOF was delivered, or the receiver is gone.
+  bool broken() const { return broken_; }  // The stream ended with a reset.
+  int from() const { return from_; }
+  int to() const { return to_; }
+
+ private:
+  struct Chunk {
+    Time arrival;
+    std::string bytes;  // Empty for EOF.
+    std::size_t written = 0;
+  };
+
+  const int from_;
+  const int to_;
+  const std::size_t buffer_bytes_;
+  std::deque<Chunk> chunks_;  // Arrival times never decrease.
+  std::size_t waiting_bytes_ = 0;
+  bool ended_ = false;  // EOF is queued.
+  bool reset_ = false;  // The source ended with an error.
+  bool done_ = false;
+  bool broken_ = false;
+};
+
+class DialerSearch {
+ public:
+  // Finds the process that owns the loopback TCP connection from `port` to `to_port`, if it is still open.
+  // The candidates must belong to this user, unless the caller is root.
+  std::optional<pid_t> Find(std::uint16_t port, std::uint16_t to_port, const std::vector<pid_t>& among);
+
+ private:
+  // As last read from /proc. That is slow, so one reading serves all connections that were queued by then.
+  std::map<pid_t, std::set<std::string>> files_;
+};
 
 // Links made of one TCP proxy per member, which is its advertised peer address. A link can be cut, delayed,
 // lossy or rate-limited. A cut is the same as a stall. Works without root and for any server.

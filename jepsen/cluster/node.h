@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/cluster/clock_file.h"
+#include "jepsen/cluster/clock_faults.h"
 #include "jepsen/cluster/process.h"
 #include "jepsen/cluster/rollback_log.h"
 #include "jepsen/cluster/small_disk.h"

@@ -4,7 +4,7 @@
 
 #include <csignal>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

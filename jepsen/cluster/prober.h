@@ -4,14 +4,21 @@
 #include <grpcpp/completion_queue.h>
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <vector>
 
 #include "jepsen/cluster/cluster.h"
-#include "jepsen/cluster/leader_fault.h"
 
 namespace cairn::jepsen {
+
+// The fault that a failover measurement injects at the leader.
+enum class LeaderFault : std::uint8_t {
+  kKill,     // SIGKILL: its connections are reset.
+  kPause,    // SIGSTOP: its connections stay open but silent.
+  kIsolate,  // A partition from all peers. Needs a cluster with proxies.
+};
 
 // Detects when a cluster acknowledges writes again. Starts a write at each probed member every few
 // milliseconds without waiting for earlier ones, so that one slow response does not distort the result.

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "jepsen/cluster/links.h"
+#include "jepsen/cluster/link.h"
 #include "jepsen/cluster/packet_scheduler.h"
 #include "raft/base/unique_fd.h"
 

@@ -4,7 +4,7 @@
 #include <csignal>
 #include <numeric>
 
-#include "jepsen/cluster/step_log.h"
+#include "jepsen/cluster/server_log.h"
 #include "jepsen/nemesis/disaster/survivors.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/transfer.h"

@@ -1,7 +1,7 @@
 // An isolated leader appends entries that never commit, while the others move on (Raft, Figure 7).
 #include <fmt/format.h>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/prober.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/transfer.h"

@@ -1,7 +1,7 @@
 // Slow, lossy, rate-limited and reset links.
 #include <fmt/format.h>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/nemesis/burst.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "jepsen/cluster/cairnctl.h"
 #include "jepsen/cluster/cluster.h"
-#include "jepsen/cluster/snapshot.h"
 #include "raft/base/rng.h"
 
 namespace cairn::jepsen {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 

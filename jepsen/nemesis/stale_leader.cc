@@ -6,7 +6,7 @@
 #include <future>
 #include <vector>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/cluster/leader_fault.h"
 #include "jepsen/cluster/link.h"
+#include "jepsen/cluster/prober.h"
 #include "kv/client/tls.h"
 
 namespace cairn::jepsen {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/cluster/snapshot.h"
+#include "jepsen/cluster/cairnctl.h"
 #include "jepsen/workload/recorder.h"
 
 namespace cairn::jepsen {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <csignal>
 
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "jepsen/checker/analysis.h"
-#include "jepsen/cluster/isolate.h"
-#include "jepsen/cluster/step_log.h"
+#include "jepsen/cluster/cluster.h"
+#include "jepsen/cluster/server_log.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/kills.h"
 #include "jepsen/run/migration.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "jepsen/cluster/step_log.h"
+#include "jepsen/cluster/server_log.h"
 #include "jepsen/run/cutover_request.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/followed_etcd.h"

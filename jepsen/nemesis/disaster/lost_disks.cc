@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "jepsen/cluster/cairnctl.h"
-#include "jepsen/cluster/isolate.h"
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/server_log.h"
 #include "jepsen/nemesis/disaster/lost_majority.h"
 #include "jepsen/nemesis/disaster/volume_copy.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "jepsen/cluster/step_log.h"
+#include "jepsen/cluster/server_log.h"
 #include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {

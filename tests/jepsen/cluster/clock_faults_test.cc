@@ -1,4 +1,4 @@
-#include "jepsen/cluster/clock_gain.h"
+#include "jepsen/cluster/clock_faults.h"
 
 #include <gtest/gtest.h>
 
