@@ -1,10 +1,8 @@
 cairn_library(cairn_jepsen_history
-  SOURCES history/history_format.cc history/history_reader.cc history/history_writer.cc history/json_fields.cc
-          history/key_history.cc history/key_lines.cc history/line_reader.cc history/operation.cc history/printable.cc
-          history/text_pool.cc
+  SOURCES history/history_file.cc history/json_fields.cc history/key_history.cc history/key_lines.cc history/line_reader.cc
+          history/operation.cc history/printable.cc
           history/foreign/edn.cc history/foreign/edn_writer.cc history/foreign/jepsen_calls.cc history/foreign/jepsen_events.cc
-          history/foreign/jepsen_files.cc history/foreign/jepsen_keys.cc history/foreign/jepsen_records.cc
-          history/foreign/jepsen_shape.cc
+          history/foreign/jepsen_files.cc
           model/append_text.cc model/register_store.cc model/simulated_store.cc model/step.cc model/versioned_register.cc
   DEPS cairn_base absl::flat_hash_map nlohmann_json::nlohmann_json)
 

@@ -12,7 +12,7 @@
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/checker/check_file.h"
 #include "jepsen/checker/linearizability/linearizable.h"
-#include "jepsen/history/foreign/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
 #include "jepsen/history/printable.h"
 #include "raft/base/status.h"
 

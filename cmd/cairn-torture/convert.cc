@@ -9,7 +9,7 @@
 
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/history/foreign/edn_writer.h"
-#include "jepsen/history/history_reader.h"
+#include "jepsen/history/history_file.h"
 #include "jepsen/history/printable.h"
 #include "raft/base/status.h"
 

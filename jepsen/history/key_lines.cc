@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "jepsen/history/history_reader.h"
+#include "jepsen/history/history_file.h"
 #include "jepsen/history/json_fields.h"
 #include "jepsen/history/line_reader.h"
 #include "raft/base/status.h"

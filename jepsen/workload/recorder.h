@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "jepsen/history/history_writer.h"
+#include "jepsen/history/history_file.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

@@ -5,14 +5,59 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "jepsen/history/foreign/jepsen_event.h"
-#include "jepsen/history/foreign/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_events.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {
+
+// The model under test. It defines the meaning of the events, but Jepsen's files do not record it.
+enum class JepsenModel : std::uint8_t {
+  kEtcdRegister,       // Starts empty. A failed CAS found another value; a nil read found none.
+  kCasRegister,        // Starts at 0. Failed operations and nil reads are ignored.
+  kVersionedRegister,  // Starts empty. Values are [version value]; nil reads are ignored.
+  kAppend,             // Keys start as empty strings; get, put, append.
+  kMutex,              // acquire and release, which must alternate.
+  kSet,                // add an element, read all.
+  kQueue,              // enqueue, dequeue, drain; in any order.
+  kBank,               // transfer, and read all accounts.
+  kListAppend,         // txn: [:append k v] and [:r k [v ...]]. Lists start empty.
+  kRegisterTxns,       // txn: [:w k v] and [:r k v]. Registers start empty.
+  kCasRegisterTxns,    // txn: [:write k v] and [:read k v]. Registers are as in kCasRegister.
+};
+
+// Parses the value of --model.
+std::optional<JepsenModel> JepsenModelNamed(std::string_view name);
+
+// Infers the model and the value layout from all events of a history.
+class JepsenShape {
+ public:
+  void Observe(const JepsenEvent& event);
+
+  // Returns InvalidArgument if no model fits.
+  absl::StatusOr<JepsenModel> model() const;
+  // Whether values are the [key value] tuples of jepsen.independent.
+  bool has_tuples() const { return tuples_ && (needs_key_ || versions_); }
+  // Whether the history lacks invocations.
+  bool only_completions() const { return completions_ > 0 && !has_invocations_; }
+  std::int64_t completions() const { return completions_; }
+  bool is_empty() const { return f_.empty(); }
+
+ private:
+  void ObserveTransaction(const EdnValue& ops);
+
+  std::set<std::string> f_;  // All :f names; "txn r" and the like for transaction steps.
+  bool reads_lists_ = false;
+  bool tuples_ = true;      // Every invocation's value is a pair.
+  bool needs_key_ = false;  // Some pair can only be a [key value] tuple.
+  bool versions_ = false;   // A read was invoked with [key [nil nil]].
+  bool has_invocations_ = false;
+  std::int64_t completions_ = 0;
+};
 
 // An invocation paired with its completion.
 struct JepsenCall {

@@ -5,10 +5,22 @@
 
 #include <string>
 
-#include "jepsen/history/foreign/jepsen_event.h"
-#include "jepsen/history/history_format.h"
+#include "jepsen/history/foreign/edn.h"
+#include "jepsen/history/history_file.h"
+#include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {
+
+// An invocation or completion: one line of a Jepsen log, or one map of an EDN file.
+struct JepsenEvent {
+  std::string process;  // A number; empty if the file has none.
+  std::string type;     // invoke, ok, fail, info.
+  std::string f;        // read, write, cas, txn, ...
+  EdnValue value = {};
+  std::string key = {};  // Empty in a single-key history.
+  bool error = false;    // The event carries an error.
+  Nanoseconds time = 0;  // 0 if not reported.
+};
 
 // Calls `take` for each client event of a Jepsen file, skipping the nemesis. Stops at the first error from
 // `take`, and prefixes it with the file and line.

@@ -6,8 +6,8 @@
 #include <string>
 #include <variant>
 
-#include "jepsen/history/foreign/jepsen_shape.h"
-#include "jepsen/history/history_format.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
+#include "jepsen/history/history_file.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/history/operation.h"
 

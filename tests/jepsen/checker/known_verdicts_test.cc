@@ -15,7 +15,7 @@
 
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/history/foreign/jepsen_files.h"
-#include "jepsen/history/history_format.h"
+#include "jepsen/history/history_file.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

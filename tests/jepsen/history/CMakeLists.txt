@@ -1,1 +1,1 @@
-cairn_test(jepsen_history_test SOURCES operation_test.cc history_writer_test.cc DEPS cairn_jepsen_history)
+cairn_test(jepsen_history_test SOURCES operation_test.cc history_file_test.cc DEPS cairn_jepsen_history)

@@ -5,13 +5,37 @@
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 
+#include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 
+#include "jepsen/history/line_reader.h"
 #include "jepsen/history/operation.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
+
+// The file formats of a history.
+enum class HistoryFormat : std::uint8_t {
+  kLines,      // cairn's history.jsonl.
+  kJepsenLog,  // "INFO  jepsen.util - 3<tab>:ok<tab>:write<tab>4"
+  kJepsenEdn,  // {:process 3, :type :ok, :f :write, :value 4}
+};
+
+// Detects the format from the first lines of the file.
+absl::StatusOr<HistoryFormat> DetectFormat(const std::string& path);
+
+// Reads a history.jsonl, or only one `workload` of a mixed one. Errors name the line and the cause.
+absl::StatusOr<History> ReadHistory(const std::string& path, std::optional<std::string_view> workload = {});
+
+// The workloads of a mixed history, or the only one of any other.
+absl::StatusOr<std::set<std::string>> ListWorkloads(const std::string& path);
+
+// Parses the first nonblank line.
+absl::StatusOr<Header> ReadHeader(FileLineReader& reader);
 
 // Writes history.jsonl during a run.
 //

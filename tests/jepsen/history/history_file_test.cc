@@ -1,4 +1,4 @@
-#include "jepsen/history/history_writer.h"
+#include "jepsen/history/history_file.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,6 @@
 #include <thread>
 #include <vector>
 
-#include "jepsen/history/history_reader.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
