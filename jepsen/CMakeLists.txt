@@ -3,7 +3,7 @@ cairn_library(cairn_jepsen_history
           history/operation.cc history/printable.cc
           history/foreign/edn.cc history/foreign/edn_writer.cc history/foreign/jepsen_calls.cc history/foreign/jepsen_events.cc
           history/foreign/jepsen_files.cc
-          model/append_text.cc model/register_store.cc model/simulated_store.cc model/step.cc model/versioned_register.cc
+          model/append_text.cc model/register.cc model/simulated_store.cc
   DEPS cairn_base absl::flat_hash_map nlohmann_json::nlohmann_json)
 
 add_subdirectory(checker)

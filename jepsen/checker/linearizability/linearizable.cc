@@ -22,8 +22,7 @@
 #include "jepsen/history/key_history.h"
 #include "jepsen/history/key_lines.h"
 #include "jepsen/model/append_text.h"
-#include "jepsen/model/step.h"
-#include "jepsen/model/versioned_register.h"
+#include "jepsen/model/register.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/model/step.h"
+#include "jepsen/model/register.h"
 
 namespace cairn::jepsen {
 

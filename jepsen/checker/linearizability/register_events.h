@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "jepsen/history/key_history.h"
-#include "jepsen/model/step.h"
+#include "jepsen/model/register.h"
 
 namespace cairn::jepsen {
 

@@ -13,7 +13,7 @@
 #include "jepsen/checker/analysis.h"
 #include "jepsen/checker/linearizability/budget.h"
 #include "jepsen/history/key_history.h"
-#include "jepsen/model/versioned_register.h"
+#include "jepsen/model/register.h"
 
 namespace cairn::jepsen {
 

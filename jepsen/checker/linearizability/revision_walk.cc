@@ -11,7 +11,7 @@
 
 #include "jepsen/checker/linearizability/hidden_writes.h"
 #include "jepsen/checker/linearizability/revision_order.h"
-#include "jepsen/model/step.h"
+#include "jepsen/model/register.h"
 
 namespace cairn::jepsen {
 namespace {

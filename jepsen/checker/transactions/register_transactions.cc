@@ -16,7 +16,7 @@
 #include "jepsen/checker/linearizability/budget.h"
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/linearizability/model_search.h"
-#include "jepsen/model/register_store.h"
+#include "jepsen/model/simulated_store.h"
 
 namespace cairn::jepsen {
 namespace {
