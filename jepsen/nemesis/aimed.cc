@@ -7,9 +7,9 @@
 #include <thread>
 
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/power_loss.h"
 #include "jepsen/nemesis/transfer.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

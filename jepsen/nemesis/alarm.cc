@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"
-#include "jepsen/nemesis/victims.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

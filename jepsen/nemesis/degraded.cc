@@ -7,8 +7,8 @@
 #include "jepsen/cluster/server_log.h"
 #include "jepsen/nemesis/disaster/survivors.h"
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/transfer.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

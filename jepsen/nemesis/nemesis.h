@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -84,5 +85,25 @@ struct NemesisKind {
   bool in_all = true;
 };
 const std::vector<NemesisKind>& NemesisKinds();
+
+// Picks the running members that a fault targets: usually one, biased towards the leader; sometimes several
+// or all.
+std::vector<std::size_t> PickVictims(TortureCluster& cluster, Rng& rng);
+
+// Picks one member, biased towards the leader.
+std::size_t PickVictim(TortureCluster& cluster, Rng& rng);
+
+// A random member other than `node`. REQUIRES: there is one.
+std::size_t PickOther(const TortureCluster& cluster, std::size_t node, Rng& rng);
+
+// "n1, n3".
+std::string NamesOf(const std::vector<std::size_t>& nodes);
+
+// Describes a fault such as "n1, n3 killed".
+FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action);
+
+// Puts `bytes` at once, as 1 to 16 values, since the small values of the workloads fill no link. Waits a few
+// seconds for the responses and describes the result. A put may fail, as other faults can be active.
+std::string WriteBurst(TortureCluster& cluster, std::size_t bytes, Rng& rng);
 
 }  // namespace cairn::jepsen

@@ -7,7 +7,7 @@
 
 #include "jepsen/cluster/damage.h"
 #include "jepsen/nemesis/faults.h"
-#include "jepsen/nemesis/victims.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

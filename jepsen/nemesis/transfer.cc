@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"
-#include "jepsen/nemesis/victims.h"
+#include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {
 namespace {

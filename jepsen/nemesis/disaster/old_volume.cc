@@ -4,9 +4,8 @@
 #include <algorithm>
 
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/disaster/volume_copy.h"
 #include "jepsen/nemesis/faults.h"
-#include "jepsen/nemesis/victims.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <vector>
 
+#include "jepsen/cluster/cluster.h"
 #include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {
@@ -36,5 +37,12 @@ absl::Status StartAsNewCluster(TortureCluster& cluster, std::size_t survivor);
 absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node);
 // The same at every other member.
 absl::Status AwaitWritesWithout(TortureCluster& cluster, std::size_t node);
+
+// Copies the data directory of a running member, and returns once the member has applied a later entry.
+absl::Status SaveVolume(TortureCluster& cluster, std::size_t node);
+// Replaces the data directory with that copy. REQUIRES: !node.running().
+absl::Status PutVolumeBack(ServerNode& node);
+// Makes that copy the data directory of another server. REQUIRES: `to` has none.
+absl::Status MoveVolumeCopy(const ServerNode& from, const ServerNode& to);
 
 }  // namespace cairn::jepsen

@@ -5,8 +5,8 @@
 
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/managed/membership_observer.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/transfer.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

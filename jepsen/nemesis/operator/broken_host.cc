@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/operator/operator_fault.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

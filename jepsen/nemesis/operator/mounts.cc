@@ -8,9 +8,8 @@
 
 #include "jepsen/nemesis/disaster/survivors.h"
 #include "jepsen/nemesis/faults.h"
-#include "jepsen/nemesis/operator/member_files.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/operator/operator_fault.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 

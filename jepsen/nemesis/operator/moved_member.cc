@@ -10,10 +10,9 @@
 
 #include "jepsen/cluster/ports.h"
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/disaster/volume_copy.h"
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/operator/operator_fault.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 

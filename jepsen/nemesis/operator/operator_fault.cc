@@ -3,13 +3,70 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
+#include <fstream>
+#include <string>
+#include <string_view>
+#include <system_error>
 
 #include "jepsen/cluster/cairnctl.h"
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/operator/member_files.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
+namespace {
+
+constexpr std::chrono::milliseconds kMinStartInterval{500};
+
+}  // namespace
+
+void ServiceManager::Supervise(std::size_t node) {
+  if (next_start_.try_emplace(node).second) cluster_.node(node).set_may_exit(true);
+}
+
+void ServiceManager::ReleaseAll() {
+  for (const auto& [node, next_start] : next_start_) cluster_.node(node).set_may_exit(false);
+  next_start_.clear();
+}
+
+absl::Status ServiceManager::Poll() {
+  const auto now = std::chrono::steady_clock::now();
+  for (auto& [node, next_start] : next_start_) {
+    if (cluster_.node(node).running() || now < next_start) continue;
+    if (const std::optional<ExitStatus>& end = cluster_.node(node).last_exit();
+        end && WIFSIGNALED(end->status))
+      return absl::InternalError(fmt::format("n{} {}", node + 1, end->description()));
+    next_start = now + kMinStartInterval;
+    CAIRN_RETURN_IF_ERROR(cluster_.Start(node));
+  }
+  return absl::OkStatus();
+}
+
+namespace {
+
+std::set<std::uint64_t> IdsInFile(const std::string& path, std::string_view label) {
+  std::set<std::uint64_t> ids;
+  std::ifstream file(path);
+  for (std::string line; std::getline(file, line);) {
+    std::uint64_t id = 0;
+    if (line.starts_with(label) &&
+        std::from_chars(line.data() + label.size(), line.data() + line.size(), id, 16).ec == std::errc())
+      ids.insert(id);
+  }
+  return ids;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> StoredMemberId(const ServerNode& node) {
+  const std::set<std::uint64_t> ids = IdsInFile(node.data() + "/identity", "member ");
+  return ids.empty() ? std::nullopt : std::optional(*ids.begin());
+}
+
+std::set<std::uint64_t> StoredPeerIds(const ServerNode& node) {
+  return IdsInFile(node.data() + "/peers", "peer ");
+}
+
 namespace {
 
 namespace pb = kv::client::pb;

@@ -1,17 +1,44 @@
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "jepsen/cluster/cluster.h"
+#include "jepsen/cluster/node.h"
 #include "jepsen/cluster/outsider.h"
 #include "jepsen/nemesis/managed/membership_observer.h"
-#include "jepsen/nemesis/operator/supervisor.h"
 
 namespace cairn::jepsen {
+
+// Restarts members after they exit, as a service manager does. Main thread only.
+class ServiceManager {
+ public:
+  explicit ServiceManager(TortureCluster& cluster) : cluster_(cluster) {}  // `cluster` must outlive it.
+  ~ServiceManager() { ReleaseAll(); }
+  ServiceManager(const ServiceManager&) = delete;
+  ServiceManager& operator=(const ServiceManager&) = delete;
+
+  // From now on the member may exit, and Poll() starts it if it is down.
+  void Supervise(std::size_t node);
+  void ReleaseAll();
+
+  // Call every few milliseconds. Fails if a member has died of a signal that the harness did not send.
+  absl::Status Poll();
+
+ private:
+  TortureCluster& cluster_;
+  std::map<std::size_t, std::chrono::steady_clock::time_point> next_start_;  // By supervised node.
+};
 
 // An operator's act, and its correction, all within Begin().
 //
@@ -78,5 +105,12 @@ class OperatorFault : public Nemesis {
   std::uint64_t cluster_id_ = 0;
   std::chrono::steady_clock::time_point next_probe_;
 };
+
+// These read cairnd's data directory (docs/formats/data-directory.md). A missing file counts as empty.
+
+// The member ID in `identity`.
+std::optional<std::uint64_t> StoredMemberId(const ServerNode& node);
+// The member IDs in `peers`.
+std::set<std::uint64_t> StoredPeerIds(const ServerNode& node);
 
 }  // namespace cairn::jepsen

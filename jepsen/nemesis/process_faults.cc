@@ -1,15 +1,67 @@
-// Restarts with SIGTERM: of one member, or of all in turn with another binary. Each must shut down
-// gracefully.
 #include <fmt/format.h>
 
-#include "jepsen/nemesis/burst.h"
+#include <csignal>
+
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/transfer.h"
-#include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
 namespace {
+
+// Crashes members with SIGKILL.
+
+class Kill final : public Nemesis {
+ public:
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
+    killed_ = PickVictims(cluster, rng);
+    cluster.Kill(killed_);
+    return FaultAt(killed_, "killed");
+  }
+
+  absl::Status End(TortureCluster& cluster) override {
+    for (const std::size_t node : killed_) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+    return absl::OkStatus();
+  }
+
+ private:
+  std::vector<std::size_t> killed_;
+};
+
+}  // namespace
+
+std::unique_ptr<Nemesis> MakeKill() { return std::make_unique<Kill>(); }
+
+namespace {
+
+// Pauses members with SIGSTOP, and resumes them with SIGCONT.
+
+class PauseProcess final : public Nemesis {
+ public:
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
+    paused_ = PickVictims(cluster, rng);
+    for (const std::size_t node : paused_) cluster.node(node).Signal(SIGSTOP);
+    return FaultAt(paused_, "paused");
+  }
+
+  absl::Status End(TortureCluster& cluster) override {
+    for (const std::size_t node : paused_) cluster.node(node).Signal(SIGCONT);
+    return absl::OkStatus();
+  }
+
+ private:
+  std::vector<std::size_t> paused_;
+};
+
+}  // namespace
+
+std::unique_ptr<Nemesis> MakePause() { return std::make_unique<PauseProcess>(); }
+
+namespace {
+
+// Restarts with SIGTERM: of one member, or of all in turn with another binary. Each must shut down
+// gracefully.
 
 constexpr std::chrono::milliseconds kRestartTimeout{20'000};
 constexpr std::chrono::milliseconds kRejoinTimeout{60'000};
