@@ -23,7 +23,7 @@ set(page_files ${CMAKE_BINARY_DIR}/generated/jepsen/report/page_files.h)
 cairn_page_files(jepsen/report/page_files.h cairn::jepsen::report
   jepsen/report/page.html jepsen/report/span.js jepsen/report/time_chart.js jepsen/report/timeline.js jepsen/report/page.js)
 cairn_library(cairn_jepsen_report
-  SOURCES error_texts.cc format.cc history_scan.cc page_data.cc outage_tracker.cc run_folder.cc run_report.cc
-          summary.cc text_page.cc witness.cc operation_text.cc write_report.cc ${page_files}
+  SOURCES format.cc operation_text.cc outage_tracker.cc run_folder.cc run_report.cc summary.cc write_report.cc
+          ${page_files}
   DEPS cairn_html_page cairn_jepsen_history)
 target_include_directories(cairn_jepsen_report PUBLIC ${CMAKE_BINARY_DIR}/generated)

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "jepsen/history/operation.h"
-#include "jepsen/report/witness.h"
+#include "jepsen/report/run_folder.h"
 
 namespace cairn::jepsen::report {
 

@@ -1,4 +1,4 @@
-// Fills the page from the data that jepsen/report/page_data.cc put into it.
+// Fills the page from the data that jepsen/report/write_report.cc put into it.
 
 const run = JSON.parse(document.getElementById("data").textContent);
 const find = (selector) => document.querySelector(selector);

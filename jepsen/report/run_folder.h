@@ -2,18 +2,30 @@
 
 #include <absl/status/statusor.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "jepsen/history/operation.h"
-#include "jepsen/report/witness.h"
 
 namespace cairn::jepsen::report {
 
-// Reads the small files of a run directory (docs/internals/torture.md). history_scan.h streams the history.
+// A minimal counterexample: the smallest part of a history that still fails the check.
+struct Witness {
+  std::string reason;
+  std::vector<Operation> operations;  // Sorted by start.
+  std::vector<std::size_t> blame;     // Ascending indexes of the conflicting operations.
+  std::size_t omitted = 0;            // Operations dropped to fit the limit.
+};
+
+// Parses a witness from verdict.json. Keeps at most `limit` operations: the blamed and those nearest in time.
+absl::StatusOr<Witness> ParseWitness(const nlohmann::json& json, std::size_t limit);
+
+// Reads the small files of a run directory (docs/internals/torture.md). run_report.h streams the history.
 
 enum class CheckVerdict : std::uint8_t { kPass, kFail, kVoid };
 

@@ -7,10 +7,99 @@
 #include <string_view>
 #include <utility>
 
+#include "jepsen/history/history_file.h"
+#include "jepsen/history/json_fields.h"
+#include "jepsen/history/line_reader.h"
 #include "jepsen/report/format.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen::report {
+namespace {
+
+constexpr std::string_view kOthers = "other errors";
+constexpr std::size_t kMaxErrorBytes = 300;
+
+bool IsDigit(char letter) { return letter >= '0' && letter <= '9'; }
+
+}  // namespace
+
+void ErrorTexts::Add(std::string_view text, Nanoseconds at) {
+  shape_.clear();
+  for (const char letter : text) {
+    if (!IsDigit(letter)) {
+      shape_ += letter;
+    } else if (!shape_.ends_with('0')) {
+      shape_ += '0';
+    }
+  }
+  auto known = by_shape_.find(shape_);
+  if (known == by_shape_.end()) {
+    if (by_shape_.size() >= kMaxDistinct) text = shape_ = kOthers;
+    known = by_shape_
+                .try_emplace(
+                    shape_,
+                    ErrorText{.text = Truncate(std::string(text), kMaxErrorBytes), .times = 0, .first = at})
+                .first;
+  }
+  ++known->second.times;
+  known->second.first = std::min(known->second.first, at);
+}
+
+std::vector<ErrorText> ErrorTexts::Sorted() const {
+  std::vector<ErrorText> sorted;
+  for (const auto& [shape, error] : by_shape_) sorted.push_back(error);
+  std::stable_sort(sorted.begin(), sorted.end(),
+                   [](const ErrorText& a, const ErrorText& b) { return a.times > b.times; });
+  return sorted;
+}
+
+namespace {
+
+// Returns false for a malformed line. Reuses the string buffers of `summary`.
+bool ParseSummary(std::string_view line, OperationSummary& summary) {
+  summary.f.clear();
+  summary.error.clear();
+  summary.end.reset();
+  std::optional<Nanoseconds> start;
+  bool has_outcome = false;
+  JsonFields fields(line);
+  while (fields.Next()) {
+    const std::string_view name = fields.name();
+    if (name == "start" && fields.kind() == JsonFields::Kind::kInteger) start = fields.integer();
+    if (name == "end" && fields.kind() == JsonFields::Kind::kInteger) summary.end = fields.integer();
+    if (fields.kind() != JsonFields::Kind::kString) continue;
+    if (name == "f") summary.f = fields.text();
+    if (name == "error") summary.error = fields.text();
+    if (name != "outcome") continue;
+    has_outcome = fields.text() == "ok" || fields.text() == "fail" || fields.text() == "unknown";
+    summary.outcome = fields.text() == "ok"     ? CallOutcome::kOk
+                      : fields.text() == "fail" ? CallOutcome::kFail
+                                                : CallOutcome::kUnknown;
+  }
+  if (!fields.error().empty() || summary.f.empty() || !start.has_value() || !has_outcome) return false;
+  summary.start = *start;
+  return !summary.end.has_value() || *summary.end >= summary.start;
+}
+
+}  // namespace
+
+absl::StatusOr<ScanResult> ScanHistory(const std::filesystem::path& folder,
+                                       absl::FunctionRef<void(const OperationSummary&)> visit) {
+  CAIRN_ASSIGN_OR_RETURN(FileLineReader lines, FileLineReader::Open((folder / "history.jsonl").string()));
+  ScanResult scan;
+  CAIRN_ASSIGN_OR_RETURN(scan.header, ReadHeader(lines));
+  OperationSummary summary;
+  while (lines.Next()) {
+    if (ParseSummary(lines.line(), summary)) {
+      visit(summary);
+    } else {
+      ++scan.unreadable;
+    }
+  }
+  CAIRN_RETURN_IF_ERROR(lines.status());
+  return scan;
+}
+
 namespace {
 
 constexpr std::size_t kMaxKinds = 64;  // Bounds `by_f` for a damaged history.

@@ -1,6 +1,5 @@
 cairn_test(jepsen_report_test
-  SOURCES error_texts_test.cc history_scan_test.cc html_page_test.cc outage_tracker_test.cc time_slices_test.cc text_page_test.cc
-          write_report_test.cc
+  SOURCES html_page_test.cc outage_tracker_test.cc run_report_test.cc summary_test.cc time_slices_test.cc write_report_test.cc
   DEPS cairn_jepsen_report)
 
 add_test(NAME jepsen.report.page COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/page_test.sh $<TARGET_FILE:cairn-torture>)

@@ -4,7 +4,7 @@
 
 #include <numeric>
 
-#include "jepsen/report/outcome_stats.h"
+#include "jepsen/report/run_report.h"
 
 namespace cairn::jepsen::report {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <sstream>
 
-#include "jepsen/report/text_page.h"
+#include "jepsen/report/summary.h"
 #include "tests/jepsen/report/run_files.h"
 
 namespace cairn::jepsen::report {

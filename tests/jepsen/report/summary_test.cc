@@ -1,4 +1,4 @@
-#include "jepsen/report/text_page.h"
+#include "jepsen/report/summary.h"
 
 #include <gtest/gtest.h>
 
