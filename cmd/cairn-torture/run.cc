@@ -10,7 +10,6 @@
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/run/migration.h"
-#include "jepsen/run/step_fault.h"
 #include "jepsen/workload/workload.h"
 
 namespace cairn::torture {

@@ -67,7 +67,7 @@ struct RunOptions {
   std::optional<int> max_rate;  // Steps per second and workload.
   bool fixed_sizes = false;     // Do not draw sizes from the seed (server_sizes.h).
 
-  bool archive = false;  // See archive_check.h.
+  bool archive = false;  // See restore_check.h.
   std::size_t restores = 8;
   std::string cairnctl;  // Its path.
 

@@ -5,11 +5,14 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <system_error>
 #include <utility>
 
+#include "jepsen/cluster/cairnctl.h"
 #include "jepsen/workload/serializable.h"
 #include "raft/base/files.h"
+#include "raft/base/rng.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -96,6 +99,90 @@ absl::Status RestoreCheck::CheckBackups(const std::string& directory) {
     CAIRN_RETURN_IF_ERROR(CheckSnapshot(backup));
   }
   return absl::OkStatus();
+}
+
+absl::Status ArchiveCheck::Start() {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Span> spans, AwaitArchived(1));
+  first_revision_ = spans.front().first;
+  thread_ = std::jthread([this](const std::stop_token& stop) { Sample(stop); });
+  return absl::OkStatus();
+}
+
+// Reservoir sampling, with spares for those that fall into gaps.
+void ArchiveCheck::Sample(const std::stop_token& stop) {
+  Rng rng(options_.seed);
+  std::int64_t last = first_revision_;
+  for (std::uint64_t seen = 0; !stop.stop_requested() && Pause(std::chrono::milliseconds(rng.Below(600)));) {
+    absl::StatusOr<State> state = ReadAllKeys(cluster_, 0);
+    if (!state.ok() || state->header().revision() == last) continue;
+    last = state->header().revision();
+    const std::uint64_t place = rng.Below(++seen);
+    if (place <= samples_.size())
+      samples_.insert(samples_.begin() + static_cast<std::ptrdiff_t>(place), *std::move(state));
+    if (samples_.size() > 3 * options_.restores) samples_.pop_back();
+  }
+}
+
+std::vector<std::string> ArchiveCheck::WithArchive(std::vector<std::string> arguments) const {
+  for (const std::string& flag : cluster_.archive().flags()) arguments.push_back(flag);
+  return arguments;
+}
+
+absl::StatusOr<std::vector<ArchiveCheck::Span>> ArchiveCheck::ReadSpans() const {
+  CAIRN_ASSIGN_OR_RETURN(const std::string output,
+                         Cairnctl(cluster_).Run(WithArchive({"archive", "status", "-w", "json"})));
+  try {
+    const nlohmann::json histories = nlohmann::json::parse(output).at("histories");
+    if (histories.size() != 1)
+      return absl::InternalError(fmt::format("one cluster wrote {} histories", histories.size()));
+    std::vector<Span> spans;
+    for (const nlohmann::json& span : histories[0].at("spans"))
+      spans.push_back({.first = span.at("first_revision"), .last = span.at("last_revision")});
+    return spans;
+  } catch (const nlohmann::json::exception& error) {
+    return absl::InternalError(fmt::format("cannot read the archive's status: {}", error.what()));
+  }
+}
+
+absl::StatusOr<std::vector<ArchiveCheck::Span>> ArchiveCheck::AwaitArchived(std::int64_t revision) {
+  std::vector<Span> spans;
+  CAIRN_RETURN_IF_ERROR(cluster_.Retry([&]() -> absl::Status {
+    CAIRN_ASSIGN_OR_RETURN(spans, ReadSpans());
+    if (!spans.empty() && spans.back().last >= revision) return absl::OkStatus();
+    return absl::UnavailableError(fmt::format("the archive does not reach revision {}", revision));
+  }));
+  return spans;
+}
+
+absl::Status ArchiveCheck::CheckGaps(const std::vector<Span>& spans) {
+  if (spans.front().first > first_revision_)
+    return absl::DataLossError(fmt::format("the archive lost the revisions before {}", spans.front().first));
+  for (std::size_t i = 1; i < spans.size(); ++i) {
+    if (ReadAllKeys(cluster_, spans[i - 1].last).ok())
+      return absl::DataLossError(
+          fmt::format("a gap follows revision {}, which is not compacted", spans[i - 1].last));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ArchiveCheck::Finish(RestoreCheck& restore_check) {
+  thread_ = {};
+  CAIRN_ASSIGN_OR_RETURN(const State last, ReadAllKeys(cluster_, 0));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Span> spans, AwaitArchived(last.header().revision()));
+  CAIRN_RETURN_IF_ERROR(CheckGaps(spans));
+  samples_.insert(samples_.begin(), last);
+  std::size_t restores = 0;
+  for (const State& sample : samples_) {
+    const std::int64_t revision = sample.header().revision();
+    if (std::ranges::none_of(
+            spans, [&](const Span& span) { return span.first <= revision && revision <= span.last; }))
+      continue;
+    CAIRN_RETURN_IF_ERROR(Annotate(restore_check.CheckArchive(sample), fmt::format("revision {}", revision)));
+    if (++restores == options_.restores) break;
+  }
+  CAIRN_RETURN_IF_ERROR(Cairnctl(cluster_).Run(WithArchive({"archive", "verify"})).status());
+  if (restores < 2) return absl::CancelledError("too few sampled revisions are outside of gaps");
+  return fmt::format("{} restores, {} gaps", restores, spans.size() - 1);
 }
 
 }  // namespace cairn::jepsen

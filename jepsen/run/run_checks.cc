@@ -3,7 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <fstream>
+#include <map>
+#include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "raft/base/status.h"
@@ -84,6 +89,114 @@ absl::Status RunChecks::Write(const std::string& path, nlohmann::ordered_json me
   file << metadata.dump(1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
   file.close();
   return file ? absl::OkStatus() : absl::UnavailableError("cannot write " + path);
+}
+
+namespace {
+
+using std::chrono::milliseconds;
+namespace pb = kv::client::pb;
+
+constexpr milliseconds kCatchUp{30'000};
+constexpr milliseconds kStop{20'000};
+
+// From cairn's assertions, the sanitizers and the Go runtime.
+constexpr auto kCrashMarkers = std::to_array<std::string_view>(
+    {"invariant broken", "ERROR: AddressSanitizer", "WARNING: ThreadSanitizer",
+     "runtime error:", "panic:", "\"level\":\"panic\"", "fatal error:", "terminate called"});
+
+absl::StatusOr<std::uint32_t> HashAt(TortureCluster& cluster, std::size_t node, std::int64_t revision) {
+  const auto end = std::chrono::steady_clock::now() + kCatchUp;
+  while (true) {
+    const absl::StatusOr<pb::HashKVResponse> hash = cluster.client().maintenance().HashKv(node, revision);
+    if (hash.ok()) return hash->hash();
+    // A lagging member rejects the revision as a future one.
+    if (std::chrono::steady_clock::now() > end || !Pause(milliseconds(50))) {
+      return Annotate(hash.status(), fmt::format("n{}", node + 1));
+    }
+  }
+}
+
+}  // namespace
+
+absl::Status CheckEqualHashes(TortureCluster& cluster) {
+  pb::RangeRequest request;
+  request.set_key("any");
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse latest, cluster.client().kv().Get(request));
+  const std::int64_t revision = latest.header().revision();
+  std::map<std::uint32_t, std::string> nodes_of;
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    CAIRN_ASSIGN_OR_RETURN(const std::uint32_t hash, HashAt(cluster, node, revision));
+    nodes_of[hash] += fmt::format(" n{}", node + 1);
+  }
+  if (nodes_of.size() == 1) return absl::OkStatus();
+  std::string detail;
+  for (const auto& [hash, nodes] : nodes_of) detail += fmt::format(" {:08x}:{}", hash, nodes);
+  return absl::DataLossError(fmt::format("members differ at revision {}:{}", revision, detail));
+}
+
+absl::Status CheckEqualDigests(TortureCluster& cluster) {
+  kv::client::Maintenance& maintenance = cluster.client().maintenance();
+  absl::Status equal;
+  CAIRN_RETURN_IF_ERROR(cluster.Retry([&]() -> absl::Status {
+    CAIRN_ASSIGN_OR_RETURN(const v1::DigestResponse first, maintenance.Digest(0, 0));
+    for (std::size_t node = 1; node < cluster.size(); ++node) {
+      CAIRN_ASSIGN_OR_RETURN(const v1::DigestResponse other, maintenance.Digest(node, first.index()));
+      if (!other.known()) return absl::UnavailableError(fmt::format("n{} lacks the digest", node + 1));
+      if (other.digest() != first.digest())
+        equal = absl::DataLossError(fmt::format("n1 and n{} differ after entry {}", node + 1, first.index()));
+    }
+    return absl::OkStatus();
+  }));
+  return equal;
+}
+
+absl::Status StopAll(TortureCluster& cluster) {
+  absl::Status first;
+  for (std::size_t node = 0; node < cluster.servers(); ++node) {
+    if (!cluster.node(node).running()) continue;
+    const ExitStatus end = cluster.node(node).Stop(kStop);
+    if (!end.graceful() && first.ok()) {
+      first = absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
+    }
+  }
+  return first;
+}
+
+absl::Status ScanLogs(const std::string& directory) {
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+    std::ifstream log(entry.path());
+    std::int64_t number = 0;
+    for (std::string line; std::getline(log, line);) {
+      ++number;
+      const bool crashed = std::ranges::any_of(
+          kCrashMarkers, [&](std::string_view words) { return line.find(words) != std::string::npos; });
+      if (crashed) {
+        return absl::InternalError(
+            fmt::format("{}:{}: {}", entry.path().filename().string(), number, line.substr(0, 300)));
+      }
+    }
+  }
+  return error ? absl::UnavailableError(fmt::format("cannot read {}: {}", directory, error.message()))
+               : absl::OkStatus();
+}
+
+void RecordRollbacks(TortureCluster& cluster, Recorder& recorder) {
+  // An external endpoint may crash unnoticed, or be a load balancer.
+  RollbackLog external;
+  external.LostData({}, std::chrono::steady_clock::now());
+  for (std::uint32_t node = 0; node < cluster.size(); ++node) {
+    const RollbackLog& log = cluster.servers() == 0 ? external : cluster.node(node).rollback_log();
+    for (const RollbackLog::Rollback& rollback : log.rollbacks()) {
+      recorder.Write({.process = recorder.NewProcess(),
+                      .f = "rollback",
+                      .start = recorder.At(rollback.start),
+                      .end = recorder.At(rollback.end),
+                      .outcome = CallOutcome::kOk,
+                      .node = node + 1,
+                      .fields = {{"since", recorder.At(rollback.since)}}});
+    }
+  }
 }
 
 }  // namespace cairn::jepsen

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "jepsen/checker/analysis.h"
+#include "jepsen/cluster/cluster.h"
+#include "jepsen/workload/recorder.h"
 
 namespace cairn::jepsen {
 
@@ -40,5 +42,22 @@ class RunChecks {
 };
 
 std::string_view NameOf(RunVerdict run_verdict);  // "pass", "fail", "void"
+
+// Workload-independent checks of the cluster, after all faults are healed.
+
+// Checks that HashKV at the current revision is equal on all members. Waits for lagging ones.
+absl::Status CheckEqualHashes(TortureCluster& cluster);
+
+// Checks that cairn's members have the same state digest, which also covers leases and users.
+absl::Status CheckEqualDigests(TortureCluster& cluster);
+
+// Stops all servers, and checks that they exit gracefully.
+absl::Status StopAll(TortureCluster& cluster);
+
+// Returns the first log line that reports a failed assertion, a sanitizer error or a panic as an error.
+absl::Status ScanLogs(const std::string& directory);
+
+// Writes the `rollback` records of a run: the times at which a member's revision may go back.
+void RecordRollbacks(TortureCluster& cluster, Recorder& recorder);
 
 }  // namespace cairn::jepsen

@@ -9,9 +9,8 @@
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/server_log.h"
 #include "jepsen/run/diverged_etcd.h"
-#include "jepsen/run/kills.h"
 #include "jepsen/run/migration.h"
-#include "jepsen/run/step_fault.h"
+#include "jepsen/run/repeated_faults.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

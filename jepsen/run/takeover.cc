@@ -8,12 +8,10 @@
 #include <utility>
 
 #include "jepsen/cluster/server_log.h"
-#include "jepsen/run/cutover_request.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/followed_etcd.h"
-#include "jepsen/run/kills.h"
 #include "jepsen/run/migration.h"
-#include "jepsen/run/step_fault.h"
+#include "jepsen/run/repeated_faults.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/run/step_fault.h"
+#include "jepsen/run/migration.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
