@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "jepsen/cluster/cluster.h"
-#include "jepsen/workload/recorder.h"
+#include "jepsen/workload/workload.h"
 
 namespace cairn::jepsen {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-#include "jepsen/workload/recorder.h"
+#include "jepsen/workload/workload.h"
 
 namespace cairn::jepsen {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "jepsen/cluster/cairnctl.h"
-#include "jepsen/workload/serializable.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"

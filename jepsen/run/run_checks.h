@@ -8,7 +8,7 @@
 
 #include "jepsen/checker/analysis.h"
 #include "jepsen/cluster/cluster.h"
-#include "jepsen/workload/recorder.h"
+#include "jepsen/workload/workload.h"
 
 namespace cairn::jepsen {
 

@@ -1,5 +1,3 @@
-#include "jepsen/workload/bank.h"
-
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 
@@ -10,6 +8,7 @@
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,11 +1,10 @@
-#include "jepsen/workload/counter.h"
-
 #include <fmt/format.h>
 
 #include <string>
 #include <utility>
 
 #include "jepsen/workload/client_threads.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,5 +1,3 @@
-#include "jepsen/workload/lease.h"
-
 #include <fmt/format.h>
 
 #include <array>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "jepsen/workload/client_threads.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

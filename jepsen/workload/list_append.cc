@@ -1,5 +1,3 @@
-#include "jepsen/workload/list_append.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +8,7 @@
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/workload/lock.h"
+#include "kv/client/lock.h"
 
 #include <fmt/format.h>
 
@@ -13,7 +13,7 @@
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
-#include "kv/client/lock.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,5 +1,3 @@
-#include "jepsen/workload/members.h"
-
 #include <absl/hash/hash.h>
 #include <fmt/format.h>
 
@@ -13,6 +11,7 @@
 #include <vector>
 
 #include "jepsen/workload/client_threads.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,5 +1,3 @@
-#include "jepsen/workload/register.h"
-
 #include <fmt/format.h>
 
 #include <atomic>
@@ -8,6 +6,7 @@
 #include <utility>
 
 #include "jepsen/workload/client_threads.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

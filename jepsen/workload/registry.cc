@@ -1,16 +1,5 @@
-#include "jepsen/workload/auth.h"
-#include "jepsen/workload/bank.h"
-#include "jepsen/workload/contracts.h"
-#include "jepsen/workload/counter.h"
-#include "jepsen/workload/lease.h"
-#include "jepsen/workload/list_append.h"
-#include "jepsen/workload/lock.h"
-#include "jepsen/workload/members.h"
-#include "jepsen/workload/register.h"
-#include "jepsen/workload/serializable.h"
-#include "jepsen/workload/sets.h"
-#include "jepsen/workload/watch.h"
 #include "jepsen/workload/workload.h"
+#include "jepsen/workload/workloads.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,5 +1,3 @@
-#include "jepsen/workload/serializable.h"
-
 #include <fmt/format.h>
 
 #include <atomic>
@@ -7,6 +5,7 @@
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
+#include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

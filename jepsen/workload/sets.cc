@@ -1,5 +1,3 @@
-#include "jepsen/workload/sets.h"
-
 #include <fmt/format.h>
 
 #include <atomic>
@@ -8,6 +6,7 @@
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
+#include "jepsen/workload/workloads.h"
 #include "kv/client/kv.h"
 #include "raft/base/status.h"
 

@@ -1,4 +1,4 @@
-#include "jepsen/workload/recorder.h"
+#include "jepsen/workload/workload.h"
 
 #include <utility>
 
