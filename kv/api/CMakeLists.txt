@@ -70,8 +70,8 @@ cairn_library(cairn_api
           peer/offline_server.cc peer/peer_services.cc
           gateway/gateway.cc gateway/gateway_call.cc gateway/gateway_json.cc gateway/gateway_json_stream.cc
           gateway/gateway_paths.cc gateway/gateway_prune.cc
-          admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/probe_port.cc admin/process_stats.cc
-          admin/profile_routes.cc admin/status_page.cc admin/tls_metrics.cc
+          admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/process_stats.cc admin/profile_routes.cc
+          admin/status_page.cc
           server.cc
   DEPS cairn_api_http cairn_api_http2 cairn_apply cairn_diagnosis cairn_maintenance cairn_proto_admin cairn_proto_server
        cairn_proto_session cairn_replica cairn_store cairn_telemetry cairn_transport nlohmann_json::nlohmann_json

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "kv/api/admin/http_routes.h"
-#include "kv/api/admin/probe_port.h"
 #include "kv/api/admin/profile_routes.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/gateway/gateway.h"

@@ -3,10 +3,13 @@
 #include <prometheus/metric_family.h>
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "kv/tls/source.h"
 
 namespace cairn::kv::api {
 
@@ -47,5 +50,8 @@ class MetricFamilies {
   HttpPort port_;
   std::vector<prometheus::MetricFamily> families_;
 };
+
+// Adds the metrics of certificate expiry, rejected connections and reloads. Skips null sources.
+void AddTlsMetrics(std::vector<std::shared_ptr<tls::CredentialsSource>> sources, MetricFamilies& out);
 
 }  // namespace cairn::kv::api

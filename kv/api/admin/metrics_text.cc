@@ -10,7 +10,6 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/admin/process_stats.h"
-#include "kv/api/admin/tls_metrics.h"
 #include "kv/api/services/space_check.h"
 
 namespace cairn::kv::api {
