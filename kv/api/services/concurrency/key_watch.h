@@ -8,7 +8,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/async/completion_queue.h"
-#include "kv/api/async/waker.h"
 #include "kv/api/rpc/server_call.h"
 #include "kv/watch/watch_stream.h"
 

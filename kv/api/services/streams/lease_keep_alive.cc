@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/ordered_requests.h"
+#include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"

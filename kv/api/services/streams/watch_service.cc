@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/waker.h"
+#include "kv/api/async/completion_queue.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/model/errors.h"
