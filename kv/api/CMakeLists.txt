@@ -52,8 +52,8 @@ add_custom_command(
 cairn_library(cairn_api
   SOURCES async/completion_queue.cc async/worker.cc
           access/access_control.cc access/access_table.cc access/phase_table.cc
-          backend/backend.cc backend/call_count.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc
-          backend/queue_index.cc backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
+          backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
+          backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
           rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/leader_rules.cc rpc/poller.cc
           rpc/raft_submitter.cc rpc/round_interval.cc rpc/server_call.cc rpc/stream_load.cc rpc/unary_call.cc
           services/auth_changes.cc services/auth_login.cc services/auth_reads.cc services/cluster_service.cc

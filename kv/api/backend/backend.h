@@ -8,9 +8,7 @@
 #include <limits>
 
 #include "kv/api/async/worker.h"
-#include "kv/api/backend/call_count.h"
 #include "kv/api/backend/client_limits.h"
-#include "kv/api/backend/clock_freshness.h"
 #include "kv/api/backend/dependencies.h"
 #include "kv/api/backend/leader_wait.h"
 #include "kv/api/backend/lease_renewals.h"

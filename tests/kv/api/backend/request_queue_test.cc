@@ -1,4 +1,4 @@
-#include "kv/api/backend/call_count.h"
+#include "kv/api/backend/request_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "kv/api/backend/clock_freshness.h"
+#include "kv/api/backend/lease_renewals.h"
 
 #include <gtest/gtest.h>
 
