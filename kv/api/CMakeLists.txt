@@ -69,7 +69,6 @@ cairn_library(cairn_api
           services/streams/snapshot_stream.cc services/streams/watch_service.cc
           peer/offline_server.cc peer/peer_services.cc
           gateway/gateway.cc gateway/gateway_call.cc gateway/gateway_json.cc gateway/gateway_json_stream.cc
-          gateway/gateway_paths.cc gateway/gateway_prune.cc
           admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/process_stats.cc admin/profile_routes.cc
           admin/status_page.cc
           server.cc

@@ -8,7 +8,6 @@
 #include "kv/api/admin/profile_routes.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/gateway/gateway.h"
-#include "kv/api/gateway/gateway_paths.h"
 #include "kv/api/port/http/http_server.h"
 #include "kv/api/port/net/acceptor.h"
 #include "kv/api/port/net/remote_address.h"

@@ -2,9 +2,12 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <unordered_map>
 
 #include "kv/api/gateway/gateway_call.h"
+#include "kv/api/protocol/methods.h"
 
 namespace cairn::kv::api {
 
@@ -32,5 +35,12 @@ class Gateway final : private GatewayCall::Host {
   GatewayCall::Id next_id_ = 1;  // Used on the HTTP server's thread only.
   std::unordered_map<GatewayCall::Id, std::unique_ptr<GatewayCall>> calls_;  // On the poller's only.
 };
+
+// Whether `path` is below one of the gateway's equivalent prefixes: /v3, /v3beta and /v3alpha.
+
+[[nodiscard]] bool IsGatewayPath(std::string_view path);
+
+// The RPC served at `path`, if any.
+std::optional<MethodIndex> FindGatewayMethod(std::string_view path);
 
 }  // namespace cairn::kv::api

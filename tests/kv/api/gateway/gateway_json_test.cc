@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/gateway/gateway_paths.h"
-#include "kv/api/gateway/gateway_prune.h"
+#include "kv/api/gateway/gateway.h"
 
 namespace cairn::kv::api {
 namespace {
