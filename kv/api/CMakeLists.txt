@@ -2,11 +2,10 @@ find_package(ZLIB REQUIRED)
 # Separate, because cairnctl links it.
 cairn_library(cairn_api_http
   SOURCES port/net/acceptor.cc port/net/batch_scheduling.cc port/net/event_loop.cc port/net/first_bytes.cc
-          port/net/handshake_thread.cc port/net/remote_address.cc port/net/socket.cc port/net/tls_handshake.cc
-          port/net/tls_stream.cc port/net/unix_listener.cc
-          port/http/gzip.cc port/http/http_access.cc port/http/http_body.cc port/http/http_connection.cc
-          port/http/http_connection_table.cc port/http/http_exchange.cc port/http/http_parser.cc port/http/http_request.cc
-          port/http/http_response.cc port/http/http_server.cc port/http/websocket_connection.cc
+          port/net/handshake_thread.cc port/net/socket.cc
+          port/http/gzip.cc port/http/http_connection.cc port/http/http_connection_table.cc port/http/http_exchange.cc
+          port/http/http_message.cc port/http/http_parser.cc port/http/http_server.cc port/http/http_server_options.cc
+          port/http/websocket_connection.cc
   DEPS cairn_kv_model cairn_tls absl::any_invocable absl::strings absl::synchronization)
 # Only this library includes its headers that include Boost.
 target_link_libraries(cairn_api_http PRIVATE Boost::headers ZLIB::ZLIB)
@@ -18,11 +17,10 @@ find_library(CAIRN_NGHTTP2 nghttp2 REQUIRED)
 cairn_library(cairn_api_http2
   SOURCES protocol/call_context.cc protocol/client_metadata.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc
           protocol/wire.cc
-          port/http2/buffer_pool.cc port/http2/connection_window.cc port/http2/delivery_queue.cc port/http2/early_reset_filter.cc
-          port/http2/frame_limits.cc port/http2/grpc_framing.cc port/http2/grpc_stream.cc port/http2/http2_connection.cc
-          port/http2/http2_server.cc port/http2/http2_session.cc port/http2/http2_stream.cc port/http2/http_stream.cc
-          port/http2/request_head.cc port/http2/stream_buffer.cc
-          port/peer/peer_call.cc port/peer/peer_loop.cc port/peer/peer_port_server.cc
+          port/http2/buffer_pool.cc port/http2/flow_control.cc port/http2/frame_limits.cc port/http2/grpc_framing.cc
+          port/http2/grpc_stream.cc port/http2/http2_connection.cc port/http2/http2_server.cc port/http2/http2_session.cc
+          port/http2/http2_stream.cc port/http2/http_stream.cc port/http2/request_head.cc port/http2/stream_buffer.cc
+          port/peer/peer_port_server.cc
   DEPS cairn_api_http cairn_kv_model cairn_replica cairn_store ${CAIRN_NGHTTP2} absl::hash gRPC::grpc++
   PCH grpc)
 target_include_directories(cairn_api_http2 SYSTEM PUBLIC ${CAIRN_NGHTTP2_INCLUDE})

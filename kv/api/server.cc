@@ -10,7 +10,7 @@
 #include "kv/api/gateway/gateway.h"
 #include "kv/api/port/http/http_server.h"
 #include "kv/api/port/net/acceptor.h"
-#include "kv/api/port/net/remote_address.h"
+#include "kv/api/port/net/socket.h"
 #include "kv/api/rpc/poller.h"
 #include "kv/api/services/diagnostics.h"
 #include "kv/api/services/dispatch.h"

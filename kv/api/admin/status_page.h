@@ -3,8 +3,7 @@
 #include <optional>
 #include <string_view>
 
-#include "kv/api/port/http/http_request.h"
-#include "kv/api/port/http/http_response.h"
+#include "kv/api/port/http/http_message.h"
 
 namespace cairn::kv::api {
 

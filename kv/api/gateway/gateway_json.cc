@@ -15,7 +15,7 @@
 #include "etcd/rpc.pb.h"
 #include "etcd/v3election.pb.h"
 #include "etcd/v3lock.pb.h"
-#include "kv/api/port/http/http_response.h"
+#include "kv/api/port/http/http_message.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"

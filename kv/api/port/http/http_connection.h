@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
+#include "kv/api/port/http/http_connection_table.h"
 #include "kv/api/port/http/http_parser.h"
-#include "kv/api/port/http/http_shared.h"
 #include "kv/api/port/net/socket.h"
 
 namespace cairn::kv::api {

@@ -7,6 +7,9 @@
 #include <list>
 #include <memory>
 
+#include "kv/api/port/http/http_exchange.h"
+#include "kv/api/port/http/http_server_options.h"
+
 namespace cairn::kv::api {
 
 // Owns the open connections and closes some when their number or their buffers exceed a limit. Used on the
@@ -61,6 +64,17 @@ class HttpConnectionTable {
   const std::size_t max_buffered_bytes_;
   std::array<std::list<Entry>, 3> groups_;  // Each in the order in which its entries joined it.
   std::size_t buffered_bytes_ = 0;          // Invariant: the sum over all entries.
+};
+
+// Common to the connections of one HttpServer; outlives them. Only the server's thread uses `table`.
+// Internal to kv/api/port/http.
+struct HttpShared {
+  const HttpServerOptions options;
+  const HttpHandler handler;
+  EventLoop loop = {};
+  HttpConnectionTable table{options.max_connections, options.max_buffered_bytes};
+  HttpBodyBudget bodies{options.max_all_bodies_bytes};
+  bool draining = false;  // Each response closes its connection.
 };
 
 }  // namespace cairn::kv::api

@@ -2,19 +2,55 @@
 
 #include <absl/functional/any_invocable.h>
 
+#include <atomic>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "kv/api/port/http/http_body.h"
-#include "kv/api/port/http/http_request.h"
-#include "kv/api/port/http/http_response.h"
+#include "kv/api/port/http/http_message.h"
 #include "kv/api/port/net/event_loop.h"
 #include "kv/model/bytes.h"
 
 namespace cairn::kv::api {
+
+// The body of a request, a piece of it, or a message of a WebSocket. It counts in the server's budget until
+// it is destroyed.
+struct HttpBody {
+  static constexpr std::size_t kPieceBytes = 4 << 10;  // Of an open body; too small to count.
+
+  bool too_large = false;  // The body was not read.
+  std::string bytes;
+  std::shared_ptr<void> reservation = nullptr;
+  bool last = false;  // This piece ends an open body.
+
+  // Assigning an empty body would return the budget but keep the string's buffer.
+  void Free() {
+    std::string().swap(bytes);
+    reservation.reset();
+  }
+};
+
+// Bounds the memory of all bodies. Only received bytes count, so announcing a large body uses up nothing.
+class HttpBodyBudget {
+ public:
+  static constexpr std::chrono::milliseconds kPollInterval{10};  // While !MayGrow().
+
+  explicit HttpBodyBudget(std::size_t bytes) : limit_(bytes) {}
+
+  void Count(HttpBody& body) const;  // At its present size. Any thread.
+  [[nodiscard]] std::size_t used() const { return *used_; }
+  [[nodiscard]] bool HasSpaceFor(std::size_t body_bytes) const;  // Always for a small one. Any thread.
+  [[nodiscard]] bool MayGrow(const HttpBody& body);              // The server's thread only.
+
+ private:
+  const std::size_t limit_;
+  const std::shared_ptr<std::atomic<std::size_t>> used_ = std::make_shared<std::atomic<std::size_t>>(0);
+  std::weak_ptr<void> over_budget_;  // The reservation of the one body that may exceed the budget.
+};
 
 // A handle for responding to one request: call Respond() once, or Begin(), any number of Write()s and End().
 // Usable from any thread. May outlive the connection and the server, and then does nothing.

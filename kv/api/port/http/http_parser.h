@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/api/port/http/http_request.h"
+#include "kv/api/port/http/http_message.h"
 
 namespace cairn::kv::api {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/api/port/http/http_shared.h"
+#include "kv/api/port/http/http_connection_table.h"
 #include "kv/api/port/net/socket.h"
 
 namespace cairn::kv::api {

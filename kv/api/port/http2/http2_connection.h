@@ -5,8 +5,7 @@
 #include <memory>
 #include <unordered_map>
 
-#include "kv/api/port/http2/connection_window.h"
-#include "kv/api/port/http2/early_reset_filter.h"
+#include "kv/api/port/http2/flow_control.h"
 #include "kv/api/port/http2/frame_limits.h"
 #include "kv/api/port/http2/http2_stream.h"
 #include "kv/api/port/http2/request_head.h"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/api/port/http2/http2_port.h"
+#include "kv/api/port/http2/buffer_pool.h"
 #include "kv/api/port/net/socket.h"
 #include "kv/api/protocol/call_stream.h"
 

@@ -8,9 +8,7 @@
 #include <vector>
 
 #include "kv/api/port/http2/buffer_pool.h"
-#include "kv/api/port/http2/delivery_queue.h"
-#include "kv/api/port/http2/http2_port.h"
-#include "kv/api/port/http2/send_rounds.h"
+#include "kv/api/port/http2/flow_control.h"
 #include "kv/api/protocol/call_context.h"
 
 namespace cairn::kv::api {

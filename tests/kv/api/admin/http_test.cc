@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "kv/api/port/http/http_request.h"
+#include "kv/api/port/http/http_message.h"
 #include "kv/api/protocol/methods.h"
 #include "tests/kv/api/api_test_base.h"
 

@@ -1,4 +1,4 @@
-#include "kv/api/port/http/http_access.h"
+#include "kv/api/port/http/http_server_options.h"
 
 #include <algorithm>
 #include <string_view>
