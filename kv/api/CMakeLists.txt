@@ -15,8 +15,7 @@ find_path(CAIRN_NGHTTP2_INCLUDE nghttp2/nghttp2.h REQUIRED)
 find_library(CAIRN_NGHTTP2 nghttp2 REQUIRED)
 # Separate, because its fuzzers need no services.
 cairn_library(cairn_api_http2
-  SOURCES protocol/call_context.cc protocol/client_metadata.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc
-          protocol/wire.cc
+  SOURCES protocol/call_stream.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc protocol/wire.cc
           port/http2/buffer_pool.cc port/http2/flow_control.cc port/http2/frame_limits.cc port/http2/grpc_framing.cc
           port/http2/grpc_stream.cc port/http2/http2_connection.cc port/http2/http2_server.cc port/http2/http2_session.cc
           port/http2/http2_stream.cc port/http2/http_stream.cc port/http2/request_head.cc port/http2/stream_buffer.cc

@@ -15,7 +15,7 @@
 
 #include "kv/api/access/access_table.h"
 #include "kv/api/async/worker.h"
-#include "kv/api/protocol/call_context.h"
+#include "kv/api/protocol/call_stream.h"
 #include "kv/api/protocol/methods.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "kv/api/backend/backend.h"
-#include "kv/api/protocol/call_context.h"
+#include "kv/api/protocol/call_stream.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/apply/kv_result.h"
 #include "kv/telemetry/trace/request.h"

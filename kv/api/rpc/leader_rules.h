@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "kv/api/backend/backend.h"
-#include "kv/api/protocol/call_context.h"
+#include "kv/api/protocol/call_stream.h"
 
 // What a call gets from a member that is starting, or lacks a leader
 // (docs/adr/0007-requests-wait-for-a-leader.md).

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/api/protocol/call_context.h"
+#include "kv/api/protocol/call_stream.h"
 #include "kv/telemetry/usage/load_meter.h"
 
 namespace cairn::kv::api {

@@ -9,7 +9,7 @@
 
 #include "kv/api/port/http2/buffer_pool.h"
 #include "kv/api/port/http2/flow_control.h"
-#include "kv/api/protocol/call_context.h"
+#include "kv/api/protocol/call_stream.h"
 
 namespace cairn::kv::api {
 
