@@ -51,8 +51,7 @@ cairn_library(cairn_api
           access/access_control.cc access/access_table.cc access/phase_table.cc
           backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
           backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
-          rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/leader_rules.cc rpc/poller.cc
-          rpc/raft_submitter.cc rpc/round_interval.cc rpc/server_call.cc rpc/stream_load.cc rpc/unary_call.cc
+          rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/poller.cc rpc/server_call.cc rpc/unary_call.cc
           services/auth_changes.cc services/auth_login.cc services/auth_reads.cc services/cluster_service.cc
           services/diagnostics.cc services/dispatch.cc services/downgrade.cc services/health_service.cc
           services/history_service.cc services/internal_request.cc services/kv_service.cc services/lease_service.cc

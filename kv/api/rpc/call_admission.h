@@ -1,6 +1,14 @@
 #pragma once
 
-#include "kv/api/rpc/call_waiter.h"
+#include <absl/functional/any_invocable.h>
+#include <absl/status/status.h>
+
+#include <atomic>
+#include <string_view>
+
+#include "kv/api/backend/backend.h"
+#include "kv/api/protocol/call_stream.h"
+#include "kv/api/rpc/call_state.h"
 
 namespace cairn::kv::api {
 
@@ -22,5 +30,26 @@ class CallAdmission {
   CallState& call_;
   bool has_slot_ = false;
 };
+
+// What a call gets from a member that is starting, or lacks a leader
+// (docs/adr/0007-requests-wait-for-a-leader.md).
+
+// Whether the call must pass the StartGate first.
+inline bool WaitsForStart(const Backend& backend, MethodIndex index) {
+  if (backend.start_gate->is_open()) return false;
+  return !Methods()[index].allowed_at_start && !Methods()[index].allowed_in_quarantine;
+}
+
+// Calls `resume` on any thread: with OK if the call may go on. `request` is empty for a stream.
+void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_view request,
+                      const std::atomic<bool>& cancelled, absl::AnyInvocable<void(absl::Status)> resume);
+
+// Clients repeat a request or a renewal elsewhere, but give up a watch or their place in a queue.
+inline bool TakesNoLeaderAsFinal(const MethodInfo& method) {
+  return method.waits || method.name == "Watch" || method.name == "Observe";
+}
+
+// Whether the call has asked for a leader, and is to be told that there is none.
+[[nodiscard]] bool LacksRequiredLeader(const Backend& backend, const CallContext& call);
 
 }  // namespace cairn::kv::api

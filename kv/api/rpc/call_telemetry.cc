@@ -1,5 +1,7 @@
 #include "kv/api/rpc/call_telemetry.h"
 
+#include <utility>
+
 #include "etcd/rpc.pb.h"
 #include "kv/model/errors.h"
 #include "kv/model/wire.h"
@@ -115,6 +117,19 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
              .response_bytes = response_bytes,
              .key = FirstKey(),
              .may_be_slow = !call_.waited_for_start});
+}
+
+void StreamLoad::SetKey(std::string_view key) {
+  const std::string_view prefix = usage::PrefixOf(key);
+  if (prefix == prefix_) return;
+  Flush();
+  prefix_ = prefix;
+}
+
+void StreamLoad::Flush() {
+  if (pending_.weight() == 0) return;
+  shard_.Add({.user = user_, .address = connection_->address, .prefix = prefix_}, std::exchange(pending_, {}),
+             std::chrono::steady_clock::now());
 }
 
 }  // namespace cairn::kv::api

@@ -4,20 +4,81 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/port/http2/http2_server.h"
 #include "kv/api/rpc/completion_pacer.h"
-#include "kv/api/rpc/raft_batcher.h"
-#include "kv/api/rpc/round_interval.h"
+#include "raft/replica/group.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv::api {
+
+// Batches a poller's proposals and read barriers while it has events to handle, since each submission wakes
+// every thread on the way to the disk and the peers. Poller thread only.
+class RaftBatcher {
+ public:
+  // Bounds the added latency: reading each request takes a few microseconds.
+  static constexpr std::size_t kMaxBatchSize = 64;
+
+  explicit RaftBatcher(raft::Group& group) : group_(group) {}
+
+  void Propose(raft::Flow flow, Payload command, raft::ProposeDone done) {
+    waiting_.proposals.push_back({.command = std::move(command), .done = std::move(done), .flow = flow});
+    FlushIfFull();
+  }
+  void ReadBarrier(raft::ReadDone done) {
+    waiting_.reads.push_back(std::move(done));
+    FlushIfFull();
+  }
+
+  [[nodiscard]] bool empty() const { return waiting_.proposals.empty() && waiting_.reads.empty(); }
+  void Flush() { group_.Submit(std::exchange(waiting_, {})); }
+
+ private:
+  void FlushIfFull() {
+    if (waiting_.proposals.size() + waiting_.reads.size() >= kMaxBatchSize) Flush();
+  }
+
+  raft::Group& group_;
+  raft::Requests waiting_;
+};
+
+// How long the calling thread has waited for a core since it began; zero if the kernel does not report it.
+std::chrono::nanoseconds RunQueueDelay();
+
+// The minimum time between the starts of a poller's rounds. Each round costs packets, wake-ups and a Raft
+// round trip on all members, so on busy cores fewer and larger rounds serve more requests, sooner. With idle
+// cores or few clients, waiting would only add latency, and the interval is zero. Poller thread only.
+class RoundInterval {
+ public:
+  using Duration = std::chrono::nanoseconds;
+  static constexpr std::size_t kMinInFlight = 32;
+  static constexpr std::chrono::microseconds kMax{2000};
+
+  explicit RoundInterval(Duration (*run_queue_delay)() = &RunQueueDelay)
+      : run_queue_delay_(run_queue_delay) {}
+
+  void CountCall(std::size_t in_flight) {
+    ++calls_;
+    peak_ = std::max(peak_, in_flight);
+  }
+  void Update(Duration period);  // Derives the interval from the period that has just ended.
+  [[nodiscard]] Duration get() const { return interval_; }
+
+ private:
+  Duration (*const run_queue_delay_)();
+  std::size_t calls_ = 0;
+  std::size_t peak_ = 0;
+  Duration last_delay_{0};  // Zero if the last period had few calls.
+  Duration interval_{0};
+};
 
 // The events that a poller reports to its open streams.
 class StreamObserver {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/call_admission.h"
 #include "kv/api/rpc/call_telemetry.h"
-#include "kv/api/rpc/leader_rules.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/utf8.h"

@@ -9,8 +9,8 @@
 #include <optional>
 
 #include "kv/api/protocol/methods.h"
+#include "kv/api/rpc/call_telemetry.h"
 #include "kv/api/rpc/poller.h"
-#include "kv/api/rpc/stream_load.h"
 
 namespace cairn::kv::api {
 

@@ -11,8 +11,8 @@ cairn_test(kv_api_test
           gateway/gateway_stream_test.cc gateway/gateway_test.cc
           async/task_test.cc async/worker_test.cc
           backend/client_limits_test.cc backend/lease_renewals_test.cc backend/request_queue_test.cc
-          rpc/completion_pacer_test.cc rpc/keepalive_test.cc rpc/leader_rules_test.cc rpc/limits_test.cc rpc/raft_batcher_test.cc
-          rpc/read_limits_test.cc rpc/round_interval_test.cc
+          rpc/call_admission_test.cc rpc/completion_pacer_test.cc rpc/keepalive_test.cc rpc/limits_test.cc rpc/poller_test.cc
+          rpc/read_limits_test.cc
           protocol/methods_test.cc protocol/wire_test.cc
           services/alarm_test.cc services/client_writes_test.cc services/database_test.cc services/kv_test.cc
           services/lease_test.cc services/membership_test.cc services/quarantine_test.cc services/services_test.cc

@@ -1,4 +1,3 @@
-// What calls get from a member that is starting, or lacks a leader.
 #include <future>
 #include <map>
 
@@ -6,6 +5,8 @@
 
 namespace cairn::kv::api {
 namespace {
+
+// What calls get from a member that is starting, or lacks a leader.
 
 class LeaderRules : public ApiTest {
  protected:
