@@ -52,15 +52,13 @@ cairn_library(cairn_api
           backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
           backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
           rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/poller.cc rpc/server_call.cc rpc/unary_call.cc
-          services/auth_changes.cc services/auth_login.cc services/auth_reads.cc services/cluster_service.cc
-          services/diagnostics.cc services/dispatch.cc services/downgrade.cc services/health_service.cc
-          services/history_service.cc services/internal_request.cc services/kv_service.cc services/lease_service.cc
-          services/maintenance_service.cc services/member_details.cc services/migration_service.cc services/raise_version.cc
-          services/response_space.cc services/results.cc services/session_service.cc services/space_check.cc
+          services/auth_service.cc services/cluster_service.cc services/diagnostics.cc services/dispatch.cc
+          services/health_service.cc services/history_service.cc services/internal_request.cc services/kv_service.cc
+          services/lease_service.cc services/maintenance_service.cc services/member_details.cc services/migration_service.cc
+          services/raise_version.cc services/results.cc services/session_service.cc services/space_check.cc
           services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
-          services/concurrency/observe_stream.cc services/concurrency/queue_call.cc services/concurrency/queue_key.cc
-          services/sizes/near_misses.cc services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc
-          services/sizes/prefix_sizes.cc services/sizes/size_scan.cc
+          services/concurrency/queue_call.cc services/concurrency/queue_key.cc
+          services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc services/sizes/prefix_sizes.cc
           services/streams/lease_keep_alive.cc services/streams/range_stream.cc services/streams/session_pipeline.cc
           services/streams/snapshot_stream.cc services/streams/watch_service.cc
           peer/offline_server.cc peer/peer_services.cc

@@ -13,7 +13,6 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/results.h"
-#include "kv/api/services/sizes/near_misses.h"
 #include "kv/api/services/sizes/prefix_quotas.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/model/errors.h"

@@ -7,7 +7,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/rpc/unary_call.h"
-#include "kv/api/services/sizes/size_scan.h"
+#include "kv/api/services/sizes/prefix_sizes.h"
 #include "kv/telemetry/diagnosis/history.h"
 #include "raft/transport/unary_request.h"
 

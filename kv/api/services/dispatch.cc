@@ -9,9 +9,7 @@
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/concurrency/election_service.h"
 #include "kv/api/services/concurrency/lock_service.h"
-#include "kv/api/services/concurrency/observe_stream.h"
 #include "kv/api/services/diagnostics.h"
-#include "kv/api/services/downgrade.h"
 #include "kv/api/services/health_service.h"
 #include "kv/api/services/history_service.h"
 #include "kv/api/services/kv_service.h"
@@ -21,11 +19,7 @@
 #include "kv/api/services/session_service.h"
 #include "kv/api/services/sizes/prefix_quotas.h"
 #include "kv/api/services/sizes/prefix_sizes.h"
-#include "kv/api/services/streams/lease_keep_alive.h"
-#include "kv/api/services/streams/range_stream.h"
-#include "kv/api/services/streams/session_pipeline.h"
-#include "kv/api/services/streams/snapshot_stream.h"
-#include "kv/api/services/streams/watch_service.h"
+#include "kv/api/services/streams/streams.h"
 
 namespace cairn::kv::api {
 namespace {

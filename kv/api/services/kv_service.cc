@@ -1,14 +1,23 @@
 #include "kv/api/services/kv_service.h"
 
+#include <absl/functional/function_ref.h>
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
 #include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <thread>
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/protocol/errors.h"
-#include "kv/api/services/response_space.h"
 #include "kv/api/services/results.h"
 #include "kv/api/services/sizes/prefix_quota_precheck.h"
 #include "kv/api/services/space_check.h"
+#include "kv/apply/kv_result.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
@@ -16,6 +25,50 @@
 
 namespace cairn::kv::api {
 namespace {
+
+// There is no notification for freed disk space.
+constexpr std::chrono::milliseconds kSpacePollInterval{20};
+
+// While a call waits here, unread responses are cancelled within large_response_deadline.
+absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& cancelled, absl::FunctionRef<bool()> ready,
+                        const absl::Status& on_timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_response_deadline +
+                        backend.options.leader_timeout;
+  while (!ready()) {
+    if (backend.stopping.load()) return errors::Stopped();
+    if (cancelled) return RequestCanceled();
+    if (std::chrono::steady_clock::now() >= deadline) return on_timeout;
+    backend.response_memory.files().CountShortage();
+    std::this_thread::sleep_for(kSpacePollInterval);
+  }
+  return absl::OkStatus();
+}
+
+// Retries `read`, as other responses free space, until its result has an OK status. Returns that status if
+// there are no other responses or they do not drain.
+absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& cancelled,
+                                              absl::FunctionRef<absl::StatusOr<KvResult>()> read) {
+  const auto used = [&responses = backend.response_memory] {
+    return responses.held() + responses.files().bytes();
+  };
+  const std::uint64_t negligible = backend.response_memory.capacity() / 8;
+  while (true) {
+    const std::uint64_t before = used();
+    CAIRN_ASSIGN_OR_RETURN(KvResult result, read());
+    if (result.status.ok()) return result;
+    const std::uint64_t others = std::max<std::uint64_t>(before, used());
+    if (others <= negligible) return result.status;
+    CAIRN_RETURN_IF_ERROR(
+        AwaitSpace(backend, cancelled, [&] { return used() + negligible <= others; }, result.status));
+  }
+}
+
+// Waits until a large response can be started; "too many requests" on timeout.
+absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& cancelled) {
+  return AwaitSpace(
+      backend, cancelled, [&backend] { return backend.response_memory.HasSpace(); },
+      errors::TooManyRequests());
+}
 
 using etcdserverpb::CompactionRequest;
 using etcdserverpb::DeleteRangeRequest;

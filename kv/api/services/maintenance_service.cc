@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <limits>
+#include <string_view>
 
 #include "cairn/members.pb.h"
+#include "etcd/rpc.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/services/results.h"
@@ -176,6 +179,43 @@ Task ServeMoveLeader(UnaryCall& call) {
   if (raft::RaftErrorOf(moved)) co_return TransferTookTooLong();
   // The transfer never started: leadership or the target's vote was lost after the checks above.
   co_return absl::IsInvalidArgument(moved) ? errors::BadLeaderTransferee() : errors::NotLeader();
+}
+
+namespace {
+
+// Two or three numbers with dots between them.
+bool IsVersion(std::string_view text) {
+  int numbers = 0;
+  while (true) {
+    const std::size_t dot = text.find('.');
+    const std::string_view number = text.substr(0, dot);
+    if (number.empty() || !std::ranges::all_of(number, [](char c) { return c >= '0' && c <= '9'; }))
+      return false;
+    ++numbers;
+    if (dot == std::string_view::npos) return numbers == 2 || numbers == 3;
+    text.remove_prefix(dot + 1);
+  }
+}
+
+}  // namespace
+
+Task ServeDowngrade(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::DowngradeRequest>());
+  if (request->action() == etcdserverpb::DowngradeRequest::CANCEL) {
+    const Backend& backend = call.backend();
+    const std::string& version = backend.options.etcd_version;
+    etcdserverpb::DowngradeResponse response;
+    FillHeader(backend, backend.deps.reader.current_revision(), response);
+    response.set_version(version.substr(0, version.rfind('.')));
+    return call.Respond(response);
+  }
+  if (request->action() != etcdserverpb::DowngradeRequest::VALIDATE &&
+      request->action() != etcdserverpb::DowngradeRequest::ENABLE) {
+    return absl::UnknownError("etcdserver: unknown method");
+  }
+  return absl::InvalidArgumentError(IsVersion(request->version())
+                                        ? "etcdserver: invalid downgrade target version"
+                                        : "etcdserver: wrong downgrade target version format");
 }
 
 }  // namespace cairn::kv::api

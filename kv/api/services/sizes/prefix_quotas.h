@@ -16,4 +16,8 @@ Task ServeSetQuota(UnaryCall& call);
 Task ServeRemoveQuota(UnaryCall& call);
 Task ServeListQuotas(UnaryCall& call);
 
+// Sets `near_miss` of each quota that looks mistyped: its prefix has no key and no role, but a similar one
+// without a quota has. That may name another user's keys, so it is only for root. Reads the store.
+void FindNearMisses(const Backend& backend, PrefixQuotaList& quotas);
+
 }  // namespace cairn::kv::api

@@ -1,5 +1,3 @@
-#include "kv/api/services/streams/lease_keep_alive.h"
-
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -9,6 +7,7 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/streams/streams.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {

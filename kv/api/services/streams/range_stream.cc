@@ -1,5 +1,3 @@
-#include "kv/api/services/streams/range_stream.h"
-
 #include <google/protobuf/arena.h>
 
 #include <algorithm>
@@ -15,6 +13,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/streams/streams.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"

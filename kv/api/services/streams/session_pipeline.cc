@@ -1,5 +1,3 @@
-#include "kv/api/services/streams/session_pipeline.h"
-
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
@@ -19,6 +17,7 @@
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
 #include "kv/api/services/space_check.h"
+#include "kv/api/services/streams/streams.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/message_writer.h"

@@ -1,5 +1,3 @@
-#include "kv/api/services/streams/snapshot_stream.h"
-
 #include <absl/functional/any_invocable.h>
 #include <fmt/format.h>
 
@@ -15,6 +13,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/streams/streams.h"
 #include "kv/model/errors.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"

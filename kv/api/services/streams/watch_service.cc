@@ -1,5 +1,3 @@
-#include "kv/api/services/streams/watch_service.h"
-
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
@@ -11,6 +9,7 @@
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/streams/streams.h"
 #include "kv/model/errors.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
