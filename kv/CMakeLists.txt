@@ -58,11 +58,10 @@ cairn_library(cairn_store
 cairn_library(cairn_apply
   SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/range_index.cc watch/response.cc watch/stream.cc
           watch/watch_response_builder.cc watch/watcher_table.cc
-          apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_key.cc apply/command_keys.cc
-          apply/command_table.cc apply/compact.cc apply/database.cc apply/declare_size.cc apply/delete_range.cc apply/dispatch.cc
-          apply/divergence_detector.cc apply/follow_state.cc apply/integrity.cc apply/lease.cc apply/lease_keys.cc
-          apply/membership.cc apply/prefix_quota.cc apply/publish_member.cc apply/put.cc apply/result.cc apply/session.cc
-          apply/source.cc apply/space_cost.cc apply/state_machine.cc apply/txn.cc apply/update_member.cc apply/validate.cc
+          apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_keys.cc apply/command_table.cc
+          apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
+          apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
+          apply/state_machine.cc apply/txn.cc apply/validate.cc
           space/auto_compaction.cc space/backend_quota.cc space/compaction_schedule.cc space/disk_monitor.cc
           space/disk_reporter.cc
   DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable

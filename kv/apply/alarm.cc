@@ -5,12 +5,21 @@
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
-#include "kv/apply/member_list.h"
 #include "kv/apply/request.h"
 #include "kv/model/errors.h"
+#include "raft/base/types.h"
+#include "raft/core/member_config.h"
 
 namespace cairn::kv {
 namespace {
+
+// Adds `member` to the sorted `list` or removes it. Also drops former members, which can no longer withdraw
+// their reports.
+void SetListed(std::vector<raft::NodeId>& list, const raft::MemberConfig& config, raft::NodeId member,
+               bool listed) {
+  std::erase_if(list, [&](raft::NodeId id) { return id == member || !config.Contains(id); });
+  if (listed && config.Contains(member)) list.insert(std::ranges::upper_bound(list, member), member);
+}
 
 constexpr std::uint32_t kAlarms = 2;  // Field number in AlarmResponse.
 
@@ -67,6 +76,35 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDisk(ApplyContext& context,
   Alarms alarms = context.writer.alarms();
   SetListed(alarms.low_on_disk, context.writer.members().config, raft::NodeId{report.member_id()},
             report.low());
+  if (alarms != context.writer.alarms()) context.writer.SetAlarms(std::move(alarms));
+  return FinishResult(context, MessageWriter(context.pin_bytes));
+}
+
+// Handlers for members' reports on the integrity of their data.
+
+// Changes no replicated state. Each member evaluates the report locally once the batch is visible.
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDigest(ApplyContext& context, std::string_view body) {
+  v1::ReportDigest report;
+  if (!report.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the report cannot be decoded"));
+  }
+  if (report.version() == kDigestVersion) {
+    context.digest_reports.push_back({.member = raft::NodeId{report.member_id()},
+                                      .index = raft::Index{report.index()},
+                                      .digest = report.digest()});
+  }
+  return FinishResult(context, MessageWriter(context.pin_bytes));
+}
+
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportCorruptionState(ApplyContext& context,
+                                                                     std::string_view body) {
+  v1::ReportFitness report;
+  if (!report.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the report cannot be decoded"));
+  }
+  Alarms alarms = context.writer.alarms();
+  SetListed(alarms.quarantined, context.writer.members().config, raft::NodeId{report.member_id()},
+            report.lost());
   if (alarms != context.writer.alarms()) context.writer.SetAlarms(std::move(alarms));
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

@@ -1,10 +1,20 @@
 #include "kv/apply/membership.h"
 
+#include <absl/status/statusor.h>
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <cstdint>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cairn/command.pb.h"
+#include "etcd/rpc.pb.h"
+#include "kv/apply/request.h"
+#include "kv/model/errors.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
@@ -75,6 +85,69 @@ absl::StatusOr<Members> MembersAfter(const Members& before, std::string_view pay
     after.members.push_back(std::move(member));
   }
   return after;
+}
+
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyPublishMember(ApplyContext& context, std::string_view body) {
+  v1::PublishMember request;
+  if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return RejectedResult(context,
+                          absl::InvalidArgumentError("the body of the publication cannot be decoded"));
+  }
+  Members members = context.writer.members();
+  const auto member =
+      std::find_if(members.members.begin(), members.members.end(),
+                   [&request](const MemberInfo& info) { return info.id.value() == request.member_id(); });
+  if (member == members.members.end()) return RejectedResult(context, errors::MemberNotFound());
+  const raft::Incarnation incarnation{request.incarnation()};
+  if (member->incarnation && *member->incarnation != incarnation) {
+    // A new data directory with the same member ID has lost its votes.
+    return RejectedResult(
+        context, absl::FailedPreconditionError(fmt::format(
+                     "member {:x} has lost its data: put a new member in its place", member->id.value())));
+  }
+  member->name = request.name();
+  member->client_urls.assign(request.client_urls().begin(), request.client_urls().end());
+  // Peer URLs change only through MemberUpdate, because peers must learn them before the member moves.
+  if (member->peer_urls.empty()) {
+    member->peer_urls.assign(request.peer_urls().begin(), request.peer_urls().end());
+  }
+  member->incarnation = incarnation;
+  context.writer.SetMembers(std::move(members));
+  return FinishResult(context, MessageWriter(context.pin_bytes));
+}
+
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyUpdateMember(ApplyContext& context, std::string_view body) {
+  etcdserverpb::MemberUpdateRequest request;
+  if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the update cannot be decoded"));
+  }
+  Members members = context.writer.members();
+  const raft::NodeId id{request.id()};
+  if (members.Find(id) == nullptr) return RejectedResult(context, errors::MemberNotFound());
+  for (const std::string& url : request.peerurls()) {
+    if (members.HasPeerUrl(url, id)) return RejectedResult(context, errors::PeerUrlExists());
+  }
+  const auto member = std::ranges::find(members.members, id, &MemberInfo::id);
+  member->peer_urls.assign(request.peerurls().begin(), request.peerurls().end());
+  context.writer.SetMembers(std::move(members));
+  return FinishResult(context, MessageWriter(context.pin_bytes));
+}
+
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyDeclareSize(ApplyContext& context, std::string_view body) {
+  const auto request = ParseBody<v1::DeclareSize>(body);
+  if (!request || request->size() == 0)
+    return RejectedResult(context, absl::InvalidArgumentError("the declared size cannot be decoded"));
+  Members members = context.writer.members();
+  if (!request->initial()) {
+    members.declared_size = request->size();
+  } else if (members.declared_size == 0) {
+    members.declared_size =
+        std::max(request->size(), static_cast<std::uint32_t>(members.config.voters.size()));
+  }
+  if (context.writer.cluster_version() < kClusterVersionWithSize)
+    context.writer.RaiseClusterVersion(kClusterVersionWithSize);
+  context.writer.SetMembers(std::move(members));
+  return FinishResult(context, MessageWriter(context.pin_bytes));
 }
 
 }  // namespace cairn::kv

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/apply/command_key.h"
+#include "kv/apply/command_keys.h"
 #include "kv/apply/membership.h"
 #include "kv/model/command.h"
 #include "kv/store/directory/snapshot_transfer.h"

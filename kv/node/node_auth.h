@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "kv/api/access/access_control.h"
+#include "kv/apply/authorize.h"
 #include "kv/apply/database.h"
-#include "kv/apply/sender.h"
 #include "kv/config/settings.h"
 #include "raft/replica/group.h"
 

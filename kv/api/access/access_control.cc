@@ -13,7 +13,7 @@
 #include <system_error>
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/sender.h"
+#include "kv/apply/authorize.h"
 #include "kv/model/text.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"

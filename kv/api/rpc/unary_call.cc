@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "kv/api/rpc/call_admission.h"
-#include "kv/apply/sender.h"
+#include "kv/apply/authorize.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {

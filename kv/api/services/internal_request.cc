@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/api/protocol/errors.h"
-#include "kv/apply/sender.h"
+#include "kv/apply/authorize.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/sender.h"
+#include "kv/apply/authorize.h"
 #include "kv/apply/space_cost.h"
 #include "kv/model/errors.h"
 

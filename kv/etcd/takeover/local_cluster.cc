@@ -4,8 +4,8 @@
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
+#include "kv/apply/authorize.h"
 #include "kv/apply/kv_result.h"
-#include "kv/apply/sender.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/store/schema/follow_rows.h"

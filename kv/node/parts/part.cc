@@ -4,8 +4,8 @@
 
 #include "cairn/command.pb.h"
 #include "kv/api/protocol/peer_messages.h"
+#include "kv/apply/authorize.h"
 #include "kv/apply/kv_result.h"
-#include "kv/apply/sender.h"
 #include "kv/integrity/repair/source_search.h"
 #include "kv/membership/version_check.h"
 #include "raft/base/status.h"

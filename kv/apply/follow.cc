@@ -10,13 +10,63 @@
 #include "kv/model/errors.h"
 #include "kv/model/provisional_lease.h"
 #include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/follow_rows.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 
-// Handlers that copy the followed etcd's keys, leases and users. Each command names the state that it was
-// made for, so a repeated one, or one from a former leader, is rejected.
 namespace cairn::kv {
 namespace {
+
+// The phases of a takeover from etcd.
+
+// Only kVerifying starts an attempt, so a cancelled attempt never fences again.
+bool IsTransition(const FollowState& from, const FollowState& to) {
+  using enum FollowPhase;
+  if (to.version != from.version + 1 || from.diverged) return false;
+  if (to.attempt != from.attempt + (to.phase == kVerifying ? 1 : 0)) return false;
+  switch (to.phase) {
+    case kNone:
+      break;
+    case kLoading:
+      return !HasTakenOver(from.phase);
+    case kFollowing:
+      return from.phase == kLoading || from.phase == kVerifying || from.phase == kUnfencing;
+    case kVerifying:
+      return from.phase == kFollowing;
+    case kFencing:
+      return from.phase == kVerifying;
+    case kUnfencing:
+    case kFinishing:
+      return from.phase == kFencing;
+    case kComplete:
+      return from.phase == kFinishing;
+  }
+  return false;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyFollowState(ApplyContext& context, std::string_view body) {
+  Writer& writer = context.writer;
+  absl::StatusOr<FollowState> next = schema::DecodeFollow(body);
+  if (!next.ok() || !IsTransition(writer.follow(), *next) ||
+      (next->phase == FollowPhase::kFinishing && next->final_revision != writer.revision())) {
+    return RejectedResult(context, errors::FollowConflict());
+  }
+  if (writer.follow().phase == FollowPhase::kNone) {
+    if (writer.revision() != kFirstRevision || writer.leases().size() > 0 || writer.auth().revision > 1)
+      return RejectedResult(context, errors::FollowerNotEmpty());
+    if (writer.cluster_version() < kClusterVersionWithFollow)
+      writer.RaiseClusterVersion(kClusterVersionWithFollow);
+  }
+  writer.SetFollow(*std::move(next));
+  return FinishResult(context, MessageWriter(context.pin_bytes));
+}
+
+namespace {
+
+// Handlers that copy the followed etcd's keys, leases and users. Each command names the state that it was
+// made for, so a repeated one, or one from a former leader, is rejected.
 
 std::unique_ptr<KvResult> UndecodableSourceCommand(const ApplyContext& context) {
   return RejectedResult(context, absl::InvalidArgumentError("the copy of etcd's data cannot be decoded"));

@@ -1,8 +1,9 @@
+#include "kv/apply/request.h"
+
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "kv/apply/request.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
