@@ -3,7 +3,7 @@
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
-#include "kv/auth/password_file.h"
+#include "kv/auth/password.h"
 #include "kv/config/environment.h"
 #include "kv/config/settings_text.h"
 #include "kv/membership/join_credentials.h"

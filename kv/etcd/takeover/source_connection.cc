@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "kv/auth/password_file.h"
+#include "kv/auth/password.h"
 #include "kv/client/tls_identity.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/tls/dial_credentials.h"

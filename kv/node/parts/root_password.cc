@@ -12,7 +12,6 @@
 #include "kv/auth/change.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/password.h"
-#include "kv/auth/password_file.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/model/errors.h"
 #include "kv/node/auth_variables.h"

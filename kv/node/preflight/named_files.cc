@@ -2,7 +2,7 @@
 #include <optional>
 
 #include "kv/auth/jwt_signer.h"
-#include "kv/auth/password_file.h"
+#include "kv/auth/password.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/node/preflight/preflight.h"
 #include "kv/node/preflight/writable_path.h"
