@@ -21,7 +21,6 @@
 #include "cmd/cairnd/run_member.h"
 #include "cmd/cairnd/stop_signal.h"
 #include "kv/config/environment.h"
-#include "kv/config/etcd_defaults.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
 #include "kv/config/program_name.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/config/auth_options.h"
+#include "kv/config/settings.h"
 #include "kv/model/user_command.h"
 
 namespace cairn::kv::auth {

@@ -1,13 +1,16 @@
+// The command-line syntax that cairnd and cairnctl share. Each program looks up flags and words errors
+// itself.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
-// The command-line syntax that cairnd and cairnctl share. Each program looks up flags and words errors
-// itself.
 namespace cairn::kv {
 
 enum class FlagDialect : std::uint8_t {
@@ -50,5 +53,23 @@ std::optional<std::int64_t> ParseNumber(std::string_view text);
 // Parses a Go duration such as 1m30s. kClient accepts no '+' and no unit below ms, and rounds down.
 std::optional<std::int64_t> ParseMilliseconds(std::string_view text,
                                               FlagDialect dialect = FlagDialect::kServer);
+
+// Parses a size with an optional, case-insensitive unit: 512MiB, 512Mi, 512m, "1.5 GB". KB, MB, GB and TB are
+// powers of 1,000, all other units of 1,024.
+std::optional<std::uint64_t> ParseByteSize(std::string_view text);
+
+// Levenshtein's distance, one row at a time. cairnd and cairnctl suggest names by it.
+inline std::size_t EditDistance(std::string_view a, std::string_view b) {
+  std::vector<std::size_t> row(b.size() + 1);
+  for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
+  for (std::size_t i = 1; i <= a.size(); ++i) {
+    std::size_t diagonal = std::exchange(row[0], i);
+    for (std::size_t j = 1; j <= b.size(); ++j) {
+      const std::size_t replaced = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
+      diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, replaced}));
+    }
+  }
+  return row[b.size()];
+}
 
 }  // namespace cairn::kv

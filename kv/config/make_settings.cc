@@ -4,27 +4,49 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include "kv/config/auth_settings.h"
-#include "kv/config/byte_size.h"
-#include "kv/config/connection_settings.h"
-#include "kv/config/discovery.h"
-#include "kv/config/follow_settings.h"
-#include "kv/config/founding_settings.h"
-#include "kv/config/log_settings.h"
-#include "kv/config/object_url.h"
-#include "kv/config/tls_settings.h"
-#include "kv/config/trace_settings.h"
+#include "kv/config/bootstrap_settings.h"
+#include "kv/config/flag_syntax.h"
+#include "kv/config/flags.h"
+#include "kv/config/security_settings.h"
+#include "kv/config/settings.h"
+#include "kv/config/telemetry_settings.h"
+#include "kv/config/urls.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 #include "raft/base/utf8.h"
 
 namespace cairn::kv {
 namespace {
+
+// Keepalive and the stream limit of clients' connections. Values out of range are adjusted, never rejected.
+void ApplyConnectionFlags(const FlagValues& flags, Settings& settings) {
+  using std::chrono::milliseconds;
+  const auto duration = [&flags](std::string_view flag, milliseconds fallback) {
+    // The cap keeps deadlines in nanoseconds from overflowing.
+    return std::min<milliseconds>(milliseconds(flags.Milliseconds(flag, fallback.count())),
+                                  std::chrono::days(365));
+  };
+  // Never stricter than the default, which releases up to 0.4.0 allow whatever the flag says.
+  if (const milliseconds least = duration("grpc-keepalive-min-time", settings.keepalive_min_time);
+      least.count() > 0)
+    settings.keepalive_min_time = std::min(least, settings.keepalive_min_time);
+  // In etcd, 0 turns nothing off: it leaves grpc-go's defaults in force.
+  const milliseconds interval = duration("grpc-keepalive-interval", settings.keepalive_interval);
+  const milliseconds timeout = duration("grpc-keepalive-timeout", settings.keepalive_timeout);
+  if (interval.count() > 0 && timeout.count() > 0) {
+    settings.keepalive_interval = std::max<milliseconds>(interval, std::chrono::seconds(1));
+    settings.keepalive_timeout = timeout;
+  }
+  const std::int64_t streams = flags.Number("max-concurrent-streams", 0);
+  if (streams > 0 && streams < kMaxConcurrentStreams)
+    settings.max_concurrent_streams = static_cast<int>(streams);
+}
 
 using std::chrono::milliseconds;
 

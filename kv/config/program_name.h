@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "kv/config/flags.h"
+
 namespace cairn::kv {
 
 // The etcd release that the programs report as theirs.
@@ -23,5 +25,9 @@ constexpr std::string_view ClientName(ProgramName program) {
   if (program == ProgramName::kEtcdutl) return "etcdutl";
   return program == ProgramName::kCairn ? "cairnctl" : "etcdctl";
 }
+
+// Gives unset flags etcd's defaults, for a server that runs under the name etcd. etcd's quota and learner
+// limit are left out: no working setup depends on reaching them.
+void UseEtcdDefaults(FlagValues& flags);
 
 }  // namespace cairn::kv

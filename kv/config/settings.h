@@ -8,14 +8,43 @@
 #include <string>
 #include <vector>
 
-#include "kv/config/auth_options.h"
-#include "kv/config/trace_options.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
 #include "kv/model/stamp.h"
 #include "kv/tls/policy.h"
 
 namespace cairn::kv {
+
+struct JwtOptions {
+  std::string sign_method;            // HS, RS, PS or ES with 256, 384 or 512, or EdDSA.
+  std::string private_key_file = {};  // Empty: this member verifies tokens and issues none.
+  std::string public_key_file = {};   // Empty: derived from the private key.
+};
+
+// The auth settings of one member, from its flags.
+struct AuthOptions {
+  std::optional<JwtOptions> jwt = std::nullopt;  // Unset: simple tokens.
+  std::chrono::seconds token_ttl{300};
+  int bcrypt_cost = 10;
+  bool identify_by_certificate = false;
+  bool anonymous_member_list = false;
+  bool anonymous_lease_renewal = false;
+  std::string audit_log_file = {};  // Empty: none.
+};
+
+inline constexpr std::uint32_t kSampleAll = 1'000'000;
+
+// Settings for span export and the slow request log.
+struct TraceOptions {
+  std::string collector = {};  // A gRPC target. Empty: no spans are exported.
+  std::string service_name = {};
+  std::string instance_id = {};
+  std::uint32_t samples_per_million = 0;  // Applies to requests without a traceparent.
+
+  // A request is slow if it takes this long in all, or this long to apply or read.
+  std::chrono::milliseconds slow_request{300};
+  std::chrono::milliseconds slow_execution{100};
+};
 
 enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError, kFatal };
 enum class LogFormat : std::uint8_t { kText, kJson };

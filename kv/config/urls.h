@@ -51,4 +51,15 @@ struct ClusterEntry {
 // member that has never started has an empty name, as 'member add' prints it.
 absl::StatusOr<std::vector<ClusterEntry>> ParseInitialCluster(std::string_view text);
 
+struct ObjectUrl {
+  std::string bucket;  // Empty for a directory.
+  std::string path;    // The directory, or the prefix in the bucket, which is empty or ends with a slash.
+};
+
+// Errors do not repeat the text, which may have a password.
+absl::StatusOr<ObjectUrl> ParseObjectUrl(std::string_view text);
+
+// See ObjectStore.
+bool IsObjectName(std::string_view name);
+
 }  // namespace cairn::kv

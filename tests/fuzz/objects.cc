@@ -1,7 +1,7 @@
 // What kv/recovery/objects reads: its settings, the responses of AWS's services, and encrypted objects.
 
-#include "kv/config/object_url.h"
 #include "kv/config/settings_text.h"
+#include "kv/config/urls.h"
 #include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/s3/aws_endpoint.h"
 #include "kv/recovery/objects/s3/aws_responses.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/config/edit_distance.h"
+#include "kv/config/flag_syntax.h"
 
 namespace cairn::ctl {
 namespace {

@@ -6,7 +6,7 @@
 #include <atomic>
 #include <filesystem>
 
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 #include "kv/datadir/checksummed_file.h"
 #include "kv/model/text.h"
 #include "kv/node/parts/parts.h"

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <random>
 
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 #include "kv/recovery/objects/range_reader.h"
 #include "kv/recovery/objects/staged_file.h"
 #include "kv/recovery/objects/timed_calls.h"

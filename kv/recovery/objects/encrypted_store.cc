@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 
 namespace cairn::kv::recovery {
 namespace {

@@ -1,6 +1,6 @@
 #include "kv/recovery/objects/open_store.h"
 
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 #include "kv/recovery/objects/directory_store.h"
 #include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/s3/s3_store.h"

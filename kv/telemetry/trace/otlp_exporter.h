@@ -3,7 +3,7 @@
 #include <chrono>
 #include <deque>
 
-#include "kv/config/trace_options.h"
+#include "kv/config/settings.h"
 #include "kv/telemetry/trace/batch_sender.h"
 #include "kv/telemetry/trace/member.h"
 #include "kv/telemetry/trace/span.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/config/trace_options.h"
+#include "kv/config/settings.h"
 #include "kv/telemetry/trace/member.h"
 #include "kv/telemetry/trace/slow_log.h"
 #include "kv/telemetry/trace/span.h"

@@ -1,8 +1,7 @@
 // A configuration file yields only known flags, and no value crashes the parser of its type.
 
-#include "kv/config/byte_size.h"
 #include "kv/config/config_file.h"
-#include "kv/config/feature_gates.h"
+#include "kv/config/flag_syntax.h"
 #include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "raft/base/assert.h"

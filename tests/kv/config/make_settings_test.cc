@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "kv/config/etcd_defaults.h"
+#include "kv/config/program_name.h"
 #include "kv/datadir/identity.h"
 #include "raft/base/status.h"
 

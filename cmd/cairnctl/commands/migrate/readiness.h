@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/global_options.h"
-#include "kv/config/auth_options.h"
+#include "kv/config/settings.h"
 #include "kv/etcd/compare/comparison.h"
 #include "kv/telemetry/diagnosis/finding.h"
 #include "kv/tls/policy.h"

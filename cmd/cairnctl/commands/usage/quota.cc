@@ -13,7 +13,7 @@
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
 #include "cmd/cairnctl/output/rows.h"
 #include "cmd/cairnctl/output/space_report.h"
-#include "kv/config/byte_size.h"
+#include "kv/config/flag_syntax.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 #include "kv/recovery/objects/object_store.h"
 
 namespace cairn::kv::recovery::s3 {

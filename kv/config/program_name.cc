@@ -1,4 +1,4 @@
-#include "kv/config/etcd_defaults.h"
+#include "kv/config/program_name.h"
 
 namespace cairn::kv {
 

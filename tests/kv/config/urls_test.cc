@@ -1,4 +1,4 @@
-#include "kv/config/object_url.h"
+#include "kv/config/urls.h"
 
 #include <gmock/gmock.h>
 
@@ -29,5 +29,4 @@ TEST(ObjectUrls, RejectsMistakesWithoutRepeatingSecrets) {
 }
 
 }  // namespace
-
 }  // namespace cairn::kv
