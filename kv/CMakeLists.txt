@@ -69,10 +69,9 @@ cairn_library(cairn_apply
   PCH grpc)
 
 cairn_library(cairn_maintenance
-  SOURCES datadir/checksummed_file.cc datadir/copy_file.cc datadir/data_directory.cc datadir/directory_check.cc
-          datadir/finding_file.cc datadir/former_files.cc datadir/former_member.cc datadir/identity.cc datadir/locked_directory.cc
-          datadir/member_folder.cc datadir/pinned_paths.cc datadir/repair_files.cc datadir/seen_peers.cc datadir/storage_guard.cc
-          datadir/swap_marker.cc
+  SOURCES datadir/checksummed_file.cc datadir/data_directory.cc datadir/directory_check.cc datadir/former_member.cc
+          datadir/identity.cc datadir/locked_directory.cc datadir/member_folder.cc datadir/repair_files.cc datadir/seen_peers.cc
+          datadir/storage_guard.cc
           membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
           membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/peers_of.cc
           membership/plan.cc membership/publisher.cc membership/sole_membership.cc membership/stored_member.cc

@@ -7,8 +7,8 @@
 #include <memory>
 #include <system_error>
 
-#include "kv/datadir/finding_file.h"
 #include "kv/datadir/locked_directory.h"
+#include "kv/datadir/repair_files.h"
 #include "kv/store/directory/store_check.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"

@@ -3,16 +3,46 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "kv/datadir/identity.h"
-#include "kv/datadir/pinned_paths.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
+
+// Remembers which files some paths name, to notice a volume that is mounted over them, or their deletion. Not
+// thread-safe.
+class PinnedPaths {
+ public:
+  enum class IfAbsent : std::uint8_t { kPinOnceItExists, kMustStayAbsent };
+
+  void Add(std::string path, IfAbsent if_absent = IfAbsent::kPinOnceItExists);
+  void Add(const PinnedPaths& others);
+
+  // Fails, with IsStorageReplaced(), if a path names another file than before. An I/O error is no evidence.
+  absl::Status Check();
+
+  // The directories that the paths are in.
+  [[nodiscard]] std::vector<std::string> Directories() const;
+
+ private:
+  using FileId = std::pair<std::uint64_t, std::uint64_t>;  // The device and the inode.
+  struct Pin {
+    std::string path;
+    IfAbsent if_absent;
+    std::optional<FileId> file;
+  };
+
+  std::vector<Pin> pins_;
+};
+
+[[nodiscard]] bool IsStorageReplaced(const absl::Status& status);
 
 // The contents of a directory's `identity` file.
 struct OwnerRecord {

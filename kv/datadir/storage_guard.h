@@ -5,7 +5,7 @@
 #include <functional>
 #include <memory>
 
-#include "kv/datadir/pinned_paths.h"
+#include "kv/datadir/locked_directory.h"
 #include "raft/base/unique_fd.h"
 #include "raft/thread/thread.h"
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "kv/datadir/finding_file.h"
+#include "kv/datadir/repair_files.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "kv/apply/database.h"
-#include "kv/datadir/finding_file.h"
+#include "kv/datadir/repair_files.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/sole_membership.h"
 #include "kv/membership/stored_member.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "kv/datadir/finding_file.h"
+#include "kv/datadir/repair_files.h"
 #include "kv/integrity/scrubbed_log.h"
 #include "kv/membership/join.h"
 #include "kv/membership/lineage_file.h"

@@ -8,7 +8,6 @@
 
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/member_folder.h"
-#include "kv/datadir/swap_marker.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/recovery/backup/restored_directory.h"
 #include "kv/telemetry/log/log.h"

@@ -19,7 +19,6 @@
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/peer/offline_server.h"
 #include "kv/datadir/checksummed_file.h"
-#include "kv/datadir/former_files.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/datadir/repair_files.h"

@@ -16,7 +16,7 @@
 #include "cairn/command.pb.h"
 #include "kv/api/async/worker.h"
 #include "kv/api/protocol/peer_messages.h"
-#include "kv/datadir/former_files.h"
+#include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"

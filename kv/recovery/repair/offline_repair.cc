@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "kv/datadir/data_directory.h"
-#include "kv/datadir/finding_file.h"
+#include "kv/datadir/repair_files.h"
 #include "kv/integrity/repair/repair_procedure.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"

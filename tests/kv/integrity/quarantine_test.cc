@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "kv/datadir/finding_file.h"
+#include "kv/datadir/repair_files.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv {
