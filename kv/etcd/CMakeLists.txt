@@ -10,7 +10,7 @@ cairn_library(cairn_etcd_format
   PCH grpc)
 
 cairn_library(cairn_compare
-  SOURCES compare/choice.cc compare/comparison.cc compare/connection.cc compare/key_pages.cc compare/members.cc compare/rows.cc
+  SOURCES compare/choice.cc compare/comparison.cc compare/members.cc compare/rows.cc
   DEPS cairn_store cairn_client cairn_kv_model
   PCH client)
 

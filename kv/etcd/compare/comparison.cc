@@ -4,10 +4,13 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
-#include "kv/etcd/compare/key_pages.h"
+#include "kv/etcd/compare/rows.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
@@ -15,6 +18,83 @@
 
 namespace cairn::kv::etcd::compare {
 namespace {
+
+struct KeyPage {
+  Rows rows;                  // By key. The checksum covers the value, revisions, version and lease.
+  bool more = false;          // Invariant: `rows` is then not empty.
+  std::int64_t in_range = 0;  // The keys in the requested range.
+  std::size_t bytes = 0;
+};
+
+// Walks through all keys of several members in step. etcd visits every key of a range whatever the limit, so
+// the range is narrowed to a prefix while it holds many pages.
+class KeyPages {
+ public:
+  [[nodiscard]] bool done() const { return done_; }
+  // Reads the current page. Thread-safe between calls of Advance().
+  [[nodiscard]] absl::StatusOr<KeyPage> Read(const Connection& member, std::int64_t revision,
+                                             const std::stop_token& stop) const;
+  // Takes each member's current page, cuts them to the range that all cover, and moves past that range.
+  void Advance(const std::vector<KeyPage*>& pages);
+
+ private:
+  [[nodiscard]] std::string RangeEnd() const;  // Empty: unbounded.
+
+  std::string from_ = std::string(1, '\0');
+  std::size_t prefix_bytes_ = 0;  // The range holds the keys that share so many bytes with `from_`.
+  std::size_t limit_ = 16;
+  bool done_ = false;
+};
+
+// etcd builds a page in memory, and the size of the next values is unknown.
+constexpr std::size_t kMaxPageKeys = 500;
+constexpr std::size_t kWantedPageBytes = 4 << 20;
+constexpr std::int64_t kWantedRangeKeys = 10'000;
+
+std::string KeyPages::RangeEnd() const {
+  std::string end = from_.substr(0, prefix_bytes_);
+  while (end.ends_with('\xff')) end.pop_back();
+  if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
+  return end;
+}
+
+absl::StatusOr<KeyPage> KeyPages::Read(const Connection& member, std::int64_t revision,
+                                       const std::stop_token& stop) const {
+  const std::string end = RangeEnd();
+  pb::RangeRequest request;
+  request.set_key(from_);
+  request.set_range_end(end.empty() ? std::string(1, '\0') : end);
+  request.set_revision(revision);
+  request.set_limit(static_cast<std::int64_t>(limit_));
+  CAIRN_ASSIGN_OR_RETURN(const auto response, member.Read(&pb::KV::Stub::Range, request, stop));
+  KeyPage page{
+      .rows = {}, .more = response.more(), .in_range = response.count(), .bytes = response.ByteSizeLong()};
+  for (const mvccpb::KeyValue& kv : response.kvs()) page.rows[kv.key()] = Checksum(kv.SerializeAsString());
+  if (page.more && (page.rows.empty() || page.rows.rbegin()->first < from_))
+    return absl::DataLossError("it returns no key of the requested range, but reports more");
+  return page;
+}
+
+void KeyPages::Advance(const std::vector<KeyPage*>& pages) {
+  CAIRN_ASSERT(!pages.empty(), "no member was read");
+  std::optional<std::string> last;
+  limit_ = std::min(2 * limit_, kMaxPageKeys);
+  for (const KeyPage* page : pages) {
+    if (page->rows.empty()) continue;
+    limit_ = std::min(limit_, 1 + kWantedPageBytes * page->rows.size() / page->bytes);
+    if (const std::string& key = page->rows.rbegin()->first; page->more && (!last || key < *last)) last = key;
+  }
+  if (!last) {
+    from_ = RangeEnd();
+    done_ = from_.empty();
+    if (!done_) prefix_bytes_ = from_.size() - 1;
+    return;
+  }
+  CAIRN_ASSERT(*last >= from_, "the scan of keys goes backwards");
+  for (KeyPage* page : pages) page->rows.erase(page->rows.upper_bound(*last), page->rows.end());
+  from_ = *last + '\0';
+  if (pages.front()->in_range > kWantedRangeKeys) ++prefix_bytes_;
+}
 
 constexpr std::size_t kMaxExamples = 8;
 // Three readings rule out a single concurrent change. The others are for a row that changes back and forth.

@@ -2,12 +2,36 @@
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
+#include <absl/synchronization/notification.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 
+#include "raft/thread/thread.h"
+
 namespace cairn::kv::etcd::compare {
+
+absl::StatusOr<std::vector<absl::Status>> RunTasks(std::size_t count, absl::FunctionRef<absl::Status()> check,
+                                                   Task task) {
+  CAIRN_RETURN_IF_ERROR(check());
+  std::vector<absl::Status> results(count);
+  std::vector<absl::Notification> done(count);
+  std::vector<Thread> threads;
+  threads.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    threads.emplace_back(Thread::kInheritedName, [&, i](const std::stop_token& stop) {
+      results[i] = task(i, stop);
+      done[i].Notify();
+    });
+  }
+  for (const absl::Notification& each : done) {
+    while (!each.WaitForNotificationWithTimeout(absl::Milliseconds(20))) CAIRN_RETURN_IF_ERROR(check());
+  }
+  threads.clear();
+  return results;
+}
+
 namespace {
 
 // Calls that find the members behind a URL: if it may be a proxy, and if it is one.

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "kv/etcd/compare/connection.h"
+#include "kv/etcd/compare/members.h"
 
 // Linearizable reads of one member's state, in a form that does not depend on etcd's version. They block
 // until they end or `stop` cancels them. Any thread.
