@@ -20,7 +20,7 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/storage_guard.h"
-#include "kv/etcd/format/export_stream.h"
+#include "kv/etcd/format/export_store.h"
 #include "kv/membership/force_new_cluster.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"

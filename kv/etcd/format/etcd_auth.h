@@ -3,7 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include "kv/auth/state.h"
-#include "kv/etcd/format/bolt_writer.h"
+#include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_snapshot.h"
 
 namespace cairn::kv::etcd {

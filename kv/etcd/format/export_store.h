@@ -7,9 +7,11 @@
 #include <memory>
 #include <vector>
 
-#include "kv/etcd/format/bolt_writer.h"
+#include "kv/api/backend/backup_stream.h"
+#include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_schema.h"
 #include "kv/model/progress.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/ordered_kv.h"
 #include "kv/store/schema/schema.h"
 #include "kv/store/view.h"
@@ -61,5 +63,9 @@ class StoreExport {
 
 // Runs a StoreExport to its end. REQUIRES: nothing writes to the store.
 absl::Status ExportStore(const View& view, bolt::BucketWriter& out, const Progress& progress);
+
+// Streams a store image as an etcd snapshot with a backup label. It writes nothing to disk. The stream reads
+// the image twice, and is for one thread at a time.
+absl::StatusOr<std::unique_ptr<BackupStream>> OpenExportStream(std::unique_ptr<StoreImage> image);
 
 }  // namespace cairn::kv::etcd

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "kv/etcd/format/dropped_prefix_quotas.h"
+#include "kv/etcd/format/restore_file.h"
 #include "kv/etcd/takeover/lease_mirror.h"
 #include "kv/etcd/takeover/snapshot_keys.h"
 #include "kv/etcd/takeover/source_snapshot.h"

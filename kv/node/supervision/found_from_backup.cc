@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <string>
 
-#include "kv/etcd/format/dropped_prefix_quotas.h"
 #include "kv/etcd/format/restore_file.h"
 #include "kv/node/node_options.h"
 #include "kv/recovery/archive/restore_member.h"

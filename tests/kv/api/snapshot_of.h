@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/etcd/format/export_stream.h"
+#include "kv/etcd/format/export_store.h"
 #include "kv/recovery/backup/backup_source.h"
 
 namespace cairn::kv {

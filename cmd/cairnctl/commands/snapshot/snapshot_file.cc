@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/etcd/format/dropped_prefix_quotas.h"
+#include "kv/etcd/format/restore_file.h"
 #include "kv/recovery/backup/backup_reader.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/etcd/format/bolt_writer.h"
+#include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_snapshot.h"
 #include "kv/model/wire.h"
 #include "kv/recovery/backup/backup_reader.h"

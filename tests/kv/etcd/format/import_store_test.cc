@@ -13,7 +13,6 @@
 
 #include "kv/etcd/format/export_backup.h"
 #include "kv/etcd/format/export_store.h"
-#include "kv/etcd/format/export_stream.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/etcd/format/bolt_writer.h"
+#include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_snapshot.h"
 #include "raft/base/byte_order.h"
 #include "raft/base/files.h"
