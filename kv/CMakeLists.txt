@@ -92,7 +92,6 @@ cairn_library(cairn_maintenance
 cairn_library(cairn_offline
   SOURCES recovery/repair/majority_monitor.cc recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc
           recovery/repair/peer_client.cc recovery/repair/repair_server.cc recovery/repair/report.cc
-          etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc
-          etcd/swap/peer_server.cc etcd/swap/peers.cc
+          etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc
   DEPS cairn_api cairn_archive cairn_etcd_format cairn_maintenance cairn_proto_admin
   PCH grpc)

@@ -2,8 +2,8 @@
 cairn_library(cairn_etcd_format
   SOURCES format/bolt.cc format/etcd_auth.cc format/etcd_schema.cc format/etcd_snapshot.cc format/etcd_source.cc
           format/etcd_wal.cc format/export_backup.cc format/export_store.cc format/import_store.cc format/restore_file.cc
-          swap/agreement.cc swap/compared_data.cc swap/comparison.cc swap/etcd_access.cc swap/etcd_log.cc swap/etcd_members.cc
-          swap/etcd_release.cc swap/layout.cc swap/log_transfer.cc swap/replay.cc
+          swap/agreement.cc swap/compared_data.cc swap/comparison.cc swap/etcd_log.cc swap/etcd_members.cc swap/etcd_release.cc
+          swap/layout.cc swap/replay.cc
   DEPS cairn_apply cairn_backup cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry absl::strings
        nlohmann_json::nlohmann_json
   PCH grpc)

@@ -1,6 +1,6 @@
+#include "kv/etcd/swap/etcd_log.h"
 #include "kv/etcd/swap/etcd_members.h"
 #include "kv/etcd/swap/etcd_release.h"
-#include "kv/etcd/swap/log_transfer.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 #include "tests/kv/etcd/swap/etcd_messages.h"

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
 #include <cstdint>
@@ -8,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cairn/conversion.pb.h"
 #include "kv/etcd/format/etcd_wal.h"
 
 namespace cairn::kv::etcd::swap {
@@ -73,5 +75,15 @@ class EtcdLog {
   std::deque<Location> entries_;             // Ascending.
   std::deque<Location> covered_;             // Invariant: consecutive, and empty or ending at `snapshot_`.
 };
+
+// Sends the end of etcd's log to a member that lacks it, in pages of bounded size. Any thread.
+
+// Sets `compacted` if `log` does not reach back to the requested entry.
+absl::StatusOr<v1::ComparisonResponse> ReadLogPage(const EtcdLog& log, const v1::ComparisonRequest& request);
+
+using AskPeer = absl::FunctionRef<absl::StatusOr<v1::ComparisonResponse>(const v1::ComparisonRequest&)>;
+
+// Visits the peer's entries above `after`, up to `last`. A membership change arrives as an empty entry.
+absl::Status ScanPeerLog(AskPeer ask, std::uint64_t after, std::uint64_t last, EtcdLog::Visit visit);
 
 }  // namespace cairn::kv::etcd::swap

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "kv/etcd/swap/compared_data.h"
-#include "kv/etcd/swap/log_transfer.h"
+#include "kv/etcd/swap/etcd_log.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"

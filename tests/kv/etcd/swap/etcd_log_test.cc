@@ -1,6 +1,7 @@
+#include "kv/etcd/swap/etcd_log.h"
+
 #include <gtest/gtest.h>
 
-#include "kv/etcd/swap/log_transfer.h"
 #include "tests/kv/etcd/swap/etcd_messages.h"
 
 namespace cairn::kv::etcd::swap {
