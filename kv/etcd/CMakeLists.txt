@@ -14,10 +14,8 @@ cairn_library(cairn_compare
   PCH client)
 
 cairn_library(cairn_takeover
-  SOURCES takeover/auth_mirror.cc takeover/change_batcher.cc takeover/change_feed.cc takeover/cutover.cc takeover/fence.cc
-          takeover/forwarded_calls.cc takeover/forwarder.cc takeover/forwarding_group.cc takeover/lease_mirror.cc
-          takeover/local_cluster.cc takeover/member_check.cc takeover/migration_calls.cc takeover/snapshot_keys.cc
-          takeover/source.cc takeover/source_auth.cc takeover/source_leases.cc takeover/fence_timeout.cc
-          takeover/source_connection.cc takeover/source_snapshot.cc takeover/source_watch.cc takeover/takeover.cc
+  SOURCES takeover/auth_mirror.cc takeover/change_feed.cc takeover/cutover.cc takeover/fence.cc takeover/forwarded_calls.cc
+          takeover/forwarder.cc takeover/lease_mirror.cc takeover/local_cluster.cc takeover/member_check.cc takeover/source.cc
+          takeover/source_snapshot.cc takeover/source_watch.cc takeover/takeover.cc
   DEPS cairn_api cairn_client cairn_compare cairn_telemetry cairn_etcd_format cairn_proto_admin
   PCH client)

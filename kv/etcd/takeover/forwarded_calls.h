@@ -2,12 +2,21 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "kv/api/backend/upstream.h"
 #include "kv/etcd/takeover/forwarder.h"
-#include "kv/etcd/takeover/migration_calls.h"
 
 namespace cairn::kv::etcd::takeover {
+
+// What only this member knows. Either may be empty.
+struct MemberNotes {
+  std::string trouble;  // The latest error of its background jobs.
+  std::string warning;
+};
+
+// Serves a method of cairn.v1.Migration until cairn has taken over. Blocks a thread of the forwarder.
+Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes);
 
 // The calls that need etcd and are no Raft commands of the same form: lease reads, logins, changes of users
 // and roles, and the migration's own. Thread-safe: they run on the forwarder's threads.

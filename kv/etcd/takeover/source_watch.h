@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "kv/etcd/takeover/scratch.h"
 #include "kv/etcd/takeover/source.h"
+#include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/store/range/scratch_file.h"
 #include "raft/thread/thread.h"
 

@@ -7,7 +7,7 @@
 #include "kv/api/backend/upstream.h"
 #include "kv/apply/database.h"
 #include "kv/config/settings.h"
-#include "kv/etcd/takeover/scratch.h"
+#include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/tls/source.h"
 
 namespace cairn::kv::etcd::takeover {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "kv/etcd/takeover/change_batcher.h"
+#include "kv/etcd/takeover/change_feed.h"
 #include "kv/model/errors.h"
 #include "tests/kv/etcd/takeover/following_member.h"
 

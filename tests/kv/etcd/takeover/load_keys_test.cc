@@ -3,8 +3,8 @@
 #include <map>
 #include <random>
 
-#include "kv/etcd/takeover/change_batcher.h"
-#include "kv/etcd/takeover/snapshot_keys.h"
+#include "kv/etcd/takeover/change_feed.h"
+#include "kv/etcd/takeover/source_snapshot.h"
 #include "tests/kv/etcd/format/etcd_files.h"
 #include "tests/kv/etcd/takeover/following_member.h"
 
