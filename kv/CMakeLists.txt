@@ -80,9 +80,8 @@ cairn_library(cairn_maintenance
           supervisor/leader_duties.cc supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc
           supervisor/progress_monitor.cc supervisor/reports.cc supervisor/run_check.cc supervisor/strangers.cc
           supervisor/supervisor.cc
-          integrity/quarantine.cc integrity/scrub.cc integrity/scrubbed_log.cc integrity/state_comparison.cc
-          integrity/repair/entry_fetch.cc integrity/repair/open_snapshots.cc integrity/repair/repair_procedure.cc
-          integrity/repair/service.cc integrity/repair/snapshot_fetch.cc integrity/repair/source_search.cc
+          integrity/quarantine.cc integrity/scrub.cc integrity/state_comparison.cc
+          integrity/repair/repair_procedure.cc integrity/repair/service.cc integrity/repair/source_search.cc
   DEPS cairn_apply cairn_checked_channel cairn_config cairn_kv_model cairn_log cairn_proto_admin cairn_proto_etcd
        cairn_proto_server cairn_replica cairn_store cairn_telemetry cairn_transport absl::any_invocable absl::synchronization
        absl::time OpenSSL::Crypto

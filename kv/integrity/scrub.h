@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/log/disk.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv {
@@ -45,5 +46,13 @@ class Scrub {
   const std::function<void(const absl::Status&)> on_damage_;
   Thread thread_;  // Declared last, because it uses the other fields.
 };
+
+// Exposes the Raft log's segments to the scrub. `disk` is opened on `directory` and must outlive the results.
+
+kv::ScrubbedFiles SealedSegmentsOf(raft::Disk& disk, const std::string& directory);
+
+// The open segment, which holds the whole log of a quiet cluster. Skipped in the first round, because
+// recovery has just read it.
+kv::ScrubbedFiles OpenSegmentOf(raft::Disk& disk, const std::string& directory);
 
 }  // namespace cairn::kv

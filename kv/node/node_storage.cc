@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kv/datadir/repair_files.h"
-#include "kv/integrity/scrubbed_log.h"
+#include "kv/integrity/scrub.h"
 #include "kv/membership/join.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"

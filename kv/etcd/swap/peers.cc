@@ -11,7 +11,7 @@
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/etcd_log.h"
 #include "kv/integrity/repair/procedure.h"
-#include "kv/integrity/repair/snapshot_fetch.h"
+#include "kv/integrity/repair/repair_procedure.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/recovery/objects/s3/http_client.h"

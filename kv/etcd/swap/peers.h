@@ -15,7 +15,7 @@
 #include "kv/etcd/swap/agreement.h"
 #include "kv/etcd/swap/environment.h"
 #include "kv/etcd/swap/inspect.h"
-#include "kv/integrity/repair/open_snapshots.h"
+#include "kv/integrity/repair/service.h"
 #include "kv/model/progress.h"
 
 namespace cairn::kv::etcd::swap {

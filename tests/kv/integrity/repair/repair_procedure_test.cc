@@ -1,4 +1,4 @@
-#include "kv/integrity/repair/snapshot_fetch.h"
+#include "kv/integrity/repair/repair_procedure.h"
 
 #include <gtest/gtest.h>
 
