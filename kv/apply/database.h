@@ -16,7 +16,6 @@
 #include "kv/apply/auth_effects.h"
 #include "kv/apply/divergence_detector.h"
 #include "kv/auth/state.h"
-#include "kv/lease/lease_counts.h"
 #include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"
 #include "kv/model/follow.h"

@@ -13,7 +13,7 @@
 #include "kv/apply/auth_effects.h"
 #include "kv/apply/divergence_detector.h"
 #include "kv/apply/kv_result.h"
-#include "kv/lease/lease_counts.h"
+#include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"

@@ -8,7 +8,7 @@
 
 #include "kv/apply/auth_effects.h"
 #include "kv/apply/request.h"
-#include "kv/lease/lease_counts.h"
+#include "kv/lease/lease_state.h"
 #include "kv/store/store.h"
 #include "kv/store/writer.h"
 #include "raft/replica/ports.h"

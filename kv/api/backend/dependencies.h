@@ -15,7 +15,7 @@
 #include "kv/api/access/phase_table.h"
 #include "kv/api/backend/backup_stream.h"
 #include "kv/api/backend/upstream.h"
-#include "kv/lease/lease_counts.h"
+#include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/corruption_state.h"
