@@ -73,9 +73,8 @@ cairn_library(cairn_maintenance
           datadir/identity.cc datadir/locked_directory.cc datadir/member_folder.cc datadir/repair_files.cc datadir/seen_peers.cc
           datadir/storage_guard.cc
           membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
-          membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/peers_of.cc
-          membership/plan.cc membership/publisher.cc membership/sole_membership.cc membership/stored_member.cc
-          membership/version_check.cc
+          membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/plan.cc
+          membership/publisher.cc membership/stored_member.cc
           supervisor/controller.cc supervisor/health_policy.cc supervisor/join_backoff.cc supervisor/joiner.cc
           supervisor/leader_duties.cc supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc
           supervisor/progress_monitor.cc supervisor/reports.cc supervisor/run_check.cc supervisor/strangers.cc

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
+#include "cairn/command.pb.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
@@ -91,6 +94,31 @@ void MembershipMonitor::OnRemovalReported(std::string_view reason) {
 // knows of the promotion must not be rejected.
 bool MembershipMonitor::IsLearner() const {
   return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
+}
+
+std::vector<raft::PeerPort::Peer> PeersOf(raft::NodeId self, const raft::Membership& membership,
+                                          const Members& applied, const SeenPeers& seen) {
+  std::map<raft::NodeId, raft::PeerPort::Peer> known;
+  for (const MemberInfo& member : applied.members) {
+    known[member.id] = {.id = member.id, .urls = member.peer_urls, .incarnation = member.incarnation};
+  }
+  kv::v1::MemberDirectory directory;
+  if (!membership.context.empty() && directory.ParseFromString(membership.context)) {
+    for (const kv::v1::MemberAttributes& member : directory.members()) {
+      raft::PeerPort::Peer& peer = known[raft::NodeId{member.member_id()}];
+      peer.id = raft::NodeId{member.member_id()};
+      peer.urls.assign(member.peer_urls().begin(), member.peer_urls().end());
+      if (member.incarnation() != 0) peer.incarnation = raft::Incarnation{member.incarnation()};
+    }
+  }
+  std::vector<raft::PeerPort::Peer> peers;
+  for (const raft::NodeId id : membership.config.All()) {
+    const auto found = known.find(id);
+    if (id == self || found == known.end()) continue;
+    raft::PeerPort::Peer& peer = peers.emplace_back(found->second);
+    if (!peer.incarnation) peer.incarnation = seen.IncarnationOf(id);
+  }
+  return peers;
 }
 
 }  // namespace cairn::kv

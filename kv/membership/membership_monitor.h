@@ -6,10 +6,15 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kv/apply/database.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/seen_peers.h"
+#include "kv/model/member.h"
+#include "raft/base/types.h"
+#include "raft/core/member_config.h"
+#include "raft/replica/ports.h"
 #include "raft/replica/runtime/runtime.h"
 
 namespace cairn::kv {
@@ -45,5 +50,10 @@ class MembershipMonitor {
   absl::Mutex removal_mu_;
   std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // The reason that a peer reported, or empty.
 };
+
+// Returns the other members' URLs and incarnations for the transport. The membership entry takes precedence
+// over the applied state; an incarnation missing from both comes from `seen`.
+std::vector<raft::PeerPort::Peer> PeersOf(raft::NodeId self, const raft::Membership& membership,
+                                          const Members& applied, const SeenPeers& seen);
 
 }  // namespace cairn::kv

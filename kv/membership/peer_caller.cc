@@ -1,12 +1,18 @@
 #include "kv/membership/peer_caller.h"
 
+#include <absl/strings/cord.h>
+#include <fmt/format.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <algorithm>
+#include <chrono>
+#include <optional>
 
+#include "cairn/members.pb.h"
 #include "kv/client/checked_channel.h"
+#include "kv/model/text.h"
 #include "raft/base/status.h"
 #include "raft/transport/channel.h"
 #include "raft/transport/peer_url.h"
@@ -159,6 +165,48 @@ void PeerCaller::Wake() {
   woken_ = true;
   if (polls_ && !alarm_) alarm_.emplace().Set(&queue_, gpr_inf_past(GPR_CLOCK_MONOTONIC), this);
   wake_.notify_one();
+}
+
+namespace {
+
+constexpr char kEarlierReleasePayload[] = "cairn/earlier-release";
+
+std::optional<ClusterVersion> SupportedBy(const MemberInfo& member, const raft::TlsCredentialsFor& tls) {
+  for (const std::string& url : member.peer_urls) {
+    const auto response =
+        PeerCaller(tls).Call<cairn::v1::VersionResponse>(url, {.path = "/cairn.v1.Members/Version",
+                                                               .message = cairn::v1::VersionRequest(),
+                                                               .timeout = std::chrono::seconds(2)});
+    if (absl::IsUnimplemented(response.status())) return kFirstClusterVersion;
+    if (response.ok() && response->header().member_id() == member.id.value())
+      return response->supported_cluster_version();
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+absl::Status CheckMembersSupport(ClusterVersion version, const Members& members, raft::NodeId self,
+                                 const raft::TlsCredentialsFor& tls) {
+  for (const MemberInfo& member : members.members) {
+    if (member.id == self) continue;
+    const std::optional<ClusterVersion> supported = SupportedBy(member, tls);
+    // A member that was added but has not started is checked when it joins.
+    if (!supported && !member.incarnation && !members.config.IsVoter(member.id)) continue;
+    if (supported >= version) continue;
+    absl::Status status = absl::FailedPreconditionError(fmt::format(
+        "etcdserver: the request needs cluster version {}, but member {:x}{} {}", version, member.id,
+        member.name.empty() ? "" : fmt::format(" ({})", EscapeUnprintable(member.name)),
+        supported ? fmt::format("supports only version {}: upgrade it", *supported)
+                  : "does not respond to say which it supports: start it or remove it"));
+    if (supported) status.SetPayload(kEarlierReleasePayload, absl::Cord());
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+bool NamesAnEarlierRelease(const absl::Status& status) {
+  return status.GetPayload(kEarlierReleasePayload).has_value();
 }
 
 }  // namespace cairn::kv

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "kv/membership/sole_membership.h"
+#include "kv/membership/force_new_cluster.h"
 #include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <stop_token>
 
-#include "kv/membership/version_check.h"
+#include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
 #include "raft/thread/thread.h"
 

@@ -7,7 +7,7 @@
 #include "kv/apply/authorize.h"
 #include "kv/apply/kv_result.h"
 #include "kv/integrity/repair/source_search.h"
-#include "kv/membership/version_check.h"
+#include "kv/membership/peer_caller.h"
 #include "raft/base/status.h"
 #include "raft/replica/awaited_status.h"
 
