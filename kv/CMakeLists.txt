@@ -19,9 +19,8 @@ endforeach()
 add_dependencies(cairn_node cairn_check_layers)
 
 cairn_library(cairn_kv_model
-  SOURCES model/alarm.cc model/command.cc model/errors.cc model/key_intervals.cc model/key_value.cc model/member.cc
-          model/message_writer.cc model/moment.cc model/prefix_quota.cc model/range.cc model/session_command.cc model/stamp.cc
-          model/text.cc model/user_command.cc model/wire.cc
+  SOURCES model/alarm.cc model/command.cc model/errors.cc model/key_value.cc model/member.cc model/message_writer.cc
+          model/prefix_quota.cc model/range.cc model/stamp.cc model/text.cc model/wire.cc
           limits/shared_limit.cc
   DEPS cairn_base absl::inlined_vector absl::synchronization absl::time)
 

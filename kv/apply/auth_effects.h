@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/model/user_command.h"
+#include "kv/model/command.h"
 #include "raft/core/entry.h"
 
 namespace cairn::kv {

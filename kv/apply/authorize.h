@@ -7,7 +7,6 @@
 #include "kv/auth/rights.h"
 #include "kv/auth/state.h"
 #include "kv/model/command.h"
-#include "kv/model/user_command.h"
 
 namespace cairn::kv {
 

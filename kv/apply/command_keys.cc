@@ -7,8 +7,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
-#include "kv/model/session_command.h"
-#include "kv/model/user_command.h"
 #include "kv/model/wire.h"
 
 namespace cairn::kv {

@@ -5,8 +5,8 @@
 #include <array>
 #include <utility>
 
+#include "kv/model/command.h"
 #include "kv/model/errors.h"
-#include "kv/model/user_command.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

@@ -1,3 +1,5 @@
+#include "kv/model/follow.h"
+
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -8,7 +10,6 @@
 #include "kv/apply/request.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
-#include "kv/model/provisional_lease.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
 #include "raft/base/checksum.h"

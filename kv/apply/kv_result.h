@@ -2,7 +2,7 @@
 
 #include <absl/status/status.h>
 
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 #include "kv/model/revision.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/replica/group.h"

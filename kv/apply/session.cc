@@ -10,8 +10,8 @@
 
 #include "cairn/command.pb.h"
 #include "kv/apply/validate.h"
+#include "kv/model/command.h"
 #include "kv/model/errors.h"
-#include "kv/model/session_command.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

@@ -6,7 +6,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/model/errors.h"
-#include "kv/model/key_intervals.h"
+#include "kv/model/range.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "kv/config/settings.h"
-#include "kv/model/user_command.h"
+#include "kv/model/command.h"
 
 namespace cairn::kv::auth {
 

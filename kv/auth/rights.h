@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "kv/auth/state.h"
+#include "kv/model/command.h"
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
-#include "kv/model/user_command.h"
 #include "proto/etcd/rpc_fwd.h"
 
 namespace cairn::kv::auth {

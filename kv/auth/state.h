@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/model/key_intervals.h"
+#include "kv/model/range.h"
 
 namespace cairn::kv::auth {
 

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "kv/auth/jwt_signer.h"
-#include "kv/model/user_command.h"
+#include "kv/model/command.h"
 
 namespace cairn::kv::auth {
 

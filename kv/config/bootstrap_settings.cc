@@ -10,7 +10,7 @@
 #include "kv/config/srv_records.h"
 #include "kv/config/urls.h"
 #include "kv/model/member.h"
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

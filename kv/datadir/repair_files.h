@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "kv/model/corruption_state.h"
 #include "kv/model/member.h"
+#include "kv/model/member_health.h"
 
 namespace cairn::kv {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/model/corruption_state.h"
+#include "kv/model/member_health.h"
 
 namespace cairn::kv {
 

@@ -10,7 +10,7 @@
 #include "kv/apply/divergence_detector.h"
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"
-#include "kv/model/corruption_state.h"
+#include "kv/model/member_health.h"
 #include "kv/store/digest.h"
 #include "raft/base/types.h"
 #include "raft/replica/group.h"

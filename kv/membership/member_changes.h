@@ -18,8 +18,8 @@
 
 #include "cairn/member_changes.pb.h"
 #include "kv/membership/plan.h"
+#include "kv/model/command.h"
 #include "kv/model/member.h"
-#include "kv/model/user_command.h"
 #include "raft/replica/group.h"
 #include "raft/transport/peer_url.h"
 

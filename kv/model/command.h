@@ -2,10 +2,13 @@
 
 #include <absl/status/statusor.h>
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "kv/model/revision.h"
 #include "kv/model/stamp.h"
 #include "raft/base/payload.h"
 
@@ -27,13 +30,13 @@ enum class CommandKind : std::uint8_t {
   kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
   kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases
   kLeaseExpire = 19,            // cairn.kv.v1.ExpireLeases
-  kAsUser = 32,                 // Envelope with the user (user_command.h).
+  kAsUser = 32,                 // Envelope with the user (command.h).
   kAuthChange = 33,             // cairn.kv.v1.AuthChange.
   kLogin = 34,                  // cairn.kv.v1.Login.
   kSessionOpen = 64,            // cairn.kv.v1.OpenSession
   kSessionClose = 65,           // cairn.kv.v1.CloseSession
   kSessionRenew = 66,           // cairn.kv.v1.RenewSession
-  kInSession = 67,              // Envelope with a session ID and sequence number (session_command.h)
+  kInSession = 67,              // Envelope with a session ID and sequence number (command.h)
   kAlarm = 80,                  // etcdserverpb.AlarmRequest
   kReportDisk = 81,             // cairn.kv.v1.ReportDisk
   kReportDigest = 82,           // cairn.kv.v1.ReportDigest
@@ -74,5 +77,46 @@ void AppendCommandHeader(std::string& out, CommandKind kind);
 
 // Returns InvalidArgument for a truncated header. The applier, not this function, checks kind and version.
 absl::StatusOr<Command> DecodeCommand(std::string_view payload);
+
+// A request's session ID and sequence number. A retry repeats them and gets the first attempt's response.
+struct SessionSequence {
+  SessionId session;
+  std::uint64_t sequence = 0;      // Starts at 1; unique per request.
+  std::uint64_t acknowledged = 0;  // The client will not retry sequence numbers up to this one.
+  bool in_order = false;           // Rejected unless the preceding sequence number was applied.
+
+  friend bool operator==(const SessionSequence&, const SessionSequence&) = default;
+};
+
+// The maximum size of the envelope: a header, a flag and three varints.
+inline constexpr std::size_t kSessionOverhead = 2 + 1 + 3 * 10;
+
+// Encodes a kInSession envelope: four varints, then the inner command. Copies the request once.
+Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request,
+                        WallTime now = kUnknownTime);
+
+struct SessionCommand {
+  SessionSequence position;
+  Command command;
+};
+// Decodes the body of a kInSession envelope. Nullopt if it is malformed or contains another envelope.
+std::optional<SessionCommand> DecodeInSession(std::string_view body);
+
+// The sender of a request, as authenticated by the member that received it.
+struct Principal {
+  std::string user = {};  // Empty: anonymous.
+  // The auth revision at which the password was checked; 0 for a client certificate.
+  std::uint64_t login_revision = 0;
+};
+
+// A command of kind kAsUser: the login revision and the name's length as varints, the name, then `command`.
+Payload EncodeAsUser(const Principal& principal, std::string_view command);
+
+struct UserCommand {
+  Principal principal;
+  Command command;
+};
+// Decodes the body of a kAsUser envelope. Nullopt if it is malformed or contains another kAsUser.
+std::optional<UserCommand> DecodeAsUser(std::string_view body);
 
 }  // namespace cairn::kv

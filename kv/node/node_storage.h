@@ -13,7 +13,7 @@
 #include "kv/datadir/identity.h"
 #include "kv/datadir/seen_peers.h"
 #include "kv/integrity/scrub.h"
-#include "kv/model/corruption_state.h"
+#include "kv/model/member_health.h"
 #include "kv/space/disk_monitor.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/lineage/lineage_tracker.h"

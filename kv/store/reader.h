@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/model/bytes.h"
-#include "kv/model/event.h"
+#include "kv/model/key_value.h"
+#include "kv/model/message_writer.h"
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
 #include "kv/model/stamp.h"

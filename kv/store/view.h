@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/model/bytes.h"
-#include "kv/model/event.h"
+#include "kv/model/key_value.h"
+#include "kv/model/message_writer.h"
 #include "kv/model/revision.h"
 #include "kv/store/generation.h"
 #include "kv/store/schema/schema.h"

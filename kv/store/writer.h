@@ -16,7 +16,6 @@
 #include "kv/auth/state.h"
 #include "kv/lease/lease_table.h"
 #include "kv/model/alarm.h"
-#include "kv/model/event.h"
 #include "kv/model/key_value.h"
 #include "kv/model/member.h"
 #include "kv/store/digest.h"

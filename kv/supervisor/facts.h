@@ -11,7 +11,7 @@
 
 #include "cairn/peer_report.pb.h"
 #include "kv/model/alarm.h"
-#include "kv/model/degradation.h"
+#include "kv/model/member_health.h"
 #include "kv/supervisor/peer_view.h"
 
 namespace cairn::kv::supervisor {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "cairn/member_health.pb.h"
-#include "kv/model/degradation.h"
+#include "kv/model/member_health.h"
 #include "kv/supervisor/progress_monitor.h"
 #include "kv/supervisor/step.h"
 

@@ -11,7 +11,7 @@
 #include <span>
 #include <vector>
 
-#include "kv/model/event.h"
+#include "kv/model/key_value.h"
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
 #include "kv/store/response/byte_budget.h"

@@ -6,8 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "kv/model/bytes.h"
-#include "kv/model/event.h"
+#include "kv/model/key_value.h"
+#include "kv/model/message_writer.h"
 #include "kv/model/revision.h"
 #include "kv/store/response/byte_budget.h"
 #include "kv/watch/event_ring.h"

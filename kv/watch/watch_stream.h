@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kv/limits/shared_limit.h"
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 #include "kv/model/range.h"
 #include "proto/etcd/rpc_fwd.h"
 

@@ -1,7 +1,7 @@
 // Moments as users type them, and the stored rows of stamps.
 
 #include "kv/model/command.h"
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 #include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"

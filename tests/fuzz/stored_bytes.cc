@@ -11,7 +11,6 @@
 #include "kv/apply/command_keys.h"
 #include "kv/model/command.h"
 #include "kv/model/key_value.h"
-#include "kv/model/user_command.h"
 #include "kv/store/count/stored_ranks.h"
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/rocksdb/manifest_records.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
+#include "kv/model/command.h"
 #include "kv/model/errors.h"
-#include "kv/model/session_command.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/sim_clock.h"
 

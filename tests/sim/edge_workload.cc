@@ -7,7 +7,6 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
-#include "kv/model/session_command.h"
 #include "tests/sim/cluster.h"
 
 namespace cairn::sim {

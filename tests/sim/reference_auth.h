@@ -8,7 +8,7 @@
 #include <string>
 
 #include "cairn/auth_state.pb.h"
-#include "kv/model/user_command.h"
+#include "kv/model/command.h"
 #include "raft/base/rng.h"
 
 namespace cairn::sim {

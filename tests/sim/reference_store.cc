@@ -8,7 +8,6 @@
 #include "kv/auth/errors.h"
 #include "kv/model/command.h"
 #include "kv/model/errors.h"
-#include "kv/model/session_command.h"
 #include "raft/base/assert.h"
 
 namespace cairn::sim {

@@ -7,7 +7,7 @@
 
 #include "kv/api/protocol/methods.h"
 #include "kv/apply/kv_result.h"
-#include "kv/model/user_command.h"
+#include "kv/model/command.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::api {

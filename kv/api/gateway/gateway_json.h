@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "kv/api/protocol/methods.h"
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 
 namespace cairn::kv::api {
 

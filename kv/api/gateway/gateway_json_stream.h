@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 
 namespace cairn::kv::api {
 

@@ -11,8 +11,8 @@
 
 #include "kv/api/protocol/methods.h"
 #include "kv/limits/shared_limit.h"
-#include "kv/model/bytes.h"
-#include "kv/model/session_command.h"
+#include "kv/model/command.h"
+#include "kv/model/message_writer.h"
 #include "raft/replica/fairness/flow.h"
 
 namespace cairn::kv::api {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 
 // Encodes responses and parses requests.
 namespace cairn::kv::api {

@@ -14,7 +14,6 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/results.h"
 #include "kv/apply/kv_result.h"
-#include "kv/model/bytes.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
 #include "kv/store/reader.h"

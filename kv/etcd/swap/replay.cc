@@ -16,8 +16,8 @@
 #include "kv/auth/errors.h"
 #include "kv/auth/password.h"
 #include "kv/auth/rights.h"
+#include "kv/model/command.h"
 #include "kv/model/errors.h"
-#include "kv/model/user_command.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

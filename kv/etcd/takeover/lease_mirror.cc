@@ -8,8 +8,8 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/errors.h"
+#include "kv/model/follow.h"
 #include "kv/model/monotonic_time.h"
-#include "kv/model/provisional_lease.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {

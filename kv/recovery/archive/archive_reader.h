@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "kv/model/key_value.h"
-#include "kv/model/moment.h"
 #include "kv/model/progress.h"
 #include "kv/model/range.h"
+#include "kv/model/stamp.h"
 #include "kv/recovery/objects/object_store.h"
 
 namespace cairn::kv::recovery::archive {

@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "kv/model/moment.h"
 #include "kv/model/progress.h"
+#include "kv/model/stamp.h"
 #include "kv/recovery/archive/catalog.h"
 
 namespace cairn::kv::recovery::archive {

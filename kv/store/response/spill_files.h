@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 
 namespace cairn::kv {
 

@@ -2,7 +2,7 @@
 
 #include <absl/status/statusor.h>
 
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 #include "kv/store/reader.h"
 
 namespace cairn::kv {

@@ -10,7 +10,6 @@
 #include "etcd/rpc.pb.h"
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
-#include "kv/model/session_command.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "tests/bench/micro/measured.h"

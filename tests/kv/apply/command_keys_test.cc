@@ -6,8 +6,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
-#include "kv/model/session_command.h"
-#include "kv/model/user_command.h"
 
 namespace cairn::kv {
 namespace {

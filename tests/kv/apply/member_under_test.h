@@ -18,7 +18,6 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
-#include "kv/model/session_command.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
 

@@ -8,7 +8,6 @@
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
-#include "kv/model/session_command.h"
 #include "raft/base/rng.h"
 #include "raft/core/entry.h"
 

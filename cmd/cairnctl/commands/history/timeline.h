@@ -14,7 +14,7 @@
 #include "cmd/cairnctl/commands/history/key_selection.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "etcd/kv.pb.h"
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 #include "kv/recovery/archive/archive_reader.h"
 
 namespace cairn::ctl {

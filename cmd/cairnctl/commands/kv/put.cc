@@ -19,7 +19,7 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/pipeline.h"
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 

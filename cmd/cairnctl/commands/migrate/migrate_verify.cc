@@ -21,8 +21,8 @@
 #include "kv/client/client.h"
 #include "kv/etcd/compare/comparison.h"
 #include "kv/etcd/compare/members.h"
-#include "kv/model/key_intervals.h"
 #include "kv/model/progress.h"
+#include "kv/model/range.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -13,7 +13,7 @@
 
 #include "kv/api/port/http/http_message.h"
 #include "kv/api/port/net/event_loop.h"
-#include "kv/model/bytes.h"
+#include "kv/model/message_writer.h"
 
 namespace cairn::kv::api {
 

@@ -7,7 +7,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/cluster_version.h"
-#include "kv/model/session_command.h"
+#include "kv/model/command.h"
 
 namespace cairn::kv::stress {
 namespace {

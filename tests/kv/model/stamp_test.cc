@@ -1,4 +1,4 @@
-#include "kv/model/moment.h"
+#include "kv/model/stamp.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "kv/model/session_command.h"
+#include "kv/model/command.h"
 
 #include <gtest/gtest.h>
 
