@@ -25,7 +25,6 @@
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/node/node_options.h"
-#include "kv/node/peer_listener.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/recovery/repair/offline_probes.h"
 #include "kv/telemetry/log/log.h"

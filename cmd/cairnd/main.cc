@@ -26,7 +26,7 @@
 #include "kv/config/program_name.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/model/text.h"
-#include "kv/node/auth_variables.h"
+#include "kv/node/node_auth.h"
 #include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"

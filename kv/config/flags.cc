@@ -73,7 +73,7 @@ void ExplainFeatureGates(std::string_view list, std::vector<std::string>& notice
 namespace {
 
 constexpr std::string_view kEnvironmentPrefix = "ETCD_";
-// The member reads this variable, and its _FILE form beside a --config-file (kv/node/auth_variables.h).
+// The member reads this variable, and its _FILE form beside a --config-file (kv/node/node_auth.h).
 constexpr std::string_view kPasswordVariable = "ETCD_ROOT_PASSWORD";
 
 // An earlier release ignored these, so a malformed value must not stop an upgraded member.

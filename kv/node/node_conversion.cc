@@ -2,7 +2,6 @@
 
 #include "kv/etcd/swap/conversion.h"
 #include "kv/node/node_options.h"
-#include "kv/node/peer_listener.h"
 #include "kv/node/preflight/preflight.h"
 #include "raft/base/status.h"
 

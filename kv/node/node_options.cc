@@ -1,12 +1,15 @@
 #include "kv/node/node_options.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <chrono>
+#include <limits>
 
 #include "cairn_version.h"
 #include "kv/apply/command_keys.h"
 #include "kv/apply/command_table.h"
-#include "kv/node/revision_clock.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
@@ -130,6 +133,23 @@ HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources) 
   options.seed = RandomNonZero();
   options.max_key_bytes = std::max<std::size_t>(settings.max_request_bytes, 1024);
   options.progress_interval = settings.watch_progress_interval;
+  return options;
+}
+
+api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls,
+                                      const std::shared_ptr<tls::CredentialsSource>& tls) {
+  api::Acceptor::Options options;
+  // Half-open connections use descriptors that are set aside for the log and the store.
+  options.max_half_open = 64;
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+    // Peers get a higher limit than clients, but the last descriptors stay free for files.
+    const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));
+    options.max_descriptor = all - std::min(all / 8, 128);
+  }
+  options.on_exhausted = [warning =
+                              std::make_shared<LimitedWarning>("the peer port cannot accept connections")](
+                             const std::string& cause) { warning->Log(cause); };
+  for (const Url& url : urls) options.listen.emplace_back(ListenAddressOf(url, tls)).serves_http = false;
   return options;
 }
 

@@ -1,12 +1,18 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <memory>
+#include <vector>
 
+#include "kv/api/port/net/acceptor.h"
 #include "kv/api/server.h"
 #include "kv/config/settings.h"
+#include "kv/config/urls.h"
 #include "kv/datadir/identity.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/resources/memory_budgets.h"
+#include "kv/store/stamps/step_filter.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"
@@ -24,5 +30,25 @@ raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resour
                                           const DirectoryOwner& identity);
 // REQUIRES: `tls` is not null if the URL has TLS.
 ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::CredentialsSource>& tls);
+
+// The addresses of the peer port, and its share of the descriptors.
+api::Acceptor::Options PeerListenerOf(const std::vector<Url>& urls,
+                                      const std::shared_ptr<tls::CredentialsSource>& tls);
+
+// The process's clock for the times of revisions: the system clock behind a StepFilter.
+class RevisionClock {
+ public:
+  static WallTime Read() { return filter().Filter(WallTimeNow(), MonotonicMs()); }
+  static void Track() { filter().Track(WallTimeNow(), MonotonicMs()); }
+
+ private:
+  static std::int64_t MonotonicMs() {
+    return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  }
+  static StepFilter& filter() {
+    static StepFilter filter(WallTimeNow(), MonotonicMs());
+    return filter;
+  }
+};
 
 }  // namespace cairn::kv::node

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "cairn/diagnosis.pb.h"
 #include "kv/apply/database.h"
 #include "kv/apply/divergence_detector.h"
 #include "kv/config/settings.h"
@@ -77,5 +78,11 @@ class NodeStorage {
   std::unique_ptr<raft::LineageTracker> lineage_;
   std::unique_ptr<Scrub> scrub_;
 };
+
+// Adds the directories, the known incarnations and the free-space threshold to a diagnosis report.
+void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& details);
+
+// Adds where the process runs, so that `doctor` can give commands that work there.
+void DescribePlatform(cairn::v1::MemberDetails& details);
 
 }  // namespace cairn::kv::node

@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -14,17 +15,35 @@
 #include "kv/config/settings.h"
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
-#include "kv/node/parts/job_tracker.h"
 #include "kv/node/resources/resources.h"
 #include "raft/replica/runtime/runtime.h"
 #include "raft/transport/unary_request.h"
 
 namespace cairn::raft {
+
 class Transport;
 struct Hello;
+
 }  // namespace cairn::raft
 
 namespace cairn::kv::node {
+
+// Shows other threads which periodic job a thread is in.
+class JobTracker {
+ public:
+  // `job` is a literal. It lasts until the next call.
+  void Enter(const char* job) {
+    ++entries_;
+    job_ = job;
+  }
+
+  [[nodiscard]] const char* job() const { return job_; }
+  [[nodiscard]] std::uint64_t entries() const { return entries_; }
+
+ private:
+  std::atomic<const char*> job_{nullptr};
+  std::atomic<std::uint64_t> entries_{0};
+};
 
 // The core of a member. It outlives the parts; the methods are thread-safe.
 struct PartContext {

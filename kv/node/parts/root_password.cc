@@ -14,7 +14,7 @@
 #include "kv/auth/password.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/model/errors.h"
-#include "kv/node/auth_variables.h"
+#include "kv/node/node_auth.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"

@@ -27,7 +27,6 @@
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
 #include "kv/node/node_options.h"
-#include "kv/node/peer_listener.h"
 #include "kv/node/preflight/preflight.h"
 #include "kv/node/supervision/found_from_backup.h"
 #include "kv/node/supervision/report_exchange.h"
