@@ -15,10 +15,9 @@ cairn_library(cairn_archive
           objects/s3/aws_config.cc objects/s3/aws_credentials.cc objects/s3/aws_endpoint.cc objects/s3/aws_responses.cc
           objects/s3/aws_signature.cc objects/s3/credential_process.cc objects/s3/http_client.cc objects/s3/s3_client.cc
           objects/s3/s3_store.cc
-          archive/archive_reader.cc archive/archiver.cc archive/base_backup.cc archive/catalog.cc archive/change_counter.cc
-          archive/change_source.cc archive/cleanup.cc archive/clock_periods.cc archive/find_target.cc archive/find_time.cc
-          archive/format.cc archive/inventory.cc archive/lost_manifests.cc archive/restore.cc archive/restore_member.cc
-          archive/retention.cc archive/rows.cc archive/segment_reader.cc archive/target.cc archive/uploader.cc archive/verify.cc
+          archive/archive_reader.cc archive/archiver.cc archive/base_backup.cc archive/catalog.cc archive/change_source.cc
+          archive/cleanup.cc archive/clock_periods.cc archive/find_target.cc archive/format.cc archive/lost_manifests.cc
+          archive/restore.cc archive/rows.cc archive/segment_reader.cc archive/target.cc archive/uploader.cc archive/verify.cc
   DEPS cairn_backup cairn_proto_server absl::cleanup
   PCH grpc)
 target_link_libraries(cairn_archive PRIVATE CURL::libcurl OpenSSL::Crypto PkgConfig::sodium nlohmann_json::nlohmann_json

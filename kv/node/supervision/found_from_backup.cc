@@ -8,7 +8,7 @@
 
 #include "kv/etcd/format/restore_file.h"
 #include "kv/node/node_options.h"
-#include "kv/recovery/archive/restore_member.h"
+#include "kv/recovery/archive/restore.h"
 #include "kv/recovery/repair/offline_probes.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"

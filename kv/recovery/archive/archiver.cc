@@ -6,7 +6,6 @@
 #include "kv/recovery/archive/catalog.h"
 #include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/lost_manifests.h"
-#include "kv/recovery/archive/retention.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {

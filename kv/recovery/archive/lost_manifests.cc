@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "kv/recovery/archive/base_backup.h"
-#include "kv/recovery/archive/change_counter.h"
 #include "kv/recovery/archive/segment_reader.h"
 
 namespace cairn::kv::recovery::archive {

@@ -4,7 +4,6 @@
 
 #include <ranges>
 
-#include "kv/recovery/archive/change_counter.h"
 #include "kv/recovery/archive/segment_reader.h"
 #include "raft/base/assert.h"
 

@@ -4,8 +4,8 @@
 #include <cstdlib>
 
 #include "kv/recovery/archive/catalog.h"
+#include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/clock_periods.h"
-#include "kv/recovery/archive/retention.h"
 #include "kv/store/stamps/step_filter.h"
 #include "raft/base/assert.h"
 

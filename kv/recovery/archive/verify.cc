@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "kv/recovery/archive/base_backup.h"
-#include "kv/recovery/archive/change_counter.h"
 #include "kv/recovery/archive/lost_manifests.h"
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/recovery/archive/target.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "kv/model/progress.h"
-#include "kv/recovery/archive/inventory.h"
+#include "kv/recovery/archive/catalog.h"
 #include "kv/recovery/objects/object_store.h"
 
 namespace cairn::kv::recovery::archive {

@@ -10,7 +10,7 @@
 #include "kv/config/make_settings.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/restore_file.h"
-#include "kv/recovery/archive/restore_member.h"
+#include "kv/recovery/archive/restore.h"
 #include "kv/recovery/backup/restored_directory.h"
 #include "raft/base/status.h"
 

@@ -6,7 +6,6 @@
 #include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/find_target.h"
 #include "kv/recovery/archive/restore.h"
-#include "kv/recovery/archive/retention.h"
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/recovery/archive/uploader.h"
 #include "kv/recovery/archive/verify.h"

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/clock_periods.h"
-#include "kv/recovery/archive/retention.h"
 #include "kv/recovery/archive/target.h"
 #include "raft/base/assert.h"
 #include "raft/base/byte_order.h"

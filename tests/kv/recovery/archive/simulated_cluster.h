@@ -4,7 +4,6 @@
 
 #include "kv/recovery/archive/base_backup.h"
 #include "kv/recovery/archive/cleanup.h"
-#include "kv/recovery/archive/retention.h"
 #include "kv/recovery/archive/rows.h"
 #include "kv/recovery/archive/uploader.h"
 #include "kv/store/stamps/step_filter.h"
