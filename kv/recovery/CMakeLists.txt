@@ -2,7 +2,7 @@
 cairn_library(cairn_backup
   SOURCES objects/staged_file.cc objects/timed_calls.cc
           backup/backup_directory.cc backup/backup_format.cc backup/backup_reader.cc backup/backup_schedule.cc
-          backup/backup_source.cc backup/directory_target.cc backup/restore_store.cc backup/restored_directory.cc backup/sha256.cc
+          backup/backup_source.cc backup/restored_directory.cc
   DEPS cairn_config cairn_maintenance cairn_proto_server absl::strings absl::synchronization absl::time OpenSSL::Crypto
   PCH grpc)
 

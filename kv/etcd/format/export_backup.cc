@@ -22,7 +22,7 @@
 #include "kv/etcd/format/etcd_snapshot.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/export_store.h"
-#include "kv/recovery/backup/restore_store.h"
+#include "kv/recovery/backup/restored_directory.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"

@@ -12,7 +12,7 @@
 #include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_auth.h"
 #include "kv/etcd/format/etcd_snapshot.h"
-#include "kv/recovery/backup/sha256.h"
+#include "kv/recovery/backup/backup_format.h"
 #include "kv/store/prefix_quota/quota_rows.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"

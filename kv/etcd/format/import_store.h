@@ -5,7 +5,7 @@
 #include <string>
 
 #include "kv/etcd/format/etcd_snapshot.h"
-#include "kv/recovery/backup/restore_store.h"
+#include "kv/recovery/backup/restored_directory.h"
 #include "kv/store/options.h"
 
 namespace cairn::kv::etcd {

@@ -8,7 +8,7 @@
 #include "cairn_version.h"
 #include "kv/model/text.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/backup/directory_target.h"
+#include "kv/recovery/backup/backup_directory.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 

@@ -9,7 +9,6 @@
 
 #include "kv/model/progress.h"
 #include "kv/recovery/archive/target.h"
-#include "kv/recovery/backup/restore_store.h"
 #include "kv/recovery/backup/restored_directory.h"
 
 namespace cairn::kv::recovery::archive {

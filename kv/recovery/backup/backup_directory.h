@@ -11,7 +11,7 @@
 
 #include "kv/recovery/backup/backup_name.h"
 #include "kv/recovery/backup/backup_reader.h"
-#include "kv/recovery/backup/backup_target.h"
+#include "kv/recovery/backup/backup_schedule.h"
 #include "kv/recovery/objects/staged_file.h"
 
 namespace cairn::kv::recovery {
@@ -58,5 +58,9 @@ class BackupDirectory {
   StagedFile partial_;
   std::unique_ptr<BackupReader> reader_;
 };
+
+// The target of --backup-dir. `timeout` applies to each step in the directory. Each runs on its own thread.
+std::unique_ptr<BackupTarget> MakeDirectoryTarget(const BackupDirectory::Options& options,
+                                                  absl::Duration timeout = absl::Minutes(1));
 
 }  // namespace cairn::kv::recovery

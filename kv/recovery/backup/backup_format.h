@@ -1,9 +1,12 @@
+// The backup file format. See docs/formats/backup.md. No I/O and no shared state.
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <openssl/evp.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,7 +15,6 @@
 #include "kv/model/revision.h"
 #include "kv/store/directory/store_directory.h"
 
-// The backup file format. See docs/formats/backup.md. No I/O and no shared state.
 namespace cairn::kv::recovery {
 
 // The contents of a backup's header.
@@ -70,5 +72,22 @@ class BackupBlocks {
 std::uint64_t BackupBytes(const BackupInfo& info, std::size_t head_bytes);
 // Returns the number of zero bytes between the last block, which ends at offset `end`, and the SHA-256.
 std::size_t BackupPadding(std::uint64_t end);
+
+// Incremental SHA-256. Not thread-safe.
+class Sha256 {
+ public:
+  static constexpr std::size_t kBytes = 32;
+
+  Sha256();
+  void Add(std::string_view bytes);
+  // Returns the digest. REQUIRES: Add() is not called afterwards.
+  [[nodiscard]] std::string Finish();
+
+ private:
+  struct Free {
+    void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
+  };
+  std::unique_ptr<EVP_MD_CTX, Free> context_;
+};
 
 }  // namespace cairn::kv::recovery

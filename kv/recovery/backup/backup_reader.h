@@ -9,7 +9,6 @@
 #include <string>
 
 #include "kv/recovery/backup/backup_format.h"
-#include "kv/recovery/backup/sha256.h"
 
 namespace cairn::kv::recovery {
 

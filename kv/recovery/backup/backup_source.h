@@ -9,7 +9,6 @@
 
 #include "kv/api/backend/backup_stream.h"
 #include "kv/recovery/backup/backup_format.h"
-#include "kv/recovery/backup/sha256.h"
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/schema/schema.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "kv/recovery/backup/sha256.h"
+#include "kv/recovery/backup/backup_format.h"
 
 namespace cairn::ctl {
 

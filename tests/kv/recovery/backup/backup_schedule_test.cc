@@ -10,7 +10,7 @@
 #include <future>
 #include <set>
 
-#include "kv/recovery/backup/directory_target.h"
+#include "kv/recovery/backup/backup_directory.h"
 #include "raft/base/files.h"
 #include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"

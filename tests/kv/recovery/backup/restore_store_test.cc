@@ -1,6 +1,4 @@
 // From a member's store to that of another cluster's member.
-#include "kv/recovery/backup/restore_store.h"
-
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -10,6 +8,7 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
+#include "kv/recovery/backup/restored_directory.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/schema/schema.h"
 #include "tests/kv/apply/member_under_test.h"

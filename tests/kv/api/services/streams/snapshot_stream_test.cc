@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "kv/recovery/backup/backup_format.h"
 #include "kv/recovery/backup/backup_reader.h"
-#include "kv/recovery/backup/sha256.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/api_test_base.h"
