@@ -3,7 +3,7 @@
 #include "kv/config/settings_text.h"
 #include "kv/config/urls.h"
 #include "kv/recovery/objects/encrypted_store.h"
-#include "kv/recovery/objects/s3/aws_endpoint.h"
+#include "kv/recovery/objects/s3/aws_config.h"
 #include "kv/recovery/objects/s3/aws_responses.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"

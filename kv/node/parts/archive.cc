@@ -10,7 +10,7 @@
 #include "kv/datadir/checksummed_file.h"
 #include "kv/model/text.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/objects/object_key.h"
+#include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/checksum.h"

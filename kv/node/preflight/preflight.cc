@@ -22,7 +22,7 @@
 #include "kv/etcd/swap/etcd_release.h"
 #include "kv/etcd/swap/layout.h"
 #include "kv/membership/join_credentials.h"
-#include "kv/recovery/objects/object_key.h"
+#include "kv/recovery/objects/encrypted_store.h"
 #include "kv/tls/credentials.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"

@@ -11,7 +11,7 @@
 #include <random>
 
 #include "kv/config/urls.h"
-#include "kv/recovery/objects/range_reader.h"
+#include "kv/recovery/objects/object_store.h"
 #include "kv/recovery/objects/staged_file.h"
 #include "kv/recovery/objects/timed_calls.h"
 #include "raft/base/files.h"

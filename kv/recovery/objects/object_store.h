@@ -4,6 +4,7 @@
 #include <absl/time/time.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -105,5 +106,17 @@ struct ObjectStoreOptions {
   std::uint64_t keep_free_bytes = 0;           // Raised to 512 MiB, or to half of a file system below 1 GiB.
   std::string essential_folder = {};           // This folder's objects may use that space.
 };
+
+struct ObjectRange {
+  std::string bytes = {};
+  std::uint64_t object_bytes = 0;
+  std::string version = {};  // Changes when the object is replaced.
+};
+
+using FetchRange = std::function<absl::StatusOr<ObjectRange>(std::uint64_t offset)>;
+
+// Reads an object with one call for each range, the first at once. Never mixes two versions: Aborted if
+// the object is replaced. `fetch` runs on the reader's thread.
+absl::StatusOr<std::unique_ptr<ObjectReader>> ReadInRanges(std::string name, FetchRange fetch);
 
 }  // namespace cairn::kv::recovery

@@ -3,7 +3,7 @@
 #include <optional>
 #include <set>
 
-#include "kv/recovery/objects/range_reader.h"
+#include "kv/recovery/objects/object_store.h"
 #include "kv/recovery/objects/s3/aws_signature.h"
 #include "kv/recovery/objects/s3/http_client.h"
 

@@ -1,6 +1,6 @@
 cairn_test(kv_objects_test
-  SOURCES directory_store_test.cc encrypted_store_test.cc object_key_test.cc read_ahead_test.cc
-          s3/aws_config_test.cc s3/aws_endpoint_test.cc
+  SOURCES directory_store_test.cc encrypted_store_test.cc read_ahead_test.cc
+          s3/aws_config_test.cc
   DEPS cairn_archive)
 cairn_reads_source_tree(encrypted_store_test.cc)
 cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive nlohmann_json::nlohmann_json)

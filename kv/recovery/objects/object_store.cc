@@ -1,4 +1,4 @@
-#include "kv/recovery/objects/range_reader.h"
+#include "kv/recovery/objects/object_store.h"
 
 #include <utility>
 
