@@ -87,8 +87,8 @@ cairn_library(cairn_maintenance
 
 # The repair and the swap, which serve the ports while the member is not running.
 cairn_library(cairn_offline
-  SOURCES recovery/repair/majority_monitor.cc recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc
-          recovery/repair/peer_client.cc recovery/repair/repair_server.cc recovery/repair/report.cc
+  SOURCES recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc recovery/repair/peer_client.cc
+          recovery/repair/repair_server.cc recovery/repair/report.cc
           etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc
   DEPS cairn_api cairn_archive cairn_etcd_format cairn_maintenance cairn_proto_admin
   PCH grpc)

@@ -37,7 +37,7 @@
 #include "kv/node/parts/archive.h"
 #include "kv/node/parts/parts.h"
 #include "kv/recovery/backup/backup_source.h"
-#include "kv/recovery/repair/majority_monitor.h"
+#include "kv/recovery/repair/peer_client.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/event_logger.h"
 #include "kv/telemetry/log/log.h"

@@ -12,7 +12,6 @@
 #include "kv/datadir/identity.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/node/resources/resources.h"
-#include "kv/recovery/repair/damage.h"
 #include "kv/recovery/repair/offline_repair.h"
 #include "raft/replica/runtime/node_clock.h"
 

@@ -15,7 +15,7 @@
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/stored_member.h"
-#include "kv/recovery/repair/damage.h"
+#include "kv/recovery/repair/offline_repair.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/files.h"
