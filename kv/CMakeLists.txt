@@ -61,8 +61,7 @@ cairn_library(cairn_apply
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
           apply/state_machine.cc apply/txn.cc apply/validate.cc
-          space/auto_compaction.cc space/backend_quota.cc space/compaction_schedule.cc space/disk_monitor.cc
-          space/disk_reporter.cc
+          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc
   DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable
        absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::synchronization Boost::headers
   PCH grpc)

@@ -1,5 +1,6 @@
 #include "kv/space/auto_compaction.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "etcd/rpc.pb.h"
@@ -8,6 +9,63 @@
 #include "kv/model/errors.h"
 
 namespace cairn::kv {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kLongestPause = std::chrono::hours(1);
+constexpr milliseconds kRevisionStep = std::chrono::minutes(5);
+constexpr int kStepsInPause = 10;
+
+}  // namespace
+
+CompactionSchedule::CompactionSchedule(const Retention& retention, Time start, FindByAge find_by_age)
+    : start_(start), find_by_age_(std::move(find_by_age)), earliest_(start) {
+  if (const auto* keep = std::get_if<KeepFor>(&retention)) {
+    step_ = std::max(std::min(keep->period, kLongestPause) / kStepsInPause, milliseconds(1));
+    pause_ = kStepsInPause * step_;
+    max_samples_ = static_cast<std::size_t>(keep->period / step_) + 1;
+    next_sample_ = start;
+    period_ = keep->period;
+    earliest_ = start + step_;  // After an outage, watchers get this long to resume.
+  } else if (const auto* revisions = std::get_if<KeepRevisions>(&retention)) {
+    step_ = kRevisionStep;
+    revisions_ = revisions->count;
+    next_sample_ = start + step_;
+  }
+}
+
+std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, bool is_leader) {
+  if (now < next_sample_) return std::nullopt;
+  next_sample_ = now + step_;
+  const std::optional<Revision> target =
+      is_leader && now >= earliest_ ? TargetRevision(now, current) : std::nullopt;
+  AddSample(current);
+  if (!target || target == last_) return std::nullopt;
+  proposed_at_ = now;
+  return target;
+}
+
+void CompactionSchedule::Compacted(Revision revision) {
+  last_ = revision;
+  earliest_ = proposed_at_ + pause_;
+}
+
+std::optional<Revision> CompactionSchedule::TargetRevision(Time now, Revision current) const {
+  if (now < start_ + period_) {
+    const Revision found = find_by_age_ ? find_by_age_(period_) : Revision{0};
+    return found > Revision{0} ? std::optional(found) : std::nullopt;
+  }
+  if (max_samples_ > 0) return samples_.empty() ? std::nullopt : std::optional(samples_.front());
+  if (current.value() <= revisions_) return std::nullopt;
+  return Revision{current.value() - revisions_};
+}
+
+void CompactionSchedule::AddSample(Revision current) {
+  if (max_samples_ == 0) return;
+  samples_.push_back(current);
+  if (samples_.size() > max_samples_) samples_.pop_front();
+}
 
 void AutoCompaction::Step(std::chrono::steady_clock::time_point now) {
   bool waiting = false;

@@ -15,7 +15,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/backend_quota.h"
-#include "kv/space/disk_reporter.h"
+#include "kv/space/disk_monitor.h"
 #include "kv/store/stamps/resolve_time.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"

@@ -1,4 +1,4 @@
 cairn_test(kv_space_test
-  SOURCES auto_compaction_test.cc compaction_schedule_test.cc disk_reporter_test.cc disk_monitor_test.cc backend_quota_test.cc
+  SOURCES auto_compaction_test.cc backend_quota_test.cc disk_monitor_test.cc disk_reporter_test.cc
   DEPS cairn_apply
   PCH grpc)

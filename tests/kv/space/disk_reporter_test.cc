@@ -1,5 +1,3 @@
-#include "kv/space/disk_reporter.h"
-
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -8,6 +6,7 @@
 #include "cairn/command.pb.h"
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
+#include "kv/space/disk_monitor.h"
 #include "tests/kv/scripted_group.h"
 
 namespace cairn::kv::test {
