@@ -31,23 +31,20 @@ cairn_library(cairn_store
           store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
           store/range/scratch_file.cc store/range/sorted_runs.cc
           store/response/response_memory.cc store/response/spill_files.cc
-          store/attached_keys.cc store/compare.cc store/digest.cc store/generation.cc store/history.cc store/record_cache.cc
-          store/record_readahead.cc store/store.cc store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc
-          store/writer.cc
-          store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/live_records.cc
-          store/compaction/reclaimer.cc store/compaction/row_removal.cc
-          store/count/count_keys.cc store/count/key_change_log.cc store/count/rank_cache.cc store/count/rank_table.cc
-          store/count/refine_ranks.cc store/count/stored_ranks.cc
+          store/attached_keys.cc store/compare.cc store/digest.cc store/generation.cc store/record_cache.cc store/store.cc
+          store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc store/writer.cc
+          store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/reclaimer.cc
+          store/count/count_keys.cc store/count/key_change_log.cc store/count/rank_cache.cc store/count/stored_ranks.cc
           store/directory/disk_store_directory.cc store/directory/incoming_files.cc store/directory/snapshot_transfer.cc
-          store/directory/store_check.cc store/directory/store_directory.cc
+          store/directory/store_directory.cc
           store/index/index_writer.cc store/index/key_index.cc store/index/key_table.cc
           store/prefix_quota/quota_ledger.cc store/prefix_quota/quota_rows.cc store/prefix_quota/recount.cc
-          store/rocksdb/atomic_flush.cc store/rocksdb/background_errors.cc store/rocksdb/compaction_backlog.cc
-          store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_log.cc
-          store/rocksdb/rocks_options.cc store/rocksdb/rocks_status.cc store/rocksdb/rocks_tables.cc
-          store/schema/alarms_codec.cc store/schema/auth_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc
-          store/schema/lease_rows.cc store/schema/members_codec.cc store/schema/schema.cc store/schema/session_rows.cc
-          store/schema/stored_responses.cc store/schema/version_rows.cc
+          store/rocksdb/atomic_flush.cc store/rocksdb/compaction_backlog.cc store/rocksdb/rocks_bulk_write.cc
+          store/rocksdb/rocks_directory.cc store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
+          store/rocksdb/rocks_tables.cc
+          store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc
+          store/schema/lease_rows.cc store/schema/schema.cc store/schema/session_rows.cc store/schema/stored_responses.cc
+          store/schema/version_rows.cc
           store/stamps/read_stamps.cc store/stamps/resolve_time.cc store/stamps/stamp_clock.cc store/stamps/stamp_rows.cc
   DEPS cairn_core cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica ${CAIRN_CRYPT} ${CAIRN_ROCKSDB}
        absl::any_invocable absl::btree absl::flat_hash_map absl::strings absl::synchronization nlohmann_json::nlohmann_json

@@ -7,7 +7,7 @@
 #include "kv/store/attached_keys.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/prefix_quota/recount.h"
-#include "kv/store/schema/origin_row.h"
+#include "kv/store/schema/follow_rows.h"
 #include "kv/store/store.h"
 #include "kv/store/worker.h"
 #include "raft/base/status.h"

@@ -17,8 +17,8 @@
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
-#include "kv/store/operation_counts.h"
 #include "kv/store/range/range_query.h"
+#include "kv/store/reader.h"
 #include "kv/store/writer.h"
 #include "proto/etcd/rpc_fwd.h"
 

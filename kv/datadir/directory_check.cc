@@ -9,7 +9,7 @@
 
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/store/directory/store_check.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/recovery.h"

@@ -12,7 +12,7 @@
 #include "kv/datadir/identity.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/resources/memory_budgets.h"
-#include "kv/store/stamps/step_filter.h"
+#include "kv/store/stamps/stamp_clock.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"

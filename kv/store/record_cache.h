@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/model/revision.h"
+#include "kv/store/ordered_kv.h"
 
 namespace cairn::kv {
 
@@ -64,6 +65,29 @@ class RecordCache {
 
   mutable absl::Mutex mu_;
   std::shared_ptr<const Contents> contents_ ABSL_GUARDED_BY(mu_);  // Changed with inserting_ held.
+};
+
+// Reads the neighbours of a replaced record together with it. Keys that are renewed periodically, such as
+// node Leases, are replaced in about the order in which they were written, and a scan is several times
+// cheaper than point reads. Where the neighbours are not used, it reads about one for each miss.
+// Belongs to one generation. Thread-safe.
+class RecordReadahead {
+ public:
+  explicit RecordReadahead(std::size_t bytes) : rows_(bytes) {}
+
+  struct Row {
+    std::shared_ptr<const void> owner;
+    std::string_view bytes;  // Empty: a point read has to decide.
+  };
+  // Like the record cache, it may return a row that compaction has removed.
+  Row Find(OrderedKv& kv, RevisionId id);
+
+ private:
+  Row FindCached(RevisionId id);
+  void ReadAround(OrderedKv& kv, RevisionId wanted);
+
+  RecordCache rows_;
+  std::atomic<std::int64_t> credit_{-256};  // In small rows. A few misses start no scan.
 };
 
 }  // namespace cairn::kv

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "kv/store/compaction/compactor.h"
-#include "kv/store/count/refine_ranks.h"
+#include "kv/store/count/count_keys.h"
 #include "kv/store/count/stored_ranks.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/index/index_writer.h"

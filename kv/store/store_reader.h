@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/status/statusor.h>
+
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -7,7 +9,8 @@
 #include "kv/store/generation.h"
 #include "kv/store/range/range_cursor.h"
 #include "kv/store/reader.h"
-#include "kv/store/record_readahead.h"
+#include "kv/store/record_cache.h"
+#include "kv/store/view.h"
 
 namespace cairn::kv {
 
@@ -50,5 +53,12 @@ class StoreReader final : public Reader {
   std::shared_ptr<RecordReadahead> readahead_ ABSL_GUARDED_BY(mu_);
   OperationCounts operation_counts_;
 };
+
+// Implements Reader::ReadHistory() on a view.
+absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, const KeyRange* range,
+                                           const HistoryLimits& limits);
+
+// Implements Reader::HashKv() on a view.
+absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision);
 
 }  // namespace cairn::kv

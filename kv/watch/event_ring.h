@@ -14,7 +14,7 @@
 #include "kv/model/key_value.h"
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
-#include "kv/store/response/byte_budget.h"
+#include "kv/store/response/response_memory.h"
 
 namespace cairn::kv {
 

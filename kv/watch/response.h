@@ -9,7 +9,7 @@
 #include "kv/model/key_value.h"
 #include "kv/model/message_writer.h"
 #include "kv/model/revision.h"
-#include "kv/store/response/byte_budget.h"
+#include "kv/store/response/response_memory.h"
 #include "kv/watch/event_ring.h"
 
 namespace cairn::kv {

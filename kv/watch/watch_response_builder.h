@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "kv/model/revision.h"
-#include "kv/store/response/byte_budget.h"
+#include "kv/store/response/response_memory.h"
 #include "kv/store/response/spill_files.h"
 #include "kv/watch/response.h"
 #include "kv/watch/watcher.h"

@@ -13,7 +13,7 @@
 #include "kv/model/key_value.h"
 #include "kv/store/count/stored_ranks.h"
 #include "kv/store/directory/store_directory.h"
-#include "kv/store/rocksdb/manifest_records.h"
+#include "kv/store/rocksdb/rocks_directory.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/version_rows.h"
 #include "raft/base/assert.h"

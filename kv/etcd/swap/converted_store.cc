@@ -8,7 +8,7 @@
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/replay.h"
 #include "kv/store/directory/disk_store_directory.h"
-#include "kv/store/schema/origin_row.h"
+#include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"

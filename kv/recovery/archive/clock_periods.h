@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "kv/recovery/archive/format.h"
-#include "kv/store/stamps/time_search.h"
+#include "kv/store/stamps/resolve_time.h"
 
 namespace cairn::kv::recovery::archive {
 

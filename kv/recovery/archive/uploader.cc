@@ -6,7 +6,7 @@
 #include "kv/recovery/archive/catalog.h"
 #include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/clock_periods.h"
-#include "kv/store/stamps/step_filter.h"
+#include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::recovery::archive {

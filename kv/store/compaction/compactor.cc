@@ -1,13 +1,18 @@
 #include "kv/store/compaction/compactor.h"
 
+#include <absl/status/status.h>
+
 #include <algorithm>
 #include <list>
 #include <optional>
 #include <string>
 
+#include "kv/model/key_value.h"
+#include "kv/store/background_write.h"
 #include "kv/store/compaction/reclaimer.h"
-#include "kv/store/compaction/row_removal.h"
 #include "kv/store/observer.h"
+#include "kv/store/options.h"
+#include "kv/store/schema/schema.h"
 #include "kv/store/schema/version_rows.h"
 #include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/assert.h"
@@ -15,6 +20,59 @@
 #include "raft/base/status.h"
 
 namespace cairn::kv {
+namespace {
+
+// A watcher at the compact revision must see each of its changes, so those stay until the next compaction.
+absl::Status RemoveRowsOf(OrderedKv& kv, RevisionId id, std::string_view value, Revision target,
+                          WriteBatch& batch) {
+  CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(value));
+  const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
+  if (!record || (change.previous && (*change.previous >= id || change.previous->main < Revision{0})))
+    return schema::MalformedRecord(id);
+  const auto remove = [&](RevisionId dead) {
+    batch.Delete(Family::kVersions, schema::HistoryKey(record->key, dead));
+    batch.Delete(Family::kRevisions, schema::RevisionKey(dead));
+  };
+  if (change.previous && change.previous->main < target) remove(*change.previous);
+  if (!change.deletion || id.main == target) return absl::OkStatus();
+  remove(id);
+  const std::string row = schema::LatestKey(record->key);
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, schema::LatestVersion(kv, nullptr, row));
+  if (latest && latest->id == id) batch.Delete(Family::kIndex, row);
+  return absl::OkStatus();
+}
+
+// The removal of history below format 6, where an earlier release may open the store and takes every stored
+// record for a live one. Reads some changes from `progress.next` on, writes tombstones for what they have
+// made dead, and stores the new progress.
+//
+// A crash may come between any two changes. The order is safe because a key's versions go oldest first: a
+// deletion outlasts the versions that it hides, and a dead record the one that it names as its predecessor.
+//
+// REQUIRES: the target is published, the index is written up to it, and `versions` has no packed row.
+absl::Status RemoveSomeRows(OrderedKv& kv, const StoreOptions& options, schema::Compaction& progress) {
+  CAIRN_ASSERT(progress.done < progress.target, "removed up to {} of {}", progress.done, progress.target);
+  const std::string from = schema::RevisionKey(progress.next);
+  const std::string to = schema::RevisionKey({.main = Next(progress.target), .sub = 0});
+  const auto cursor =
+      kv.NewCursor(Family::kRevisions, {.lower = from, .upper = to, .cache = CacheUse::kBypass});
+  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  std::size_t changes = 0;
+  std::size_t bytes = 0;
+  for (cursor->Seek(from); cursor->Valid(); cursor->Next()) {
+    CAIRN_ASSIGN_OR_RETURN(progress.next, schema::DecodeRevisionKey(cursor->key()));
+    if (changes++ >= options.compaction_step || bytes >= options.compaction_step_bytes) break;
+    bytes += cursor->value().size();
+    CAIRN_RETURN_IF_ERROR(RemoveRowsOf(kv, progress.next, cursor->value(), progress.target, *batch));
+    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv, *batch));
+  }
+  CAIRN_RETURN_IF_ERROR(cursor->status());
+  if (!cursor->Valid()) progress.done = progress.target;
+  batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(progress));
+  return kv.Write(*batch);
+}
+
+}  // namespace
 
 // The state that only the worker thread uses.
 class Compactor::Steps {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/store/count/rank_table.h"
+#include "kv/store/count/rank_cache.h"
 #include "kv/store/index/key_index.h"
 #include "kv/store/key_budget.h"
 #include "kv/store/ordered_kv.h"

@@ -1,8 +1,12 @@
 #pragma once
 
+#include <absl/status/statusor.h>
+
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "kv/store/directory/incoming_files.h"
 #include "kv/store/directory/store_directory.h"
@@ -49,5 +53,14 @@ class DiskStoreDirectory final : public StoreDirectory, public IncomingTarget {
   std::atomic<std::uint64_t> last_number_{0};
   std::string damaged_;  // The store that is being replaced by a repair, if there is one.
 };
+
+struct StoreCheck {
+  std::size_t tables = 0;
+  std::vector<std::string> damage;  // One message per finding, with file and offset.
+};
+
+// Verifies all checksums of the current store in a DiskStoreDirectory that no process is using. Read-only. An
+// error means that the check could not run.
+absl::StatusOr<StoreCheck> CheckStore(const std::string& store_directory);
 
 }  // namespace cairn::kv

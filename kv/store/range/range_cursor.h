@@ -9,7 +9,7 @@
 
 #include "kv/store/generation.h"
 #include "kv/store/reader.h"
-#include "kv/store/response/byte_budget.h"
+#include "kv/store/response/response_memory.h"
 #include "kv/store/view.h"
 
 namespace cairn::kv {

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/rocksdb/rocks_status.h"
+#include "kv/store/rocksdb/rocks_errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"

@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "kv/store/ordered_kv.h"
-#include "kv/store/rocksdb/manifest_records.h"
-#include "kv/store/rocksdb/rocks_status.h"
+#include "kv/store/rocksdb/rocks_errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

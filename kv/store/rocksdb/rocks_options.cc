@@ -1,5 +1,6 @@
 #include "kv/store/rocksdb/rocks_options.h"
 
+#include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/memtablerep.h>
 #include <rocksdb/slice_transform.h>
@@ -7,15 +8,83 @@
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
+#include <cstdarg>
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <utility>
 
-#include "kv/store/rocksdb/announcing_file_system.h"
-#include "kv/store/rocksdb/background_errors.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
-#include "kv/store/rocksdb/rocks_log.h"
+#include "kv/store/rocksdb/rocks_errors.h"
 #include "kv/store/tiny_sizes.h"
+#include "raft/base/files.h"
 
 namespace cairn::kv {
+namespace {
+
+// Announces each path that RocksDB is about to create, replace or delete. RocksDB opens its files by path, so
+// after a mount over the store they would be another store's.
+class AnnouncingFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  [[nodiscard]] const char* Name() const override { return "AnnouncingFileSystem"; }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    files::Announce(path);
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
+                               const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+    files::Announce(to);
+    return target()->RenameFile(from, to, options, debug);
+  }
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    files::Announce(path);
+    return target()->DeleteFile(path, options, debug);
+  }
+};
+
+// Warnings of a healthy store: ingested files have no unique ID, closing cancels a compaction, and a
+// checkpoint pauses file deletions that are already paused.
+bool IsRoutineWarning(std::string_view text) {
+  return text.find("SST file opened without unique ID") != std::string_view::npos ||
+         text.find("File Deletions ") != std::string_view::npos ||
+         text.find("Compaction error: Shutdown in progress") != std::string_view::npos;
+}
+
+class RocksLog final : public rocksdb::Logger {
+ public:
+  explicit RocksLog(std::function<void(std::string_view)> on_warning)
+      : rocksdb::Logger(rocksdb::WARN_LEVEL), on_warning_(std::move(on_warning)) {}
+
+  using rocksdb::Logger::Logv;
+  void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list values) override {
+    if (level < GetInfoLogLevel() || !on_warning_) return;  // Also drops the startup dump of options.
+    std::array<char, 1024> line{};                          // Longer lines are truncated.
+    const int length = std::vsnprintf(line.data(), line.size(), format, values);
+    if (length <= 0) return;
+    std::string_view warning(line.data(),
+                             std::min<std::size_t>(static_cast<std::size_t>(length), line.size() - 1));
+    while (warning.ends_with('\n')) warning.remove_suffix(1);
+    if (!IsRoutineWarning(warning)) on_warning_(warning);
+  }
+
+ private:
+  const std::function<void(std::string_view)> on_warning_;
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view warning)> on_warning) {
+  return std::make_shared<RocksLog>(std::move(on_warning));
+}
+
 namespace {
 
 std::atomic<rocksdb::Env*> env_for_tests = nullptr;

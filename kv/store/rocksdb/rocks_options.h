@@ -1,17 +1,20 @@
+// RocksDB options for a store.
 #pragma once
 
 #include <rocksdb/cache.h>
+#include <rocksdb/env.h>
 #include <rocksdb/options.h>
 
+#include <functional>
 #include <memory>
+#include <string_view>
 
 #include "kv/store/options.h"
 #include "kv/store/ordered_kv.h"
+#include "kv/store/rocksdb/atomic_flush.h"
 #include "kv/store/rocksdb/compaction_backlog.h"
-#include "kv/store/rocksdb/flush_gate.h"
 #include "kv/store/rocksdb/rocks_tables.h"
 
-// RocksDB options for a store.
 namespace cairn::kv {
 
 // The callbacks registered with one RocksDB instance.
@@ -33,5 +36,11 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,
                                            const RocksHooks& hooks,
                                            const std::shared_ptr<rocksdb::Cache>& cache);
+
+// Returns a logger that replaces RocksDB's LOG file. Debian's build aborts if that file cannot grow, as on a
+// full disk.
+//
+// `on_warning`, if set, receives each warning and error on any thread and must not block.
+std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view warning)> on_warning);
 
 }  // namespace cairn::kv

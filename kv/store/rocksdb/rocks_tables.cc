@@ -9,7 +9,7 @@
 #include <array>
 #include <utility>
 
-#include "kv/store/rocksdb/rocks_status.h"
+#include "kv/store/rocksdb/rocks_errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -1,3 +1,4 @@
+// The rows of the `meta` family that only a cluster which follows etcd, or once did, has.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -8,7 +9,6 @@
 
 #include "kv/model/follow.h"
 
-// The rows of the `meta` family that only a cluster which follows etcd, or once did, has.
 namespace cairn::kv::schema {
 
 inline constexpr std::string_view kFollowRow = "follow";
@@ -18,5 +18,8 @@ absl::StatusOr<FollowState> DecodeFollow(std::string_view value);
 
 // The row that holds one piece of a command until its last piece arrives.
 std::string CommandPartRow(std::uint32_t number);
+
+// The `meta` row of a store that was converted from etcd. It holds a StoreOrigin.
+inline constexpr std::string_view kOriginRow = "etcd-origin";
 
 }  // namespace cairn::kv::schema

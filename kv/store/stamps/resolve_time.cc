@@ -6,8 +6,6 @@
 #include <optional>
 
 #include "kv/store/stamps/stamp_clock.h"
-#include "kv/store/stamps/step_filter.h"
-#include "kv/store/stamps/time_search.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "kv/store/stamps/resolve_time.h"
+#include "kv/store/stamps/stamp_clock.h"
 #include "kv/store/stamps/stamp_rows.h"
-#include "kv/store/stamps/step_filter.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 

@@ -1,9 +1,8 @@
-#include "kv/store/compaction/live_records.h"
-
 #include <gtest/gtest.h>
 
 #include <set>
 
+#include "kv/store/compaction/index_scan.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/rng.h"
 #include "tests/kv/store/shorthand.h"

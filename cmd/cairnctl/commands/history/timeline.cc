@@ -9,7 +9,7 @@
 #include "cmd/cairnctl/cli/signals.h"
 #include "kv/client/response_check.h"
 #include "kv/model/errors.h"
-#include "kv/store/stamps/step_filter.h"
+#include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -6,7 +6,7 @@
 #include "kv/recovery/archive/cleanup.h"
 #include "kv/recovery/archive/rows.h"
 #include "kv/recovery/archive/uploader.h"
-#include "kv/store/stamps/step_filter.h"
+#include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/rng.h"
 #include "tests/kv/recovery/archive/archived_member.h"
 

@@ -1,5 +1,3 @@
-#include "kv/store/rocksdb/rocks_log.h"
-
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -7,6 +5,7 @@
 #include <vector>
 
 #include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_options.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kv/store/directory/disk_store_directory.h"
-#include "kv/store/rocksdb/manifest_records.h"
+#include "kv/store/rocksdb/rocks_directory.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"

@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "kv/store/crc32c.h"
-#include "kv/store/rocksdb/manifest_records.h"
+#include "kv/store/rocksdb/rocks_directory.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "kv/store/table_files.h"
 #include "raft/base/files.h"

@@ -1,5 +1,4 @@
-// That the gate closes is shown in rocks_kv_test.cc. These hang if it stays closed.
-#include "kv/store/rocksdb/flush_gate.h"
+#include "kv/store/rocksdb/atomic_flush.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
@@ -13,6 +12,8 @@
 
 namespace cairn::kv::test {
 namespace {
+
+// That the gate closes is shown in rocks_kv_test.cc. These hang if it stays closed.
 
 void PassOnAnotherThread(FlushGate& gate) {
   std::thread([&gate] {

@@ -1,4 +1,3 @@
-
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -10,10 +9,42 @@
 #include "raft/base/status.h"
 #include "raft/core/member_config.h"
 
-// The members row: EncodeMembership() of the configuration with a cairn.kv.v1.MemberDirectory as its context.
 namespace cairn::kv::schema {
 
+// The alarms row: an encoded cairn.kv.v1.Alarms.
+
+std::string EncodeAlarms(const Alarms& alarms) {
+  v1::Alarms row;
+  for (const Alarm& alarm : alarms.raised) {
+    v1::RaisedAlarm& raised = *row.add_raised();
+    raised.set_member_id(alarm.member);
+    raised.set_type(static_cast<std::int32_t>(alarm.type));
+  }
+  for (const raft::NodeId id : alarms.low_on_disk) row.add_low_on_disk(id.value());
+  for (const raft::NodeId id : alarms.quarantined) row.add_unfit(id.value());
+  return row.SerializeAsString();
+}
+
+absl::StatusOr<Alarms> DecodeAlarms(std::string_view value) {
+  v1::Alarms row;
+  if (!row.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
+    return absl::DataLossError("store: the alarms cannot be decoded");
+  }
+  Alarms alarms;
+  for (const v1::RaisedAlarm& raised : row.raised()) {
+    alarms.raised.push_back({.member = raised.member_id(), .type = static_cast<AlarmType>(raised.type())});
+  }
+  std::ranges::sort(alarms.raised);
+  for (const std::uint64_t id : row.low_on_disk()) alarms.low_on_disk.emplace_back(id);
+  std::ranges::sort(alarms.low_on_disk);
+  for (const std::uint64_t id : row.unfit()) alarms.quarantined.emplace_back(id);
+  std::ranges::sort(alarms.quarantined);
+  return alarms;
+}
+
 namespace {
+
+// The members row: EncodeMembership() of the configuration with a cairn.kv.v1.MemberDirectory as its context.
 
 MemberInfo MemberOf(const v1::MemberAttributes& attributes) {
   MemberInfo member{.id = raft::NodeId{attributes.member_id()},
