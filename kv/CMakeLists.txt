@@ -70,10 +70,9 @@ cairn_library(cairn_maintenance
           membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
           membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/plan.cc
           membership/publisher.cc membership/stored_member.cc
-          supervisor/controller.cc supervisor/health_policy.cc supervisor/join_backoff.cc supervisor/joiner.cc
-          supervisor/leader_duties.cc supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc
-          supervisor/progress_monitor.cc supervisor/reports.cc supervisor/run_check.cc supervisor/strangers.cc
-          supervisor/supervisor.cc
+          supervisor/controller.cc supervisor/health_policy.cc supervisor/joiner.cc supervisor/leader_duties.cc
+          supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc supervisor/reports.cc supervisor/run_check.cc
+          supervisor/strangers.cc supervisor/supervisor.cc
           integrity/quarantine.cc integrity/scrub.cc integrity/state_comparison.cc
           integrity/repair/repair_procedure.cc integrity/repair/service.cc integrity/repair/source_search.cc
   DEPS cairn_apply cairn_checked_channel cairn_config cairn_kv_model cairn_log cairn_proto_admin cairn_proto_etcd

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/supervisor/join_backoff.h"
+#include "kv/supervisor/controller.h"
 #include "kv/supervisor/step.h"
 
 // What a member tells its peers and `doctor` of its situation. Nothing here decides.

@@ -2,14 +2,100 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "kv/supervisor/facts.h"
+#include "cairn/peer_report.pb.h"
+#include "kv/model/alarm.h"
+#include "kv/model/member_health.h"
+#include "kv/supervisor/peer_view.h"
 #include "raft/lineage/lineage_tracker.h"
 
 namespace cairn::kv::supervisor {
+
+// Constant for one run of a member.
+struct Options {
+  raft::RunId run;
+  raft::Incarnation incarnation;
+  std::string name = {};
+  std::vector<std::string> peer_urls = {};  // As advertised.
+  std::vector<std::string> mount_points = {};
+  Timing timing = {};
+  std::int64_t priority = 0;
+  bool self_managed = false;
+  std::string token = {};
+  std::uint64_t token_checksum = 0;                     // 0 for the default token.
+  std::vector<std::vector<std::string>> founders = {};  // The URLs of each entry in --initial-cluster.
+  // The incarnation from a peer's first handshake. The transport records it, so it may change at any time.
+  std::function<std::optional<raft::Incarnation>(raft::NodeId)> seen_incarnation = [](raft::NodeId /*peer*/) {
+    return std::nullopt;
+  };
+};
+
+// The member's own state at one moment.
+struct Facts {
+  Time now;
+  std::shared_ptr<const Members> members;
+  std::shared_ptr<const Alarms> alarms;
+  raft::GroupStatus raft;
+  PeerView::Streams streams = {};
+  bool is_corrupt = false;
+  bool is_stopping = false;
+  bool lacks_follow_flag = false;
+  bool may_manage = true;  // No takeover from etcd is in progress.
+  std::uint64_t store_bytes = 0;
+  std::uint32_t secret_fingerprint = 0;
+  std::string secret_error = {};
+
+  [[nodiscard]] ClusterView cluster() const { return {.members = *members, .raft = raft}; }
+  // The log holds this entry for good: it is on disk, and no leader overwrites a committed one.
+  [[nodiscard]] raft::Index acknowledged() const { return std::min(raft.commit, raft.durable); }
+};
+
+// A line for the log.
+struct SupervisorEvent {
+  bool is_warning = false;
+  std::string text;
+  std::optional<raft::NodeId> member = {};
+  std::string evidence = {};
+  const char* evidence_label = "evidence";
+};
+
+// What the driver must do after a step. Nothing has happened yet.
+struct Acts {
+  struct Call {
+    std::string url;
+    v1::PeerReport request;
+    bool asks_status = false;  // If the server has none of the calls, whether it has data matters.
+  };
+  struct Stop {
+    enum class Kind : std::uint8_t { kRemoved, kIdentityLost };
+    Kind kind;
+    std::string evidence;
+  };
+
+  std::vector<Call> calls = {};          // Each must end in one Supervisor::OnResult(), within Timing::kCall.
+  std::vector<raft::NodeId> dials = {};  // These members cannot dial this one.
+  std::vector<raft::NodeId> pings = {};  // On the streams with these members.
+  std::vector<raft::NodeId> disconnects = {};
+  bool allows_idle_time = false;
+  Degradation::Level level = Degradation::Level::kNone;
+  std::string degradation = {};
+  std::optional<raft::NodeId> transfer_to = {};
+  std::optional<std::uint32_t> declares_size = {};  // Propose the first DeclareSize.
+  std::optional<std::uint32_t> raises_size = {};    // Propose a later one.
+  bool appends_entry = false;                       // Any entry.
+  // After a read barrier, propose Supervisor::PlanChange(). Then call OnChangeEnded().
+  bool changes_members = false;
+  std::optional<Stop> stop = {};
+  std::vector<SupervisorEvent> events = {};
+  Timing::Duration step_again_in = Timing::kTick;  // At the latest.
+};
 
 // What a decision may read.
 struct Situation {

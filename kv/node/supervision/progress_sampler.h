@@ -4,7 +4,7 @@
 
 #include "kv/node/parts/part.h"
 #include "kv/node/resources/run_queue.h"
-#include "kv/supervisor/progress_monitor.h"
+#include "kv/supervisor/health_policy.h"
 
 namespace cairn::kv::node {
 

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "kv/membership/peer_caller.h"
-#include "kv/supervisor/facts.h"
+#include "kv/supervisor/step.h"
 
 namespace cairn::kv::node {
 
