@@ -27,7 +27,6 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/model/text.h"
 #include "kv/node/node_auth.h"
-#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"

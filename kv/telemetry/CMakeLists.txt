@@ -1,24 +1,21 @@
 pkg_check_modules(systemd REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 cairn_library(cairn_telemetry
-  SOURCES log/event_logger.cc log/limited_warning.cc log/log.cc
-          usage/heavy_hitters.cc usage/key_prefix.cc usage/load_meter.cc usage/load_report.cc usage/size_table.cc
-          trace/batch_sender.cc trace/otlp_exporter.cc trace/peer_notifier.cc trace/request.cc trace/slow_log.cc trace/span.cc
-          trace/span_pipeline.cc trace/traceparent.cc trace/tracer.cc
+  SOURCES log/event_logger.cc log/log.cc
+          usage/load_meter.cc usage/size_table.cc
+          trace/request.cc trace/slow_log.cc trace/span.cc trace/span_pipeline.cc trace/tracer.cc
   DEPS cairn_base cairn_checked_channel cairn_config cairn_kv_model cairn_proto_admin cairn_proto_server cairn_replica
        cairn_transport absl::synchronization gRPC::grpc++ PkgConfig::systemd spdlog::spdlog
   PCH grpc)
 
 cairn_library(cairn_diagnosis
-  SOURCES diagnosis/archive_checks.cc diagnosis/certificate_probe.cc diagnosis/commands.cc diagnosis/connectivity_checks.cc
-          diagnosis/lineage_checks.cc diagnosis/finding.cc diagnosis/history.cc diagnosis/reports.cc diagnosis/rules.cc
-          diagnosis/space_checks.cc diagnosis/membership_checks.cc diagnosis/placement_checks.cc diagnosis/prefix_quota_checks.cc
-          diagnosis/progress_checks.cc diagnosis/storage_checks.cc diagnosis/takeover_checks.cc diagnosis/tls_checks.cc
-          diagnosis/usage_checks.cc
+  SOURCES diagnosis/certificate_probe.cc diagnosis/commands.cc diagnosis/connectivity_checks.cc diagnosis/finding.cc
+          diagnosis/history.cc diagnosis/membership_checks.cc diagnosis/reports.cc diagnosis/rules.cc diagnosis/space_checks.cc
+          diagnosis/storage_checks.cc diagnosis/takeover_checks.cc diagnosis/tls_checks.cc diagnosis/usage_checks.cc
   DEPS cairn_base cairn_kv_model cairn_proto_admin cairn_tls cairn_telemetry absl::time
   PCH grpc)
 
 cairn_library(cairn_profile
-  SOURCES profile/pprof_encoder.cc profile/profiler.cc profile/symbols.cc
+  SOURCES profile/pprof_encoder.cc profile/profiler.cc
   DEPS cairn_base cairn_proto_admin ${CMAKE_DL_LIBS}
   PCH grpc)
 

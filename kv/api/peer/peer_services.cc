@@ -20,7 +20,7 @@
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
-#include "kv/telemetry/trace/peer_notifier.h"
+#include "kv/telemetry/trace/span_pipeline.h"
 #include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::kv {

@@ -6,7 +6,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/wire.h"
 #include "kv/telemetry/trace/tracer.h"
-#include "kv/telemetry/usage/key_prefix.h"
+#include "kv/telemetry/usage/size_table.h"
 
 namespace cairn::kv::api {
 namespace {

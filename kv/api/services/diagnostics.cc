@@ -21,7 +21,7 @@
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
 #include "kv/telemetry/trace/tracer.h"
-#include "kv/telemetry/usage/load_report.h"
+#include "kv/telemetry/usage/load_meter.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {

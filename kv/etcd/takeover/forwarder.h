@@ -9,7 +9,7 @@
 #include "kv/api/services/results.h"
 #include "kv/auth/rights.h"
 #include "kv/etcd/takeover/auth_mirror.h"
-#include "kv/telemetry/log/limited_warning.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::kv::etcd::takeover {
 

@@ -10,7 +10,6 @@
 
 #include "kv/apply/prefix_quota.h"
 #include "kv/node/parts/parts.h"
-#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"

@@ -5,7 +5,6 @@
 #include "cairn_version.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
-#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/telemetry/trace/tracer.h"
 

@@ -12,7 +12,7 @@
 #include "kv/membership/member_changes.h"
 #include "kv/node/parts/part.h"
 #include "kv/supervisor/controller.h"
-#include "kv/telemetry/log/limited_warning.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::kv::node {
 

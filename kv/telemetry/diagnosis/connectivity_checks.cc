@@ -1,8 +1,11 @@
 // Quorum, members that do not take part, peer links and lag.
-
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
 
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
@@ -201,6 +204,54 @@ void CheckConnectivity(const Reports& all, const Commands& commands, Findings& o
   for (const MemberReport& member : all) {
     if (is_unexplained(member)) CheckLag(all, member, commands, out);
   }
+}
+
+void CheckPlacement(const Reports& all, const Commands& commands, Findings& out) {
+  const auto voters = std::ranges::count_if(all, &MemberReport::voter);
+  if (voters < 3) return;  // Fewer voters survive no failure, wherever they run.
+  for (const std::string_view kind : {"node", "zone"}) {
+    std::map<std::string, std::vector<std::string>> places;
+    for (const MemberReport& member : all) {
+      const std::string& place = kind == "node" ? member.details().node() : member.details().zone();
+      if (member.voter() && !place.empty()) places[place].push_back(DisplayName(member));
+    }
+    for (const auto& [place, names] : places) {
+      if (2 * std::ssize(names) < voters) continue;
+      out.push_back(
+          {.check = "shared-failure-domain",
+           .members = names,
+           .cause = fmt::format("The loss of one {} would take the quorum with it", kind),
+           .evidence = fmt::format("{} of {} voters share the {} {}: {}.", names.size(), voters, kind, place,
+                                   fmt::join(names, ", ")),
+           .advice = fmt::format("Move one member at a time to a {} of its own.", kind),
+           .command = commands.in_kubernetes() ? commands.ListProcesses() : commands.EndpointStatus()});
+      return;  // Members that share a node also share its zone.
+    }
+  }
+}
+
+void CheckProgress(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  if (member.details().disk_stalled()) return;  // A stalled disk has its own finding.
+  std::string symptom = member.details().symptom();
+  bool degraded = member.details().degraded();
+  for (const MemberReport& other : all) {
+    const auto* const link = LinkOf(other, member);
+    if (member.has_details() || link == nullptr || link->degradation().empty()) continue;
+    symptom = link->degradation();
+    degraded = true;
+  }
+  if (symptom.empty()) return;
+  const std::string name = DisplayName(member);
+  out.push_back({.check = degraded ? "member-degraded" : "slow-progress",
+                 .severity = degraded ? Severity::kCritical : Severity::kWarning,
+                 .members = {name},
+                 .cause = name + (degraded ? " is degraded: it does not lead, and is not ready"
+                                           : " is stalled or slow, but the others are no better"),
+                 .summary = degraded ? "Members are degraded" : "Members are stalled or slow",
+                 .evidence = fmt::format("On {}, {}.", name, symptom),
+                 .advice = "Check its volumes, its CPU limit and the other load on its host. It recovers by "
+                           "itself once the cause is gone.",
+                 .command = commands.Log(member)});
 }
 
 }  // namespace cairn::kv::diagnosis

@@ -7,7 +7,7 @@
 
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
-#include "kv/telemetry/usage/load_report.h"
+#include "kv/telemetry/usage/load_meter.h"
 #include "kv/telemetry/usage/size_table.h"
 
 namespace cairn::kv::diagnosis {

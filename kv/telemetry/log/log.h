@@ -1,10 +1,14 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <absl/synchronization/mutex.h>
 
+#include <chrono>
+#include <cstdint>
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "kv/config/settings.h"
 
@@ -32,5 +36,25 @@ void LogError(std::string_view message, std::initializer_list<LogField> fields =
 // Format a line without its time and level. Pure; exposed for tests.
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields);
 std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields);
+
+// A rate-limited warning, for events that remote parties can trigger. At most kBurst lines are logged per
+// kWindow; the next line counts those that were dropped. Thread-safe.
+class LimitedWarning {
+ public:
+  using Clock = std::chrono::steady_clock;
+  static constexpr int kBurst = 5;
+  static constexpr std::chrono::seconds kWindow{30};
+
+  explicit LimitedWarning(std::string message) : message_(std::move(message)) {}
+
+  void Log(const std::string& cause, Clock::time_point now = Clock::now());
+
+ private:
+  const std::string message_;
+  absl::Mutex mu_;
+  Clock::time_point window_end_ ABSL_GUARDED_BY(mu_);
+  int logged_ ABSL_GUARDED_BY(mu_) = 0;
+  std::uint64_t suppressed_ ABSL_GUARDED_BY(mu_) = 0;
+};
 
 }  // namespace cairn::kv

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -34,5 +35,12 @@ class SizeTable {
   cairn::v1::PrefixSize total_;
   bool dropped_ = false;
 };
+
+inline constexpr std::size_t kDefaultDepth = 2;
+
+// The prefix under which `key` is counted: up to `depth` levels after its first `skip` bytes, each ending
+// with a slash. A key without such a level stands for itself. A Kubernetes API group and its resource are one
+// level. At most 256 bytes follow `skip`.
+std::string_view PrefixOf(std::string_view key, std::size_t skip = 0, std::size_t depth = kDefaultDepth);
 
 }  // namespace cairn::kv::usage

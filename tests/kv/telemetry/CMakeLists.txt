@@ -1,6 +1,7 @@
 cairn_test(kv_diagnosis_test SOURCES diagnosis/history_test.cc diagnosis/rules_test.cc usage/usage_test.cc DEPS cairn_diagnosis PCH grpc)
 cairn_test(kv_trace_test
-  SOURCES log/limited_warning_test.cc log/log_test.cc log/event_logger_test.cc trace/tracer_test.cc
+  SOURCES log/event_logger_test.cc log/log_test.cc
+          trace/tracer_test.cc
   DEPS cairn_telemetry nlohmann_json::nlohmann_json
   PCH grpc)
 cairn_fuzzer(traceparent_fuzzer SOURCES trace/traceparent_fuzzer.cc DEPS cairn_telemetry PCH grpc)

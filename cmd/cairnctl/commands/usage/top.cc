@@ -16,7 +16,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
-#include "kv/telemetry/usage/load_report.h"
+#include "kv/telemetry/usage/load_meter.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

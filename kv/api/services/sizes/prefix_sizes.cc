@@ -9,7 +9,6 @@
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
 #include "kv/model/wire.h"
-#include "kv/telemetry/usage/key_prefix.h"
 #include "kv/telemetry/usage/size_table.h"
 #include "raft/base/status.h"
 

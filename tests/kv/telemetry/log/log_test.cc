@@ -1,7 +1,9 @@
 #include "kv/telemetry/log/log.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 namespace cairn::kv {
@@ -43,6 +45,18 @@ TEST(Log, RejectsAFileThatCannotBeOpened) {
   settings.outputs = {"/dev/null/log"};
 
   EXPECT_TRUE(absl::IsInvalidArgument(SetUpLog(settings)));
+}
+
+TEST(LimitedWarning, LogsABurstAndCountsTheRest) {
+  ASSERT_TRUE(SetUpLog({}).ok());
+  LimitedWarning warning("failed");
+  const auto now = LimitedWarning::Clock::now();
+  testing::internal::CaptureStderr();
+  for (int i = 0; i < LimitedWarning::kBurst + 7; ++i) warning.Log("early", now);
+  warning.Log("late", now + LimitedWarning::kWindow);
+  const std::string log = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(std::ranges::count(log, '\n'), LimitedWarning::kBurst + 1);
+  EXPECT_THAT(log, testing::EndsWith("failed cause=late suppressed=7\n"));
 }
 
 }  // namespace

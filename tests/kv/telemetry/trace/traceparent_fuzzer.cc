@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "kv/telemetry/trace/traceparent.h"
+#include "kv/telemetry/trace/span.h"
 #include "raft/base/assert.h"
 
 namespace {

@@ -4,8 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cairn/traced_entries.pb.h"
-#include "kv/telemetry/trace/otlp_exporter.h"
-#include "kv/telemetry/trace/peer_notifier.h"
+#include "kv/telemetry/trace/span_pipeline.h"
 
 namespace cairn::kv::trace {
 namespace {

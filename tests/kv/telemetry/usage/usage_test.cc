@@ -3,9 +3,7 @@
 #include <map>
 #include <string>
 
-#include "kv/telemetry/usage/key_prefix.h"
 #include "kv/telemetry/usage/load_meter.h"
-#include "kv/telemetry/usage/load_report.h"
 #include "kv/telemetry/usage/size_table.h"
 
 namespace cairn::kv::usage {
