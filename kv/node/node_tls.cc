@@ -10,7 +10,7 @@
 #include "kv/tls/certificate_directory.h"
 #include "kv/tls/dial_credentials.h"
 #include "kv/tls/dial_protocol.h"
-#include "kv/tls/protocol.h"
+#include "kv/tls/policy.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {

@@ -6,15 +6,48 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "kv/tls/identity.h"
+#include "kv/tls/openssl.h"
 #include "kv/tls/policy.h"
-#include "kv/tls/revocations.h"
-#include "kv/tls/server_context.h"
 #include "kv/tls/trust_store.h"
 
 namespace cairn::kv::tls {
+
+// The entries of a CRL file. As in etcd, the file is trusted: signatures are not checked, and an expired list
+// still applies.
+class Revocations {
+ public:
+  static absl::StatusOr<Revocations> Parse(std::string_view pem_or_der);
+
+  // Whether any list has the serial number. etcd applies this test to each certificate that a client sends.
+  [[nodiscard]] bool HasSerialOf(const X509& certificate) const;
+  // Whether the issuer's own list has the serial number. Different CAs often use the same numbers.
+  [[nodiscard]] bool RevokedByIssuer(const X509& certificate) const;
+
+ private:
+  struct List {
+    std::string issuer;
+    std::set<std::string, std::less<>> serials;
+
+    [[nodiscard]] bool Has(const X509& certificate) const;
+  };
+  std::vector<List> lists_;
+};
+
+// Per-connection state for the handshake callbacks, stored as the SSL object's application data.
+struct HandshakeState {
+  bool serves_http = true;
+  bool prefers_http2 = false;
+  absl::Status rejection = absl::OkStatus();  // Why the client's certificate was rejected.
+};
+
+// A context with the policy's versions and cipher suites, ALPN and non-blocking modes; no certificates yet.
+absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy);
 
 // The contents of a policy's files, by path.
 using FileContents = std::map<std::string, std::string>;

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "kv/tls/protocol.h"
+#include "kv/tls/policy.h"
 
 namespace cairn::kv::tls {
 

@@ -5,6 +5,8 @@
 #include <string>
 
 #include "kv/tls/identity.h"
+#include "kv/tls/openssl.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::tls {
 
@@ -30,5 +32,18 @@ std::string PlaintextResponse(const std::string& target, std::chrono::steady_clo
 bool RespondsInPlaintext(const std::string& target, std::chrono::steady_clock::time_point deadline);
 // Whether that response is a GOAWAY frame.
 bool GoesAwayInPlaintext(const std::string& target, std::chrono::steady_clock::time_point deadline);
+
+// For clients that connect without the gRPC library. A target is host:port or unix:path.
+
+std::string HostOfTarget(const std::string& target);
+
+// A connected, non-blocking socket; invalid if no address accepts it in time.
+UniqueFd DialSocket(const std::string& target, std::chrono::steady_clock::time_point deadline);
+// Waits for the events of poll(). False at the deadline.
+[[nodiscard]] bool AwaitSocket(int socket, short events, std::chrono::steady_clock::time_point deadline);
+
+// Uses memory buffers, because OpenSSL's own writes to a socket can raise SIGPIPE. It does NOT verify the
+// server. `identity` may be null. Null on failure.
+Owned<SSL> NewHttp2ClientSession(const Identity* identity);
 
 }  // namespace cairn::kv::tls

@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "kv/tls/address_lookup.h"
-#include "kv/tls/name_constraints.h"
+#include "kv/tls/path.h"
 #include "kv/tls/trust_store.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"

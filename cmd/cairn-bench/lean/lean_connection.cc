@@ -19,8 +19,8 @@
 #include <utility>
 
 #include "kv/client/tls_identity.h"
-#include "kv/tls/dial_socket.h"
 #include "kv/tls/pem.h"
+#include "kv/tls/probe.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

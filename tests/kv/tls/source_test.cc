@@ -4,7 +4,7 @@
 #include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
 
-#include "kv/tls/protocol.h"
+#include "kv/tls/policy.h"
 #include "tests/kv/tls/test_pki.h"
 
 namespace cairn::kv::tls {

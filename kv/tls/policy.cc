@@ -1,4 +1,4 @@
-#include "kv/tls/protocol.h"
+#include "kv/tls/policy.h"
 
 #include <absl/strings/match.h>
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-#include "kv/tls/ticket_keys.h"
+#include "kv/tls/session_tickets.h"
 
 #include <gtest/gtest.h>
 
