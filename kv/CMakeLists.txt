@@ -53,7 +53,7 @@ cairn_library(cairn_store
 
 cairn_library(cairn_apply
   SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/range_index.cc watch/response.cc watch/stream.cc
-          watch/watch_response_builder.cc watch/watcher_table.cc
+          watch/watcher.cc
           apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_keys.cc apply/command_table.cc
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc

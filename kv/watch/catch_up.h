@@ -9,7 +9,7 @@
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
 #include "kv/watch/event_ring.h"
-#include "kv/watch/watch_response_builder.h"
+#include "kv/watch/response.h"
 
 namespace cairn::kv {
 

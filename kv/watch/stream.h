@@ -16,11 +16,8 @@
 #include "kv/watch/hub_state.h"
 #include "kv/watch/progress_request.h"
 #include "kv/watch/response.h"
-#include "kv/watch/wake_gate.h"
-#include "kv/watch/watch_response_builder.h"
 #include "kv/watch/watch_stream.h"
 #include "kv/watch/watcher.h"
-#include "kv/watch/watcher_table.h"
 
 namespace cairn::kv {
 

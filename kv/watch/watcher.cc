@@ -1,4 +1,4 @@
-#include "kv/watch/watcher_table.h"
+#include "kv/watch/watcher.h"
 
 #include <utility>
 
