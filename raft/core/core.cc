@@ -11,10 +11,10 @@
 #include "raft/core/install.h"
 #include "raft/core/leader.h"
 #include "raft/core/membership.h"
+#include "raft/core/message.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
 #include "raft/core/transfer.h"
-#include "raft/core/well_formed.h"
 
 namespace cairn::raft {
 namespace {

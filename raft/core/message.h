@@ -1,3 +1,4 @@
+// The messages between members.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,6 @@
 #include "raft/core/entry.h"
 #include "raft/core/member_config.h"
 
-// The messages between members.
 namespace cairn::raft {
 
 // The Raft metadata of a snapshot.
@@ -99,5 +99,8 @@ struct Envelope {
   NodeId to;
   RaftMessage message;
 };
+
+// Stateless validation of a peer's message. The core ignores messages that fail, and trusts the others.
+[[nodiscard]] bool IsWellFormed(NodeId self, NodeId from, const RaftMessage& message);
 
 }  // namespace cairn::raft

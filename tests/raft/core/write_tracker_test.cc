@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "raft/core/config_history.h"
+#include "raft/core/member_config.h"
 #include "tests/raft/core/numbered_members.h"
 
 namespace cairn::raft {

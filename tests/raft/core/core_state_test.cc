@@ -1,4 +1,4 @@
-#include "raft/core/election_timer.h"
+#include "raft/core/core_state.h"
 
 #include <gtest/gtest.h>
 

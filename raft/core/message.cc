@@ -1,4 +1,4 @@
-#include "raft/core/well_formed.h"
+#include "raft/core/message.h"
 
 #include <cstdint>
 #include <variant>
