@@ -4,7 +4,7 @@ add_subdirectory(log)
 add_subdirectory(transport)
 
 cairn_library(cairn_replica
-  SOURCES lineage/lineage.cc lineage/lineage_tracker.cc
+  SOURCES lineage/lineage.cc
           replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc
           replica/outgoing_snapshots.cc replica/peer_table.cc replica/reconcile.cc replica/replay.cc replica/replica.cc
           replica/timeline.cc

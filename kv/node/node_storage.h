@@ -17,7 +17,7 @@
 #include "kv/model/member_health.h"
 #include "kv/space/disk_monitor.h"
 #include "kv/store/response/response_memory.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
 #include "raft/replica/reconcile.h"

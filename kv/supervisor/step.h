@@ -14,7 +14,7 @@
 #include "kv/model/alarm.h"
 #include "kv/model/member_health.h"
 #include "kv/supervisor/peer_view.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 
 namespace cairn::kv::supervisor {
 

@@ -1,14 +1,21 @@
 #pragma once
 
+#include <absl/base/thread_annotations.h>
+#include <absl/status/status.h>
+#include <absl/synchronization/mutex.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "raft/core/entry.h"
+#include "raft/core/input.h"
+#include "raft/core/message.h"
 
 namespace cairn::raft {
 
@@ -55,5 +62,74 @@ inline constexpr EntryId kSomeEntry{.term = Term{0}, .index = Index{1}};
 
 // Adds the committed entry and terms of `from`.
 void MergeCommitted(const Lineage& from, Lineage& into);
+
+// What one member knows of its cluster's history, from its own log and from its peers. Thread-safe.
+class LineageTracker {
+ public:
+  // `recorded` is an earlier result of known(), or empty.
+  LineageTracker(NodeId self, Lineage recorded, const RestoredState& restored);
+
+  // --- This member's log and state ---
+
+  void Appended(std::span<const Entry> entries);
+  // REQUIRES: `entries` directly follow the last committed one.
+  void Committed(std::span<const Entry> entries);
+  void Installed(const EntryId& snapshot);
+  void SetIncarnations(std::map<NodeId, Incarnation> incarnations);
+
+  // --- Peers ---
+
+  // What to tell a peer. A member with an empty log tells nothing, so that knowledge of a history ends with
+  // the last directory that holds it.
+  [[nodiscard]] Lineage Describe() const;
+  // FailedPrecondition if `peer` has another history. Updates splits().
+  absl::Status Check(NodeId peer, const Lineage& lineage);
+  // As Check(), and adopts the peer's knowledge if it passes.
+  absl::Status Accept(NodeId peer, const Lineage& lineage);
+  // For a split that the lineages do not show.
+  void NoteSplit(NodeId peer, const std::string& evidence);
+  // Forgets the splits that were not seen again since the previous call, except those from `members`.
+  void ExpireSplits(const MemberConfig& members);
+  // A peer has a past that cannot be compared with this member's.
+  void NoteSomePast();
+  // Updates Lineage::other_history. While it lists a peer, MayElect() is false: if this member's directory is
+  // there by mistake, that peer has the cluster's data.
+  void SetOtherHistory(NodeId peer, bool has_other);
+  void SetAcknowledged(std::map<NodeId, Index> acknowledged);
+  // If this member's log is empty, replaces all that it has learned.
+  void ResetIfEmpty(const Lineage& lineage);
+
+  // --- Raft ---
+
+  // While held, MayElect() is false except for a leadership transfer.
+  void HoldElections(bool hold);
+  // False if the candidate lacks an entry that a peer reported committed. Such a candidate wins only with the
+  // votes of members that have lost data.
+  [[nodiscard]] bool MayElect(const VoteRequest& request) const;
+  // For AppendRequest::previous_nonce; 0 if it is unknown.
+  [[nodiscard]] std::uint64_t NonceOf(Term term) const;
+  // Whether the sender's log conflicts with what this member has committed, or with a term that it knows.
+  [[nodiscard]] bool Contradicts(const AppendRequest& request) const;
+
+  [[nodiscard]] Lineage known() const;
+  [[nodiscard]] Index last_index() const;
+  [[nodiscard]] bool log_is_empty() const { return last_index() == Index{}; }
+  // The peers that had another history at the last contact, each with the evidence.
+  [[nodiscard]] std::map<NodeId, std::string> splits() const;
+
+ private:
+  absl::Status CheckLocked(NodeId peer, const Lineage& lineage) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AddSplit(NodeId peer, const std::string& evidence) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AddOwn(const Lineage& own) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const NodeId self_;
+  mutable absl::Mutex mu_;
+  Lineage known_ ABSL_GUARDED_BY(mu_);          // Invariant: it does not contradict itself.
+  EntryId own_committed_ ABSL_GUARDED_BY(mu_);  // Invariant: known_.committed is at least as up to date.
+  Index last_ ABSL_GUARDED_BY(mu_);             // Of this member's log.
+  bool held_ ABSL_GUARDED_BY(mu_) = false;
+  std::map<NodeId, std::string> splits_ ABSL_GUARDED_BY(mu_);
+  std::set<NodeId> unconfirmed_splits_ ABSL_GUARDED_BY(mu_);
+};
 
 }  // namespace cairn::raft

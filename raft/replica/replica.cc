@@ -11,7 +11,7 @@
 #include "raft/base/status.h"
 #include "raft/core/log_view.h"
 #include "raft/core/quorum.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 
 namespace cairn::raft {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "raft/base/types.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 #include "raft/transport/frame.h"
 
 namespace cairn::raft {

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "kv/apply/database.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 #include "raft/transport/handshake.h"
 
 namespace cairn::sim {

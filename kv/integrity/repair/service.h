@@ -11,7 +11,7 @@
 #include "kv/apply/database.h"
 #include "kv/integrity/repair/procedure.h"
 #include "kv/model/member_health.h"
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 #include "raft/replica/group.h"
 #include "raft/replica/ports.h"
 

@@ -9,7 +9,6 @@
 #include "kv/integrity/repair/procedure.h"
 #include "kv/membership/peer_caller.h"
 #include "raft/lineage/lineage.h"
-#include "raft/lineage/lineage_tracker.h"
 #include "raft/thread/thread.h"
 #include "raft/transport/peer_url.h"
 

@@ -1,1 +1,1 @@
-cairn_test(raft_lineage_test SOURCES lineage_tracker_test.cc DEPS cairn_replica)
+cairn_test(raft_lineage_test SOURCES lineage_test.cc DEPS cairn_replica)

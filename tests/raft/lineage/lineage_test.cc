@@ -1,4 +1,4 @@
-#include "raft/lineage/lineage_tracker.h"
+#include "raft/lineage/lineage.h"
 
 #include <gtest/gtest.h>
 
