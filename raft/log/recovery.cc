@@ -13,7 +13,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 #include "raft/log/metadata.h"
-#include "raft/log/record_reader.h"
+#include "raft/log/records.h"
 
 namespace cairn::raft {
 namespace {

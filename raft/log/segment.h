@@ -9,7 +9,7 @@
 
 #include "raft/log/disk.h"
 #include "raft/log/format.h"
-#include "raft/log/record_writer.h"
+#include "raft/log/records.h"
 #include "raft/log/recovery.h"
 
 namespace cairn::raft {

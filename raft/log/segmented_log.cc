@@ -4,21 +4,80 @@
 
 #include <algorithm>
 #include <deque>
+#include <span>
 #include <utility>
 
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
+#include "raft/core/entry.h"
 #include "raft/log/entropy.h"
 #include "raft/log/format.h"
 #include "raft/log/metadata.h"
-#include "raft/log/record_writer.h"
+#include "raft/log/records.h"
 #include "raft/log/recovery.h"
 #include "raft/log/segment.h"
 #include "raft/log/spare_pool.h"
-#include "raft/log/term_map.h"
 
 namespace cairn::raft {
+namespace {
+
+// Maps each index of the log to its term, in memory proportional to the number of terms.
+class TermMap {
+ public:
+  TermMap(EntryId base, std::span<const Entry> entries);
+
+  [[nodiscard]] const EntryId& base() const { return base_; }
+  [[nodiscard]] const EntryId& last() const { return last_; }
+  // REQUIRES: base().index <= index <= last().index.
+  [[nodiscard]] EntryId At(Index index) const;
+
+  // REQUIRES: `id` directly follows last(), and its term is not lower.
+  void Append(const EntryId& id);
+  // REQUIRES: base().index <= index <= last().index.
+  void TruncateAfter(Index index);
+  // Makes `index` the base. REQUIRES: base().index <= index <= last().index.
+  void ReleaseUpTo(Index index);
+
+ private:
+  EntryId base_;
+  EntryId last_;  // Invariant: base_.index <= last_.index.
+  // The first entry of each term after base_. Invariant: indexes and terms increase.
+  std::deque<EntryId> starts_;
+};
+
+TermMap::TermMap(EntryId base, std::span<const Entry> entries) : base_(base), last_(base) {
+  for (const Entry& entry : entries) Append(entry.id);
+}
+
+EntryId TermMap::At(Index index) const {
+  CAIRN_ASSERT(index >= base_.index, "index={} base={}", index, base_.index);
+  CAIRN_ASSERT(index <= last_.index, "index={} last={}", index, last_.index);
+  const auto later =
+      std::upper_bound(starts_.begin(), starts_.end(), index,
+                       [](Index wanted, const EntryId& start) { return wanted < start.index; });
+  return {later == starts_.begin() ? base_.term : std::prev(later)->term, index};
+}
+
+void TermMap::Append(const EntryId& id) {
+  CAIRN_ASSERT(id.index == Next(last_.index), "gap: index={} last={}", id.index, last_.index);
+  CAIRN_ASSERT(id.term >= last_.term, "term falls: index={} term={} before={}", id.index, id.term,
+               last_.term);
+  if (id.term != last_.term) starts_.push_back(id);
+  last_ = id;
+}
+
+void TermMap::TruncateAfter(Index index) {
+  last_ = At(index);
+  while (!starts_.empty() && starts_.back().index > index) starts_.pop_back();
+}
+
+void TermMap::ReleaseUpTo(Index index) {
+  base_ = At(index);
+  while (!starts_.empty() && starts_.front().index <= index) starts_.pop_front();
+}
+
+}  // namespace
 
 struct SegmentedLog::State {
   State(Disk& disk_in, SparePool pool_in, Salt salt_in, const LogContents& contents)

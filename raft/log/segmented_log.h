@@ -14,7 +14,7 @@
 #include "raft/core/entry.h"
 #include "raft/log/disk.h"
 #include "raft/log/format.h"
-#include "raft/log/log_contents.h"
+#include "raft/log/recovery.h"
 
 namespace cairn::raft {
 

@@ -12,7 +12,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
-#include "raft/log/record_writer.h"
+#include "raft/log/records.h"
 #include "raft/log/segmented_log.h"
 
 namespace cairn::raft {
