@@ -15,8 +15,7 @@
 #include "raft/log/entropy.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
-#include "raft/replica/reconcile.h"
-#include "raft/replica/replay.h"
+#include "raft/replica/restart.h"
 
 namespace cairn::kv {
 namespace {

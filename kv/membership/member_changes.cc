@@ -11,7 +11,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
 #include "raft/base/status.h"
-#include "raft/replica/awaited_status.h"
+#include "raft/replica/group.h"
 
 namespace cairn::kv {
 namespace {

@@ -22,9 +22,8 @@
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/recovery.h"
-#include "raft/replica/awaited_status.h"
-#include "raft/replica/reconcile.h"
-#include "raft/replica/replay.h"
+#include "raft/replica/group.h"
+#include "raft/replica/restart.h"
 
 namespace cairn::kv::node {
 

@@ -20,7 +20,7 @@
 #include "raft/lineage/lineage.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
-#include "raft/replica/reconcile.h"
+#include "raft/replica/restart.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv::node {

@@ -6,8 +6,6 @@
 
 #include <string>
 
-#include "raft/replica/awaited_status.h"
-
 namespace cairn::raft {
 namespace {
 

@@ -19,12 +19,11 @@
 #include "raft/replica/log_retention.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/options.h"
-#include "raft/replica/outgoing_snapshots.h"
 #include "raft/replica/peer_table.h"
 #include "raft/replica/ports.h"
-#include "raft/replica/received_snapshots.h"
 #include "raft/replica/requests/admission.h"
 #include "raft/replica/requests/client_requests.h"
+#include "raft/replica/snapshot_transfers.h"
 #include "raft/replica/throttle.h"
 
 namespace cairn::raft {

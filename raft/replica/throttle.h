@@ -3,11 +3,25 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 
-#include "raft/replica/log_budget.h"
-
 namespace cairn::raft {
+
+// How much a leader may still append to its log in the current turn (iteration of the replica's loop).
+struct LogBudget {
+  std::size_t entries = 0;
+  // Payload bytes. The last entry may exceed this, or a large one would never be admitted.
+  std::size_t bytes = std::numeric_limits<std::size_t>::max();
+
+  [[nodiscard]] bool empty() const { return entries == 0 || bytes == 0; }
+
+  // Deducts one entry. REQUIRES: entries > 0.
+  void Take(std::size_t payload_bytes) {
+    --entries;
+    bytes -= std::min(bytes, payload_bytes);
+  }
+};
 
 // A token bucket that limits a leader's log growth while a follower or the store's compaction lags. Commits
 // wait for neither, so they could not otherwise catch up (ADR 19). It limits the rate instead of blocking, so

@@ -6,8 +6,7 @@
 #include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/replica/reconcile.h"
-#include "raft/replica/replay.h"
+#include "raft/replica/restart.h"
 #include "tests/kv/store/older_format.h"
 #include "tests/sim/sim_worker.h"
 

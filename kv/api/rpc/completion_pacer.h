@@ -5,7 +5,7 @@
 
 #include "kv/api/async/completion_queue.h"
 #include "raft/replica/fairness/fair_queue.h"
-#include "raft/replica/fairness/quiet_flows.h"
+#include "raft/replica/fairness/flow.h"
 
 namespace cairn::kv::api {
 

@@ -8,7 +8,6 @@
 
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
-#include "raft/replica/awaited_status.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::etcd::takeover {

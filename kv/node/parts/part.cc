@@ -9,7 +9,7 @@
 #include "kv/integrity/repair/source_search.h"
 #include "kv/membership/peer_caller.h"
 #include "raft/base/status.h"
-#include "raft/replica/awaited_status.h"
+#include "raft/replica/group.h"
 
 namespace cairn::kv::node {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "raft/replica/timeline.h"
+#include "raft/replica/metrics.h"
 
 namespace cairn::kv::trace {
 

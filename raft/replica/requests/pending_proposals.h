@@ -12,12 +12,23 @@
 #include "raft/core/entry.h"
 #include "raft/replica/fairness/delay_window.h"
 #include "raft/replica/fairness/fair_queue.h"
+#include "raft/replica/fairness/flow.h"
 #include "raft/replica/group.h"
 #include "raft/replica/ports.h"
 #include "raft/replica/priority.h"
-#include "raft/replica/requests/routed_proposal.h"
 
 namespace cairn::raft {
+
+// A proposal on its way from a member to the log of the leader of `term`, which may be the same member.
+struct RoutedProposal {
+  ProposalId id = {};
+  Payload payload = {};
+  Flow flow = {};
+  std::size_t cost = 0;
+  NodeId from = {};
+  Term term = {};
+  std::uint64_t deadline = 0;  // The tick from which an ordinary one is rejected.
+};
 
 // Tracks local proposals from arrival to response.
 //

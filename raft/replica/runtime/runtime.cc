@@ -11,7 +11,7 @@
 #include "raft/replica/runtime/apply_worker.h"
 #include "raft/replica/runtime/inbox.h"
 #include "raft/replica/runtime/log_worker.h"
-#include "raft/replica/runtime/tick_schedule.h"
+#include "raft/replica/runtime/node_clock.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::raft {

@@ -14,7 +14,7 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
-#include "raft/replica/reconcile.h"
+#include "raft/replica/restart.h"
 #include "tests/kv/recovery/backup/backup_in_memory.h"
 #include "tests/kv/store/temp_directory.h"
 

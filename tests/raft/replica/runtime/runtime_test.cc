@@ -17,7 +17,7 @@
 
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
-#include "raft/replica/reconcile.h"
+#include "raft/replica/restart.h"
 #include "tests/raft/replica/one_replica.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/toy_machine.h"

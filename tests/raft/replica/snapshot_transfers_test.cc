@@ -1,4 +1,4 @@
-#include "raft/replica/outgoing_snapshots.h"
+#include "raft/replica/snapshot_transfers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "raft/replica/timeline.h"
+#include "raft/replica/metrics.h"
 
 #include <algorithm>
 

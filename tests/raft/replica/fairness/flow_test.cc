@@ -1,4 +1,4 @@
-#include "raft/replica/fairness/quiet_flows.h"
+#include "raft/replica/fairness/flow.h"
 
 #include <gtest/gtest.h>
 

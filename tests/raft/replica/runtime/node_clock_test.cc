@@ -1,4 +1,4 @@
-#include "raft/replica/runtime/tick_schedule.h"
+#include "raft/replica/runtime/node_clock.h"
 
 #include <gtest/gtest.h>
 

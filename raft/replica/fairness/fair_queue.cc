@@ -1,4 +1,4 @@
-#include "raft/replica/fairness/flow_scheduler.h"
+#include "raft/replica/fairness/fair_queue.h"
 
 #include <algorithm>
 #include <map>

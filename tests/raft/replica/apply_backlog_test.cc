@@ -1,4 +1,4 @@
-#include "raft/replica/apply_window.h"
+#include "raft/replica/apply_backlog.h"
 
 #include <gtest/gtest.h>
 
