@@ -1,30 +1,8 @@
 cairn_library(cairn_transport
-  SOURCES
-    grpc/byte_stream.cc
-    channel.cc
-    codec.cc
-    grpc/completion_loop.cc
-    dialer.cc
-    environment.cc
-    exchange.cc
-    framing.cc
-    handshake.cc
-    peer_link.cc
-    peer_url.cc
-    peers.cc
-    pieces.cc
-    reachability_probe.cc
-    round_trip.cc
-    send_queue.cc
-    send_window.cc
-    snapshot/idle_timer.cc
-    snapshot/snapshot_codec.cc
-    snapshot/snapshot_receiver.cc
-    snapshot/snapshot_sender.cc
-    stream_pacer.cc
-    transport.cc
-    unary_calls.cc
-    wire_convert.cc
+  SOURCES grpc/byte_stream.cc grpc/completion_loop.cc
+          channel.cc codec.cc dialer.cc environment.cc exchange.cc framing.cc handshake.cc peer_link.cc peer_url.cc peers.cc
+          pieces.cc send_queue.cc stats.cc stream_pacer.cc transport.cc wire_convert.cc
+          snapshot/idle_timer.cc snapshot/snapshot_codec.cc snapshot/snapshot_receiver.cc snapshot/snapshot_sender.cc
   DEPS cairn_replica cairn_proto_server gRPC::grpc++
   PCH grpc)
 

@@ -12,7 +12,6 @@
 #include "raft/transport/environment.h"
 #include "raft/transport/frame.h"
 #include "raft/transport/grpc/byte_stream.h"
-#include "raft/transport/round_trip.h"
 #include "raft/transport/send_queue.h"
 #include "raft/transport/stats.h"
 #include "raft/transport/stream_pacer.h"

@@ -17,7 +17,6 @@
 #include "raft/transport/environment.h"
 #include "raft/transport/exchange.h"
 #include "raft/transport/peer_link.h"
-#include "raft/transport/reachability_probe.h"
 
 namespace cairn::raft {
 

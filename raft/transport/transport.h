@@ -3,11 +3,15 @@
 #include <absl/functional/any_invocable.h>
 #include <absl/status/status.h>
 
+#include <chrono>
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "raft/replica/ports.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/grpc/incoming_call.h"
 #include "raft/transport/options.h"
 #include "raft/transport/stats.h"
@@ -76,6 +80,27 @@ class Transport final : public PeerPort {
  private:
   struct State;
   std::unique_ptr<State> state_;
+};
+
+// Reads the request of each unary call and passes it to `handle`. Loop turn only, but any thread may respond.
+class UnaryCalls {
+ public:
+  static constexpr std::size_t kMaxCalls = 64;
+
+  UnaryCalls(CompletionLoop& loop, std::chrono::milliseconds request_timeout,
+             std::function<void(UnaryRequest)> handle)
+      : loop_(loop), request_timeout_(request_timeout), handle_(std::move(handle)) {}
+
+  // Takes the call, or returns its status.
+  absl::Status Accept(std::shared_ptr<IncomingCall> call);
+
+ private:
+  class Call;
+
+  CompletionLoop& loop_;
+  const std::chrono::milliseconds request_timeout_;
+  const std::function<void(UnaryRequest)> handle_;  // May be empty.
+  std::size_t calls_ = 0;                           // Calls in flight.
 };
 
 }  // namespace cairn::raft

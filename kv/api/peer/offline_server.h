@@ -12,7 +12,7 @@
 #include "kv/api/port/peer/peer_port_server.h"
 #include "kv/api/protocol/peer_messages.h"
 #include "raft/base/status.h"
-#include "raft/transport/unary_calls.h"
+#include "raft/transport/transport.h"
 
 namespace cairn::kv::api {
 

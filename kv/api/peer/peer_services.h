@@ -4,7 +4,7 @@
 
 #include "kv/api/backend/dependencies.h"
 #include "kv/api/backend/options.h"
-#include "raft/transport/unary_request.h"
+#include "raft/transport/options.h"
 
 namespace cairn::kv {
 

@@ -9,7 +9,7 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/sizes/prefix_sizes.h"
 #include "kv/telemetry/diagnosis/history.h"
-#include "raft/transport/unary_request.h"
+#include "raft/transport/options.h"
 
 namespace cairn::kv::api {
 

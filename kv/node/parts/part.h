@@ -17,7 +17,7 @@
 #include "kv/node/node_tls.h"
 #include "kv/node/resources/resources.h"
 #include "raft/replica/runtime/runtime.h"
-#include "raft/transport/unary_request.h"
+#include "raft/transport/options.h"
 
 namespace cairn::raft {
 

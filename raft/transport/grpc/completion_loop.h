@@ -17,9 +17,18 @@
 #include <vector>
 
 #include "raft/thread/thread.h"
-#include "raft/transport/grpc/completion_tag.h"
 
 namespace cairn::raft {
+
+// The tag type of every completion queue that several components share. Pass gRPC the result of
+// static_cast<CompletionTag*>(). The polling thread calls Complete() once per operation.
+class CompletionTag {
+ public:
+  virtual void Complete(bool ok) = 0;
+
+ protected:
+  ~CompletionTag() = default;
+};
 
 // An event loop for gRPC completions, posted tasks and timers. Each runs in a "turn", under one mutex, so
 // state that only they use needs no other lock.

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <string>
 
-#include "raft/transport/grpc/completion_tag.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 namespace cairn::raft {
 

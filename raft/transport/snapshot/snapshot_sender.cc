@@ -7,8 +7,8 @@
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 #include "raft/transport/channel.h"
-#include "raft/transport/send_window.h"
 #include "raft/transport/snapshot/idle_timer.h"
+#include "raft/transport/stream_pacer.h"
 
 namespace cairn::raft {
 namespace {

@@ -1,4 +1,4 @@
-#include "raft/transport/round_trip.h"
+#include "raft/transport/stats.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "raft/transport/read_deferral.h"
+#include "raft/transport/exchange.h"
 
 #include <gtest/gtest.h>
 
