@@ -5,7 +5,6 @@
 #include "kv/recovery/archive/find_target.h"
 #include "kv/recovery/archive/restore.h"
 #include "kv/recovery/archive/verify.h"
-#include "tests/kv/recovery/archive/faulty_destination.h"
 #include "tests/kv/recovery/archive/simulated_cluster.h"
 #include "tests/kv/store/stress/seeds.h"
 

@@ -14,7 +14,7 @@
 #include "raft/base/files.h"
 #include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"
-#include "tests/kv/recovery/backup/fake_image.h"
+#include "tests/kv/recovery/backup/backup_in_memory.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {

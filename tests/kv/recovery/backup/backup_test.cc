@@ -13,7 +13,6 @@
 #include "raft/base/status.h"
 #include "tests/hex_dump.h"
 #include "tests/kv/recovery/backup/backup_in_memory.h"
-#include "tests/kv/recovery/backup/fake_image.h"
 
 namespace cairn::kv::test {
 namespace {

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "etcd/rpc.pb.h"
+#include "kv/model/command.h"
 #include "raft/base/rng.h"
 #include "tests/kv/store/stress/member.h"
 
@@ -47,5 +49,15 @@ class Model {
   std::map<Revision, Reader::Hash> hashes_;  // By compact revision.
   Member uncompacted_ = Member::InMemory();  // Has applied all but the compactions: reads any revision.
 };
+
+// Random requests over enough keys to fill many files.
+
+// Changes keys, leases or sessions. Its result does not depend on the compact revision.
+Payload RandomCommand(Rng& rng, std::uint64_t index);
+
+// Gives the store format 6.
+Payload RaiseToPackedRows();
+
+etcdserverpb::RangeRequest RandomRange(Rng& rng);
 
 }  // namespace cairn::kv::stress

@@ -24,8 +24,8 @@
 #include "tests/eventually.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
 #include "tests/kv/store/stress/member.h"
+#include "tests/kv/store/stress/model.h"
 #include "tests/kv/store/stress/seeds.h"
-#include "tests/kv/store/stress/workload.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::stress {

@@ -11,7 +11,7 @@
 #include "tests/eventually.h"
 #include "tests/kv/store/stress/faulty_disk.h"
 #include "tests/kv/store/stress/member.h"
-#include "tests/kv/store/stress/workload.h"
+#include "tests/kv/store/stress/model.h"
 
 namespace cairn::kv::stress {
 namespace {

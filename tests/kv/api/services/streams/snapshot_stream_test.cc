@@ -16,7 +16,6 @@
 #include "tests/kv/api/raw_client.h"
 #include "tests/kv/api/snapshot_of.h"
 #include "tests/kv/recovery/backup/backup_in_memory.h"
-#include "tests/kv/recovery/backup/fake_image.h"
 
 namespace cairn::kv::api {
 namespace {
