@@ -10,9 +10,8 @@
 #include <vector>
 
 #include "raft/base/probe.h"
-#include "tests/sim/replacement.h"
+#include "tests/sim/membership_faults.h"
 #include "tests/sim/scenario.h"
-#include "tests/sim/shrink.h"
 
 namespace cairn::sim {
 namespace {

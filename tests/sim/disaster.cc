@@ -12,7 +12,7 @@
 #include "raft/base/status.h"
 #include "raft/transport/wire_convert.h"
 #include "tests/sim/cluster.h"
-#include "tests/sim/replacement.h"
+#include "tests/sim/membership_faults.h"
 
 namespace cairn::sim {
 namespace {

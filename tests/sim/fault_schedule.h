@@ -7,9 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "tests/sim/demotion.h"
 #include "tests/sim/fault_triggers.h"
-#include "tests/sim/replacement.h"
+#include "tests/sim/membership_faults.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_member.h"
 

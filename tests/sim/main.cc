@@ -21,7 +21,6 @@
 
 #include "raft/base/probe.h"
 #include "tests/sim/scenario.h"
-#include "tests/sim/shrink.h"
 
 namespace cairn::sim {
 namespace {

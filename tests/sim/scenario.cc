@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "raft/base/assert.h"
 #include "tests/sim/cluster.h"
@@ -134,6 +136,35 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   played.duration = cluster.clock().now();
   played.requests = cluster.oracle().counts().writes + cluster.oracle().counts().reads;
   return played;
+}
+
+// From large pieces to small ones, from the end: what came after the failure goes first.
+std::set<std::uint64_t> Shrink(std::uint64_t parts,
+                               const std::function<bool(const std::set<std::uint64_t>& without)>& fails) {
+  std::set<std::uint64_t> without;
+  std::vector<std::uint64_t> left;
+  for (std::uint64_t part = 0; part < parts; ++part) left.push_back(part);
+  for (std::size_t piece = std::max<std::size_t>(left.size() / 2, 1); !left.empty(); piece /= 2) {
+    bool any = false;
+    for (std::size_t end = left.size(); end > 0;) {
+      const std::size_t begin = end - std::min(end, piece);
+      std::set<std::uint64_t> fewer = without;
+      fewer.insert(left.begin() + static_cast<std::ptrdiff_t>(begin),
+                   left.begin() + static_cast<std::ptrdiff_t>(end));
+      if (fails(fewer)) {
+        without = std::move(fewer);
+        left.erase(left.begin() + static_cast<std::ptrdiff_t>(begin),
+                   left.begin() + static_cast<std::ptrdiff_t>(end));
+        any = true;
+      }
+      end = begin;
+    }
+    if (piece == 1) {
+      if (!any) break;  // Each of them was tried alone.
+      piece = 2;
+    }
+  }
+  return {left.begin(), left.end()};
 }
 
 }  // namespace cairn::sim

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -36,5 +37,11 @@ struct ScenarioResult {
 // Ends with a disaster (disaster.h) on a second cluster or, if self-managed, with the loss of a majority. A
 // violated invariant prints the recent trace and aborts.
 ScenarioResult RunScenario(const Scenario& scenario);
+
+// Minimizes a failure: omits more and more of `parts` items while `fails(without)` holds. The result is
+// minimal only in that no single item can be dropped, and not even that if `fails` gave up and returned
+// false.
+std::set<std::uint64_t> Shrink(std::uint64_t parts,
+                               const std::function<bool(const std::set<std::uint64_t>& without)>& fails);
 
 }  // namespace cairn::sim

@@ -1,16 +1,42 @@
 #include "tests/sim/sim_member.h"
 
+#include <memory>
 #include <utility>
 
 #include "kv/membership/force_new_cluster.h"
 #include "kv/store/schema/auth_rows.h"
+#include "kv/store/worker.h"
 #include "raft/base/assert.h"
+#include "raft/base/rng.h"
 #include "raft/base/status.h"
 #include "raft/replica/restart.h"
 #include "tests/kv/store/older_format.h"
-#include "tests/sim/sim_worker.h"
+#include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
+namespace {
+
+// Simulates the store's background thread: tasks run sequentially after a random delay.
+class SimWorker final : public kv::Worker {
+ public:
+  SimWorker(SimClock& clock, Rng& rng) : clock_(clock), rng_(rng) {}
+
+  void Post(Urgency urgency, Task task) override {
+    queue_->Post(urgency, std::move(task));
+    const SimClock::Micros latest = urgency == Urgency::kSoon ? 20'000 : 50'000;
+    clock_.After(rng_.Between(200, latest), [queue = std::weak_ptr<kv::ManualWorker>(queue_)] {
+      if (const auto alive = queue.lock()) alive->RunOne();
+    });
+  }
+  void Stop() override { queue_->Stop(); }
+
+ private:
+  SimClock& clock_;
+  Rng& rng_;
+  std::shared_ptr<kv::ManualWorker> queue_ = std::make_shared<kv::ManualWorker>();
+};
+
+}  // namespace
 
 SimMember::SimMember(raft::NodeId id, const MemberOptions& options, kv::Members genesis,
                      const SimEnvironment& env)
