@@ -9,7 +9,7 @@ enum VerbExitCode : int {
   kUndecided = 2,  // An error, or the checker reached a limit.
 };
 
-// The verbs, one per file. `argv` starts with the verb. Each returns an VerbExitCode.
+// The verbs. `argv` starts with the verb. Each returns a VerbExitCode.
 int Check(int argc, char** argv);
 int Convert(int argc, char** argv);
 int Failover(int argc, char** argv);

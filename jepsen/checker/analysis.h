@@ -26,7 +26,7 @@ class Analysis {
   void Add(Anomaly anomaly);
   // Records a gap in the check's coverage.
   void Note(std::string note) { notes_.push_back(std::move(note)); }
-  // Counts a violation that is a known bug of the server (analysis.h).
+  // Counts a violation that is a known bug of the server.
   void Tolerate(std::string_view words) { ++tolerated_[std::string(words)]; }
   void Append(Analysis other);
 

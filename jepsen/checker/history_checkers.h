@@ -8,7 +8,7 @@
 
 namespace cairn::jepsen {
 
-// Adapters from the checkers of typed records to the Checker signature (history_checkers.h). A history with a
+// Adapters from the checkers of typed records to the Checker signature. A history with a
 // missing field is undecided.
 HistoryVerdict CheckListAppendHistory(const History& history);
 HistoryVerdict CheckAuthHistory(const History& history);

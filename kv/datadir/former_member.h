@@ -45,7 +45,7 @@ class FormerMember {
   bool has_past_ = false;
 };
 
-// The contents of a folder in which a member has set its files aside (former_member.h).
+// The contents of a folder in which a member has set its files aside.
 
 // Whether the folder has an identity, or a file of a store or a log.
 [[nodiscard]] bool HoldsMemberFiles(const std::string& folder);

@@ -30,13 +30,13 @@ enum class CommandKind : std::uint8_t {
   kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
   kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases
   kLeaseExpire = 19,            // cairn.kv.v1.ExpireLeases
-  kAsUser = 32,                 // Envelope with the user (command.h).
+  kAsUser = 32,                 // Envelope with the user.
   kAuthChange = 33,             // cairn.kv.v1.AuthChange.
   kLogin = 34,                  // cairn.kv.v1.Login.
   kSessionOpen = 64,            // cairn.kv.v1.OpenSession
   kSessionClose = 65,           // cairn.kv.v1.CloseSession
   kSessionRenew = 66,           // cairn.kv.v1.RenewSession
-  kInSession = 67,              // Envelope with a session ID and sequence number (command.h)
+  kInSession = 67,              // Envelope with a session ID and sequence number
   kAlarm = 80,                  // etcdserverpb.AlarmRequest
   kReportDisk = 81,             // cairn.kv.v1.ReportDisk
   kReportDigest = 82,           // cairn.kv.v1.ReportDigest

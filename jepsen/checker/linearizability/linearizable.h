@@ -18,7 +18,7 @@ struct CheckLimits {
 // completion. Keys are checked independently. Reorders the history.
 HistoryVerdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits);
 
-// The Checker of the `register` workload (registry.h).
+// The Checker of the `register` workload (history_checkers.h).
 HistoryVerdict CheckRegister(const History& history);
 
 }  // namespace cairn::jepsen

@@ -11,18 +11,15 @@ inline bool HasNoAuthAndNoLeader(const Backend& backend) {
   return !backend.HasUsedAuth() && !backend.deps.group.has_leader();
 }
 
-// auth_service.cc
 Task ServeAuthenticate(UnaryCall& call);
 Task ServeVerifiedLogin(UnaryCall& call);  // The followed etcd has checked the password.
 
-// auth_service.cc
 Task ServeAuthStatus(UnaryCall& call);
 Task ServeUserGet(UnaryCall& call);
 Task ServeUserList(UnaryCall& call);
 Task ServeRoleGet(UnaryCall& call);
 Task ServeRoleList(UnaryCall& call);
 
-// auth_service.cc
 Task ServeAuthEnable(UnaryCall& call);
 Task ServeAuthDisable(UnaryCall& call);
 Task ServeUserAdd(UnaryCall& call);

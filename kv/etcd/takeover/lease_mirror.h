@@ -1,5 +1,5 @@
-// Copies etcd's leases, which its watches do not report. Each function fails with errors::FollowConflict()
-// once the FollowState is past `version`. They block, and may run on any thread.
+// Copies etcd's leases, which its watches do not report. Each function that proposes fails with
+// errors::FollowConflict() once the FollowState is past `version`. They block, and may run on any thread.
 #pragma once
 
 #include <absl/time/time.h>

@@ -12,7 +12,7 @@
 
 namespace cairn::kv::node {
 
-// Each is defined in the file of its name. The arguments must outlive the part. A part whose flags are not
+// The factories of the parts. The arguments must outlive the part. A part whose flags are not
 // set only reports its metrics.
 
 // The periodic jobs that propose entries: publication, lease expiry, auto-compaction, space checks, digests.

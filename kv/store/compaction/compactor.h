@@ -16,7 +16,7 @@ namespace cairn::kv {
 
 // Removes the history below the compact revision, in steps (ADR 39). After each compaction, and once after
 // opening, it
-// 1. writes tombstones, if the store's format needs them (compactor.cc),
+// 1. writes tombstones, if the store's format needs them,
 // 2. finds the records that are still live (index_scan.h), and
 // 3. unlinks or rewrites the tables that hold the others (reclaimer.h).
 //

@@ -1,4 +1,4 @@
-// The rows of the `meta` family that only a cluster which follows etcd, or once did, has.
+// The rows of the `meta` family that only a cluster which follows etcd, or came from it, has.
 #pragma once
 
 #include <absl/status/statusor.h>

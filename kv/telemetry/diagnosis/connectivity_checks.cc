@@ -1,4 +1,4 @@
-// Quorum, members that do not take part, peer links and lag.
+// Quorum, members that do not take part, peer links, placement, lag and slow progress.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

@@ -1,4 +1,4 @@
-// Corruption, repairs, disk latency and scheduled backups.
+// Corruption, repairs, disk latency, scheduled backups and the archive.
 #include <absl/time/time.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -26,8 +26,6 @@ struct Mapping {
   std::string_view file = {};
 };
 
-std::vector<Mapping> ExecutableMappings();  // The main program comes first.
-
 constexpr char kOwnProgram[] = "/proc/self/exe";  // Also after an upgrade has replaced the file.
 
 // Unreadable entries stay zero.
@@ -54,6 +52,7 @@ int AddMappings(dl_phdr_info* object, std::size_t /*size*/, void* out) {
   return 0;
 }
 
+// The main program comes first.
 std::vector<Mapping> ExecutableMappings() {
   std::vector<Mapping> mappings;
   // No allocation under the loader's lock: tcmalloc takes that lock to unwind while it holds its own.

@@ -1,4 +1,4 @@
-// The unary calls of the GrantedLease service, on the real state. What leases are is tested in
+// The unary calls of the Lease service, on the real state. What leases are is tested in
 // tests/kv/apply.
 
 #include <gtest/gtest.h>
