@@ -1,4 +1,4 @@
-# The few kinds of targets there are. Each folder lists its files; flags and precompiled headers are here.
+# The few kinds of targets there are. Components list their files; flags and precompiled headers are here.
 #
 # Three precompiled headers: `light` (the standard library, Abseil, fmt), `grpc` (light plus gRPC and etcd's messages) and `client`
 # (grpc plus the stubs of our API); tests have each with GoogleTest in it. A target takes `light` unless it says PCH grpc or
