@@ -1,10 +1,8 @@
 #include "kv/model/prefix_quota.h"
 
-#include <endian.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
@@ -41,24 +39,13 @@ QuotaReserve ReserveFor(const PrefixDemand& demand, bool is_lock, std::int64_t q
   return demand.may_use_reserve ? QuotaReserve{.live_bytes = quota / 4, .sum = sum} : QuotaReserve{};
 }
 
-std::uint64_t BigEndianWordAt(const char* bytes) {
+// Eight bytes from `offset` on, padded with zeros. Of two strings that agree before the offset, the smaller
+// never has the larger word.
+std::uint64_t SortWordAt(std::string_view text, std::size_t offset) {
   std::uint64_t word = 0;
-  std::memcpy(&word, bytes, sizeof(word));
-  return be64toh(word);
-}
-
-// Returns `prefix <= key`. Each put searches the quotas on each member, and with memcmp() most of that time
-// goes to calls and mispredicted branches.
-bool SortsAtOrBefore(std::string_view prefix, std::string_view key) {
-  constexpr std::size_t kWord = sizeof(std::uint64_t);
-  if (prefix.size() < kWord || key.size() < prefix.size()) return prefix <= key;
-  const std::size_t last = prefix.size() - kWord;
-  for (std::size_t at = 0; at < last; at += kWord) {
-    const std::uint64_t of_prefix = BigEndianWordAt(&prefix[at]);
-    const std::uint64_t of_key = BigEndianWordAt(&key[at]);
-    if (of_prefix != of_key) return of_prefix < of_key;
-  }
-  return BigEndianWordAt(&prefix[last]) <= BigEndianWordAt(&key[last]);
+  for (std::size_t at = offset; at < offset + sizeof(word); ++at)
+    word = (word << 8) | (at < text.size() ? static_cast<unsigned char>(text[at]) : 0U);
+  return word;
 }
 
 }  // namespace
@@ -128,20 +115,40 @@ absl::Status CheckPrefixQuota(std::string_view prefix, std::int64_t max_bytes, s
   return absl::OkStatus();
 }
 
-// Unlike std::upper_bound(), this does not branch on a comparison, whose result is unpredictable.
+// Each put searches the quotas on each member, and that time goes to cache misses and mispredicted branches.
+// So the search runs on the small array of words, without a branch, and compares strings only for a tie.
 std::ptrdiff_t PrefixQuotaTable::CountUpTo(std::string_view key) const {
-  std::size_t count = 0;
-  for (std::size_t rest = prefixes_.size(); rest > 0; rest /= 2) {
-    const auto passed = static_cast<std::size_t>(SortsAtOrBefore(prefixes_[count + rest / 2], key));
-    count += (rest - rest / 2) & (0 - passed);
-  }
-  return static_cast<std::ptrdiff_t>(count);
+  if (!key.starts_with(common_)) return key < common_ ? 0 : std::ssize(prefixes_);
+  const std::uint64_t word = SortWordAt(key, common_.size());
+  auto end = words_.begin();
+  for (std::ptrdiff_t rest = std::ssize(words_); rest > 0; rest /= 2)
+    end += (rest - rest / 2) & -static_cast<std::ptrdiff_t>(end[rest / 2] <= word);
+  const std::ptrdiff_t count = end - words_.begin();
+  if (count == 0 || end[-1] != word) return count;
+  const std::ptrdiff_t below = std::lower_bound(words_.begin(), end, word) - words_.begin();
+  return std::upper_bound(prefixes_.begin() + below, prefixes_.begin() + count, key) - prefixes_.begin();
+}
+
+// Computes the words from index `first` on, or all of them if the common start has changed.
+void PrefixQuotaTable::UpdateWords(std::ptrdiff_t first) {
+  std::string common;
+  if (!empty())
+    common.assign(prefixes_.front().begin(), std::ranges::mismatch(prefixes_.front(), prefixes_.back()).in1);
+  words_.resize(common == common_ ? static_cast<std::size_t>(first) : 0);
+  common_ = std::move(common);
+  while (words_.size() < prefixes_.size())
+    words_.push_back(SortWordAt(prefixes_[words_.size()], common_.size()));
 }
 
 // Anything between a key and its prefix would overlap with that prefix.
 PrefixQuota* PrefixQuotaTable::Covering(std::string_view key) const {
   const auto count = static_cast<std::size_t>(CountUpTo(key));
-  return count > 0 && key.starts_with(prefixes_[count - 1]) ? quotas_[count - 1].get() : nullptr;
+  if (count == 0) return nullptr;
+  PrefixQuota* const quota = quotas_[count - 1].get();
+  // The cache misses on the quota overlap with the one on its prefix.
+  __builtin_prefetch(&quota->prefix);
+  __builtin_prefetch(&quota->version);
+  return key.starts_with(prefixes_[count - 1]) ? quota : nullptr;
 }
 
 PrefixQuota* PrefixQuotaTable::Find(std::string_view prefix) const {
@@ -159,7 +166,10 @@ PrefixQuota& PrefixQuotaTable::Add(std::string prefix) {
   CAIRN_ASSERT(Overlapping(prefix) == nullptr, "a prefix of {} bytes overlaps", prefix.size());
   const std::ptrdiff_t at = CountUpTo(prefix);
   prefixes_.insert(prefixes_.begin() + at, prefix);
-  return **quotas_.insert(quotas_.begin() + at, std::make_shared<PrefixQuota>(std::move(prefix)));
+  PrefixQuota& quota =
+      **quotas_.insert(quotas_.begin() + at, std::make_shared<PrefixQuota>(std::move(prefix)));
+  UpdateWords(at);
+  return quota;
 }
 
 void PrefixQuotaTable::Remove(std::string_view prefix) {
@@ -167,6 +177,7 @@ void PrefixQuotaTable::Remove(std::string_view prefix) {
   const std::ptrdiff_t at = CountUpTo(prefix) - 1;
   prefixes_.erase(prefixes_.begin() + at);
   quotas_.erase(quotas_.begin() + at);
+  UpdateWords(at);
 }
 
 }  // namespace cairn::kv

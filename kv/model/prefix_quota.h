@@ -57,7 +57,8 @@ struct PrefixUsage {
 };
 
 // The limits and the usage of one prefix. Only the applier changes the replicated fields; any thread reads.
-struct PrefixQuota {
+// The alignment puts it into two cache lines instead of three.
+struct alignas(64) PrefixQuota {
   static constexpr Revision kNeverCounted{-2};
 
   // What `live_bytes` holds: nothing below cluster version 6, then the change until it is counted. Stored.
@@ -111,7 +112,10 @@ class PrefixQuotaTable {
 
  private:
   [[nodiscard]] std::ptrdiff_t CountUpTo(std::string_view key) const;
+  void UpdateWords(std::ptrdiff_t first);
 
+  std::string common_;                 // What all prefixes start with.
+  std::vector<std::uint64_t> words_;   // The next eight bytes of each.
   std::vector<std::string> prefixes_;  // Apart, so that a search reads no memory that other threads write.
   std::vector<std::shared_ptr<PrefixQuota>> quotas_;
 };
