@@ -1,5 +1,5 @@
 # Everything but main(), so that it can be tested without a process.
-cairn_library(cairnd_parts SOURCES stop_signal.cc test_clock.cc DEPS cairn_telemetry)
+cairn_library(cairnd_parts SOURCES stop_signal.cc test_clock.cc DEPS cairn_telemetry PCH grpc)
 if(CAIRN_TCMALLOC)
   set_source_files_properties(heap.cc PROPERTIES COMPILE_DEFINITIONS CAIRN_WITH_TCMALLOC SKIP_PRECOMPILE_HEADERS ON)
 endif()

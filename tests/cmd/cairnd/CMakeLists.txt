@@ -1,3 +1,4 @@
 cairn_test(cairnd_test
   SOURCES stop_signal_test.cc test_clock_test.cc
-  DEPS cairnd_parts)
+  DEPS cairnd_parts
+  PCH grpc)

@@ -1,6 +1,7 @@
 cairn_test(kv_objects_test
   SOURCES directory_store_test.cc encrypted_store_test.cc read_ahead_test.cc
           s3/aws_config_test.cc
-  DEPS cairn_archive)
+  DEPS cairn_archive
+  PCH grpc)
 cairn_reads_source_tree(encrypted_store_test.cc)
-cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive nlohmann_json::nlohmann_json)
+cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive nlohmann_json::nlohmann_json PCH grpc)
