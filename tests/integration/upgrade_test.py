@@ -59,6 +59,8 @@ def removal_progress(node):
 
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
 class UpgradeTest(unittest.TestCase):
+    stop_delay = 0.4  # Seconds from a compaction to the stop. stop_during_a_removal() fits it to the machine.
+
     def replace_binary(self, cluster, node, binary, needs_snapshot):
         node.signal(signal.SIGTERM)
         self.assertEqual(node.wait(), 0)
@@ -123,7 +125,6 @@ class UpgradeTest(unittest.TestCase):
 
     def stop_during_a_removal(self, cluster, node, key_count):
         """Returns the last revision. No release reports its progress, so the stopped store tells whether the delay fitted."""
-        delay = 0.2
         for _ in range(12):
             run(cluster.leader(), "move-leader", cluster.nodes[-1].name)  # A follower stops sooner.
             with Client(node) as client:
@@ -133,13 +134,13 @@ class UpgradeTest(unittest.TestCase):
                     if batch % 50 == 0:
                         Rpc(node.client).DeleteRange(key=b"%04d" % (batch * 5), range_end=b"%04d" % (batch * 5 + 20))
             Rpc(node.client).Compact(revision=revision - 5)
-            time.sleep(delay)
+            time.sleep(self.stop_delay)
             node.signal(signal.SIGTERM)
             self.assertEqual(node.wait(), 0)
             done, versions = removal_progress(node)
             if 1000 < versions < 72_000:  # Of about 74,000.
                 return revision
-            delay *= 0.4 if done == revision - 5 else 2
+            self.stop_delay *= 0.4 if done == revision - 5 else 2
             node.start()
             cluster.wait_ready(seconds=90)
             Rpc(node.client).Compact(revision=revision, physical=True)
