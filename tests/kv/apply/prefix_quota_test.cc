@@ -136,6 +136,23 @@ TEST(PrefixQuotaSearch, AgreesWithAScanForPrefixesOfAnyLength) {
   EXPECT_TRUE(std::ranges::is_sorted(table.all(), {}, [](const auto& each) { return each->prefix; }));
 }
 
+// A few prefixes that come and go, so that the start which they have in common keeps changing.
+TEST(PrefixQuotaSearch, AgreesWithAScanWhilePrefixesAreRemoved) {
+  Rng rng(2);
+  PrefixQuotaTable table;
+  for (int i = 0; i < 20'000; ++i) {
+    std::string key(rng.Below(20), 'm');
+    for (auto more = rng.Between(1, 3); more > 0; --more) key += "am\xff"[rng.Below(3)];
+    const auto all = table.all();
+    const auto found =
+        std::ranges::find_if(all, [&](const auto& each) { return key.starts_with(each->prefix); });
+    ASSERT_EQ(table.Covering(key), found == all.end() ? nullptr : found->get());
+    if (!all.empty() && rng.Chance(1, 2)) table.Remove(std::string(all[rng.Below(all.size())]->prefix));
+    if (table.Overlapping(key) == nullptr) table.Add(key);
+    for (const auto& quota : table.all()) ASSERT_EQ(table.Covering(quota->prefix + "z"), quota.get());
+  }
+}
+
 class LiveQuotas : public PrefixQuotas {
  protected:
   static constexpr std::int64_t kQuota = 1 << 20;
