@@ -70,9 +70,8 @@ TEST(Thread, RequestStopAndDetachDoNotWait) {
 }
 
 TEST(Thread, SleepWithoutAStopLastsItsTime) {
-  const std::stop_source source;
   const auto began = std::chrono::steady_clock::now();
-  EXPECT_TRUE(SleepUnlessStopped(source.get_token(), std::chrono::milliseconds(5)));
+  EXPECT_TRUE(SleepUnlessStopped(std::stop_token(), std::chrono::milliseconds(5)));
   EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(5));
 }
 
