@@ -55,7 +55,7 @@ def plan(folder: pathlib.Path, etcds: dict[str, pathlib.Path]) -> list[Part]:
         compare("features", 80, secure_rounds=3, session_turns=6, expiring_leases=100_000),
         compare("failover", 25, failovers=11),
         compare("node-leases", 245, sustained_lease_seconds=108, kubernetes_nodes=30_000),
-        script("quotas", 75, "quotas.py", str(programs), "--rounds=3", "--seconds=3", "--keys=200000"),
+        script("quotas", 140, "quotas.py", str(programs), "--rounds=3", "--seconds=14", "--keys=200000"),
         *(script(trial, seconds, "recovery.py", f"--cairnd={cairnd}", "--megabytes=500", trial)
           for trial, seconds in (("wiped", 25), ("hung", 15), ("starved", 10), ("idle", 50))),
         script("removal", 70, "compaction_cost.py", "--value-size=256", "--skewed", "--keys=1000000", "--revisions=600000",

@@ -2,8 +2,8 @@
 
 /usr/bin/python3 tests/bench/quotas.py build/release/bin [--before CAIRND]
 
-Each round has a new cluster of three for each variant. They take turns of half a second, so that the machine's drift cancels.
-A ratio is the median over all turns, followed by the range of the rounds' medians. With --keys 0, a run takes less than a minute.
+Each round has a new cluster of three for each variant. All run at the same time, in turns of 2 s, so that drift cancels.
+A ratio is the median over all turns, followed by the range of the rounds' medians. With --keys 0, a run takes about 90 s.
 """
 
 import argparse
@@ -22,7 +22,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integratio
 from cluster import Cluster, wait_for  # noqa: E402
 from rpc import Rpc  # noqa: E402
 
-TURN_SECONDS = 0.5
+TURN_SECONDS = 2
 
 
 def puts(programs, cluster, *flags):
@@ -50,8 +50,13 @@ def measure_round(programs, variants, seconds):
         for name, (_, count) in variants.items():
             set_quotas(clusters[name], count)
             puts(programs, clusters[name], "--keys=sequential", "--total=100000", "--warm-up=0")  # Each turn then overwrites.
-        turns = [{name: puts(programs, clusters[name], f"--duration={TURN_SECONDS}", "--warm-up=0.1")["per_second"]
-                  for name in sorted(variants, reverse=number % 2 == 0)} for number in range(round(seconds / TURN_SECONDS))]
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor())
+
+        def turn(names):
+            runs = pool.map(lambda name: puts(programs, clusters[name], f"--duration={TURN_SECONDS}", "--warm-up=0.2"), names)
+            return {name: run["per_second"] for name, run in zip(names, runs)}
+
+        turns = [turn(sorted(variants, reverse=number % 2 == 0)) for number in range(max(1, round(seconds / TURN_SECONDS)))]
         assert all(each.bytes > 0 for cluster in clusters.values() for each in counted(Rpc(cluster.nodes[0].client)))
         return turns
 
@@ -102,7 +107,7 @@ def main():
     parser.add_argument("programs", type=pathlib.Path)
     parser.add_argument("--before", help="a cairnd without the code for quotas")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=3, help="of each variant in each round")
+    parser.add_argument("--seconds", type=int, default=14, help="of each round")
     parser.add_argument("--keys", type=int, default=1_000_000)
     options = parser.parse_args()
     variants = {"no quota": (options.programs / "cairnd", 0), "1,000 quotas": (options.programs / "cairnd", 1000)}
