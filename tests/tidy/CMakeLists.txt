@@ -2,6 +2,8 @@ add_test(NAME tidy.includes
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/includes_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.sabotage
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/sabotage_test.sh ${CMAKE_SOURCE_DIR})
+add_test(NAME tidy.replacements
+  COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/sabotage/replacements_test.py)
 add_test(NAME tidy.one_definition
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/one_definition.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.unused_usings
@@ -19,7 +21,7 @@ add_test(NAME tidy.deadlines
 add_test(NAME tidy.threads
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/threads_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy.cycles tidy.deadlines tidy.links tidy.manual tidy.includes tidy.sabotage tidy.one_definition tidy.unused_usings
-  tidy.namespaces tidy.threads PROPERTIES TIMEOUT 30 LABELS tidy)
+  tidy.namespaces tidy.replacements tidy.threads PROPERTIES TIMEOUT 30 LABELS tidy)
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)

@@ -4,7 +4,6 @@
 set -eu
 cd "$1"
 
-/usr/bin/python3 -B tests/sabotage/replacements_test.py
 applied=$(/usr/bin/python3 tests/sabotage/replacements.py)
 in_sources() { sort -u <<<"$applied"; }
 in_tables() { /usr/bin/python3 -B tests/sabotage/run.py --list | sort -u; }
