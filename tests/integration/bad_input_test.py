@@ -38,26 +38,9 @@ class BadInputTest(unittest.TestCase):
         self.assertEqual(caught.exception.code(), code)
         self.assertEqual(caught.exception.details(), text)
 
-    def test_empty_key(self):
-        text = "etcdserver: key is not provided"
-        invalid = grpc.StatusCode.INVALID_ARGUMENT
-        self.refused(self.kv.Range, etcdrpc.RangeRequest(), invalid, text)
-        self.refused(self.kv.Put, etcdrpc.PutRequest(value=b"x"), invalid, text)
-        self.refused(self.kv.DeleteRange, etcdrpc.DeleteRangeRequest(), invalid, text)
-        self.refused(self.kv.Txn, etcdrpc.TxnRequest(compare=[etcdrpc.Compare()]), invalid, text)
-
     def test_empty_operation_in_a_transaction(self):
         self.refused(self.kv.Txn, etcdrpc.TxnRequest(success=[etcdrpc.RequestOp()]), grpc.StatusCode.INVALID_ARGUMENT,
                      "etcdserver: key not found")
-
-    def test_request_above_the_limit(self):
-        self.refused(self.kv.Put, etcdrpc.PutRequest(key=b"big", value=b"x" * (1536 * 1024 + 1024)),
-                     grpc.StatusCode.INVALID_ARGUMENT, "etcdserver: request is too large")
-
-    def test_request_above_the_message_limit(self):
-        with self.assertRaises(grpc.RpcError) as caught:
-            self.kv.Put(etcdrpc.PutRequest(key=b"big", value=b"x" * (3 << 20)), timeout=20)
-        self.assertEqual(caught.exception.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
 
     def test_unknown_enum_values(self):
         odd = self.channel.unary_unary("/etcdserverpb.KV/Range", request_serializer=bytes,
@@ -71,14 +54,6 @@ class BadInputTest(unittest.TestCase):
         # An unknown result counts as true, an unknown target as equal: etcd's rule, and no reason to fall over.
         txn(b"\x0a" + bytes([len(compare) - 2 + 2]) + b"\x08\x63" + compare[2:], timeout=20)
 
-    def test_too_many_operations(self):
-        operations = [etcdrpc.RequestOp(request_put=etcdrpc.PutRequest(key=b"k%d" % i)) for i in range(129)]
-        self.refused(self.kv.Txn, etcdrpc.TxnRequest(success=operations), grpc.StatusCode.INVALID_ARGUMENT,
-                     "etcdserver: too many operations in txn request")
-
-    def test_range_end_below_the_key_is_empty(self):
-        self.assertEqual(self.kv.Range(etcdrpc.RangeRequest(key=b"b", range_end=b"a"), timeout=20).count, 0)
-
     def test_a_delete_of_everything_with_an_ignore_value_put_in_one_transaction(self):
         self.kv.Put(etcdrpc.PutRequest(key=b"odd/1", value=b"x"), timeout=20)
         transaction = etcdrpc.TxnRequest(success=[
@@ -91,12 +66,6 @@ class BadInputTest(unittest.TestCase):
         garbage = self.channel.unary_unary("/etcdserverpb.KV/Put", request_serializer=bytes, response_deserializer=bytes)
         with self.assertRaises(grpc.RpcError):
             garbage(b"\xff\xff\xff\xff", timeout=20)
-
-    def test_unknown_method_is_unimplemented(self):
-        unknown = self.channel.unary_unary("/etcdserverpb.KV/NoSuchCall", request_serializer=bytes, response_deserializer=bytes)
-        with self.assertRaises(grpc.RpcError) as caught:
-            unknown(b"", timeout=20)
-        self.assertEqual(caught.exception.code(), grpc.StatusCode.UNIMPLEMENTED)
 
     def test_an_empty_watch_request_is_ignored(self):
         requests = iter([etcdrpc.WatchRequest(),

@@ -128,6 +128,7 @@ def _(t):
 def _(t):
     t.fill({"a": "", "b": ""})
     equal(t.out("get", t.key("b"), t.key("a")), "")
+    equal(t.json("get", t.key("b"), t.key("a")).get("count", 0), 0)
 
 
 @check("get --from-key goes on to the last key of all")

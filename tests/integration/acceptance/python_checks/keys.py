@@ -39,7 +39,7 @@ def _(t):
 
 @check("a value above 1.5 MiB is refused as too large, and one above 2 MiB by its size")
 def _(t):
-    equal(refusal(t.client.put, t.key("a"), b"x" * (1600 << 10)), (Code.INVALID_ARGUMENT, "etcdserver: request is too large"))
+    equal(refusal(t.client.put, t.key("a"), b"x" * (1537 << 10)), (Code.INVALID_ARGUMENT, "etcdserver: request is too large"))
     code, text = refusal(t.client.put, t.key("a"), b"x" * (3 << 20))
     equal(code, Code.RESOURCE_EXHAUSTED)
     matches(re.compile(r"grpc: received message larger than max \(\d+ vs\. 2097152\)"), text)
@@ -47,7 +47,11 @@ def _(t):
 
 @check("the empty key is refused")
 def _(t):
-    equal(refusal(t.client.put, "", "1"), (Code.INVALID_ARGUMENT, "etcdserver: key is not provided"))
+    expected = (Code.INVALID_ARGUMENT, "etcdserver: key is not provided")
+    equal(refusal(t.client.put, "", "1"), expected)
+    equal(refusal(t.client.get, ""), expected)
+    equal(refusal(t.client.delete, ""), expected)
+    equal(refusal(t.client.transaction, [t.client.transactions.version("") == 0], [], []), expected)
 
 
 @check("put raises the revision by one, and get does not")
