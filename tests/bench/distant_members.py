@@ -25,6 +25,7 @@ sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
 from client import Client, filler  # noqa: E402
 from cluster import Cluster, Node, free_ports, wait_for  # noqa: E402
+from programs import running  # noqa: E402
 from rpc import Rpc, outcome  # noqa: E402
 
 NEAR_MS = 2
@@ -33,16 +34,13 @@ VALUES_PER_MB = 100
 
 @contextlib.contextmanager
 def proxy(program, round_trip, routes):
-    command = ["setpriv", "--pdeathsig", "KILL", program, "proxy", "--round-trip", str(round_trip)]
+    command = [program, "proxy", "--round-trip", round_trip]
     for port, target in routes:
-        command += ["--route", str(port), str(target)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
-        try:
-            if not process.stdout.readline():
-                sys.exit("the proxy did not start; './dev build release cairn-torture' builds it")
-            yield
-        finally:
-            process.kill()
+        command += ["--route", port, target]
+    with running(*command, stdout=subprocess.PIPE) as process:
+        if not process.stdout.readline():
+            sys.exit("the proxy did not start; './dev build release cairn-torture' builds it")
+        yield
 
 
 class DistantNode(Node):

@@ -4,7 +4,6 @@
 """
 
 import pathlib
-import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -12,6 +11,7 @@ sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
 from cluster import Cluster  # noqa: E402
 from pki import TlsCluster, client_files  # noqa: E402
+from programs import run  # noqa: E402
 
 BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
 # By numbers, not by time: a slow machine is to learn the same.
@@ -39,8 +39,7 @@ def train(cluster: Cluster, loads: list[str]) -> None:
     for load in loads:
         print(load, flush=True)
         keys = [] if load.startswith("kubernetes") else ["--key-size", "32"]
-        subprocess.run([str(BENCH), *load.split(), *keys, *tls, "--endpoints", cluster.endpoints, "--warm-up", "0"],
-                       stdout=subprocess.DEVNULL, timeout=600, check=True)
+        run(BENCH, *load.split(), *keys, *tls, "--endpoints", cluster.endpoints, "--warm-up", "0", timeout=600)
     for node in cluster.nodes:  # Only a process that ends by itself writes its counts.
         node.process.terminate()
         if node.process.wait(timeout=60) != 0:

@@ -3,11 +3,11 @@
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 import suite
+from programs import run_program
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
 # Restores the keys of the previous revision under the requested one.
@@ -22,8 +22,8 @@ class ArchiveTortureTest(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-it-")))
 
     def torture(self, program, *flags):
-        return subprocess.run([program, "run", "--archive", "--server", os.environ["CAIRND"], "--out", self.folder,
-                               "--max-rate=100", "--min-rate=1", *flags], capture_output=True, text=True, timeout=400)
+        return run_program(program, "run", "--archive", "--server", os.environ["CAIRND"], "--out", self.folder, "--max-rate=100",
+                           "--min-rate=1", *flags, code=None, timeout=400)
 
     def passes(self, *flags):
         run = self.torture(TORTURE, "--time=40s", *flags)

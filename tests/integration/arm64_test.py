@@ -13,7 +13,8 @@ import suite
 from client import Client, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
 from deploy_tools import package
-from package_test import ROOT, run
+from package_test import ROOT
+from programs import run
 from snapshot_test import INSTALLED, MIB
 
 BUILD = ROOT / "build/arm64"

@@ -1,12 +1,12 @@
 """etcd's Go client keeps its watch and its lease through every auth change that leaves it entitled, and through no other."""
 
-import os
 import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from migration import ETCDCTL
+from programs import environment, running
 from rpc import Rpc, outcome
 from users import FAST, add_user, enable, login, password, prefix
 
@@ -23,10 +23,8 @@ class AuthChange(unittest.TestCase):
         path = self.cluster.directory / f"{name}-{arguments[0]}"
         user = [f"--user={name}:{password(name)}"] if name else []
         with open(path, "wb") as output:
-            process = subprocess.Popen([ETCDCTL, "--endpoints", self.node.client, "--dial-timeout=60s", *user, *arguments],
-                                       stdout=output, stderr=subprocess.DEVNULL, env={**os.environ, "ETCDCTL_API": "3"})
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
+            process = self.enterContext(running(ETCDCTL, "--endpoints", self.node.client, "--dial-timeout=60s", *user, *arguments,
+                                                stdout=output, stderr=subprocess.DEVNULL, env=environment()))
         return process, path.read_text
 
     def put_until_seen(self, output, value):

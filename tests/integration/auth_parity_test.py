@@ -4,7 +4,6 @@ import base64
 import json
 import lzma
 import pathlib
-import subprocess
 import tempfile
 import time
 import unittest
@@ -13,6 +12,7 @@ import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from migration import CAIRNCTL, ETCD, ctl, restore, run, save, verify
 from pki import Authority
+from programs import run_program
 from rpc import Rpc, outcome
 from users import BAD_TOKEN, DENIED, FAST, enable, login, password
 
@@ -107,8 +107,8 @@ class Migration(unittest.TestCase):
         user, role, root = "ren\udce9", "r\udcf4le", "--user=root:caf\udce9"
 
         def etcdctl(cluster, *arguments):
-            return subprocess.check_output([ETCD + "ctl", "--endpoints", cluster.endpoints, "--command-timeout=60s", *arguments],
-                                           env={"ETCDCTL_API": "3"}, timeout=90)
+            return run_program(ETCD + "ctl", "--endpoints", cluster.endpoints, "--command-timeout=60s", *arguments, stdin=b"",
+                               timeout=90).stdout
         for command in (("user", "add", root[7:]), ("user", "add", user + ":\udcff"), ("role", "add", role),
                         ("role", "grant-permission", role, "readwrite", "k"), ("user", "grant-role", user, role),
                         ("auth", "enable")):
@@ -170,8 +170,8 @@ class Jwt(unittest.TestCase):
         text = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": algorithm}, claims))
         (self.keys.directory / "text").write_text(text)
         digest = () if algorithm == "EdDSA" else ("-digest", "sha256")
-        signature = subprocess.check_output(["openssl", "pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", "text", *digest],
-                                            cwd=self.keys.directory)
+        signature = run_program("openssl", "pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", "text", *digest, stdin=b"",
+                                cwd=self.keys.directory).stdout
         return f"{text}.{encode(signature)}"
 
     def accepts(self, node, token):
@@ -213,7 +213,7 @@ class Jwt(unittest.TestCase):
         node = self.start(cairn, "HS256,priv-key=" + str(self.key("rsa", "-algorithm", "RSA")))
         for command in (("user", "add", "root\udce9:pw"), ("role", "add", "r"), ("role", "grant-permission", "r", "read", "own"),
                         ("user", "grant-role", "root\udce9", "r")):
-            subprocess.check_output([ETCD + "ctl", "--endpoints", node.client, ROOT, *command], env={"ETCDCTL_API": "3"})
+            run_program(ETCD + "ctl", "--endpoints", node.client, ROOT, *command)
         ctl(node.cluster, "--user=root\udce9:pw", "get", "own")
         self.assertIn("permission denied", ctl(node.cluster, "--user=root\udce9:pw", "get", "k", code=1).stderr)
 

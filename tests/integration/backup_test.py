@@ -14,15 +14,14 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL
+from programs import run_program, running
 
-CAIRNCTL = os.environ["CAIRNCTL"]
 TOKEN = "integration"  # What cluster.py starts cairnd with.
 
 
-def ctl(*arguments, seconds=60):
-    environment = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
-    return subprocess.run([CAIRNCTL, *map(str, arguments)], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=seconds, check=False)
+def ctl(*arguments):
+    return run_program(CAIRNCTL, *arguments, code=None, timeout=60)
 
 
 def restore_command(file, node, *more):
@@ -233,8 +232,7 @@ class BackupTest(unittest.TestCase):
         export = ["snapshot", "export", self.file, "--output", output]
 
         def kill_an_export():
-            limited = subprocess.run(["prlimit", "--core=0", "--fsize=4096", CAIRNCTL, *export], capture_output=True, timeout=60, check=False)
-            self.assertEqual(limited.returncode, -signal.SIGXFSZ, limited.stderr)
+            run_program("prlimit", "--core=0", "--fsize=4096", CAIRNCTL, *export, code=-signal.SIGXFSZ, timeout=60)
             [left] = set(output.parent.iterdir()) - {foreign}
             return left
 
@@ -251,11 +249,9 @@ class BackupTest(unittest.TestCase):
         moments = {"the first file": node.data / "store" / "incoming", "the store is there": node.data / "store" / "CURRENT",
                    "the log was begun": node.data / "log" / "identity"}
         for what, path in moments.items():
-            process = subprocess.Popen([CAIRNCTL, *map(str, restore_command(self.file, node))], stdin=subprocess.DEVNULL)
-            while not path.exists() and process.poll() is None:
-                pass
-            process.send_signal(signal.SIGKILL)
-            process.wait(timeout=30)
+            with running(CAIRNCTL, *restore_command(self.file, node), stdin=subprocess.DEVNULL) as process:
+                while not path.exists() and process.poll() is None:
+                    pass
             whole = (node.data / "identity").exists()
             print(f"killed when {what}: {'too late, it is a member' if whole else sorted(entry.name for entry in node.data.iterdir())}")
             if whole:

@@ -7,8 +7,8 @@ import unittest
 import suite
 from client import prefix_end
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import run_program
 from pki import TlsCluster, client_files
+from programs import run_program
 from rpc import Rpc, outcome
 
 BENCH = pathlib.Path(cairnd_from_environment()).with_name("cairn-bench")

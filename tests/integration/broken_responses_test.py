@@ -4,14 +4,14 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
-import subprocess
 import unittest
 
 import suite
 from client import Client
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, Background, ctl, run_program
+from ctl import CAIRNCTL, Background, ctl
 from http2_mock import DATA, END_STREAM, Http2Mock, headers, message
+from programs import run_program
 
 FIELDS = {b":status": b"200", b"content-type": b"application/grpc"}
 START = headers(FIELDS)
@@ -81,16 +81,14 @@ class BrokenResponsesTest(unittest.TestCase):
         for name in ("only headers", "no message", "empty", "cut off"):
             with self.subTest(name), Http2Mock(BROKEN[name]) as mock:
                 command = [pathlib.Path(CAIRNCTL).with_name("cairn-bench"), "put", "--endpoints", mock.address, "--total", "3"]
-                done = subprocess.run(command, capture_output=True, timeout=120)
-                self.assertEqual(done.returncode, 1, done)
+                run_program(*command, code=1, timeout=120)
 
     def test_the_lean_benchmark_counts_no_success(self):
         for name, frames in BROKEN.items():
             with self.subTest(name), Http2Mock(frames) as mock:
                 command = [pathlib.Path(CAIRNCTL).with_name("cairn-bench"), "put", "--lean", "--endpoints", mock.address,
                            "--total=3", "--warm-up=0", "--clients=3", "--json"]
-                done = subprocess.run(command, capture_output=True, timeout=120)
-                self.assertEqual(done.returncode, 1, done)
+                done = run_program(*command, code=1, timeout=120)
                 self.assertEqual(json.loads(done.stdout or "{}").get("operations", 0), 0)
 
     def test_the_hash_of_an_earlier_release_stays_comparable(self):

@@ -14,7 +14,8 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
 from cluster_version_test import wait_for_newest_version
-from ctl import CAIRNCTL, environment, run_program
+from ctl import CAIRNCTL
+from programs import environment, run_program, running
 
 BENCH = pathlib.Path(CAIRNCTL).parent / "cairn-bench"
 ROOT, ALICE = "--user=root:top", "--user=alice:se:cret"
@@ -77,11 +78,8 @@ class LoginTest(unittest.TestCase):
             cls.server.out(*command.split(), ROOT)
 
     def start(self, *command, **options):
-        process = self.enterContext(subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", *command, "--endpoints", self.server.endpoints], env=environment(),
-            cwd=self.server.directory, **options))
-        self.addCleanup(process.kill)
-        return process
+        return self.enterContext(running(*command, "--endpoints", self.server.endpoints, env=environment(),
+                                         cwd=self.server.directory, **options))
 
     def test_each_way_to_give_the_password(self):
         for flags, options in (([ALICE], {}), (["--user=alice", "--password=se:cret"], {}),

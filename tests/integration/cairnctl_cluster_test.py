@@ -13,6 +13,7 @@ import unittest
 import suite
 from cluster import cairnd_from_environment
 from dev_test import free_base_port
+from programs import run_program
 
 
 class ClusterCommandTest(unittest.TestCase):
@@ -26,18 +27,15 @@ class ClusterCommandTest(unittest.TestCase):
         self.addCleanup(self.run_verb, "down")
 
     def run_verb(self, *arguments, code=0):
-        result = subprocess.run([self.program, "cluster", *map(str, arguments)], env=self.environment, cwd=self.home,
-                                capture_output=True, text=True, timeout=120)
-        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        result = run_program(self.program, "cluster", *arguments, code=code, env=self.environment, cwd=self.home, timeout=120)
         return result.stdout + (result.stderr if code else "")
 
     def up(self, *flags, code=0):
         return self.run_verb("up", "--port", self.port, *flags, code=code)
 
     def client(self, *arguments, code=0):
-        result = subprocess.run(["/bin/sh", "-ec", self.run_verb("env") + '"$@"', "sh", self.program, *arguments],
-                                env=self.environment, capture_output=True, text=True, timeout=60)
-        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        result = run_program("/bin/sh", "-ec", self.run_verb("env") + '"$@"', "sh", self.program, *arguments, code=code,
+                             env=self.environment, timeout=60)
         return result.stdout + (result.stderr if code else "")
 
     def test_data_and_port_outlive_the_processes(self):

@@ -15,12 +15,8 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-
-CAIRNCTL = os.environ["CAIRNCTL"]
-
-
-def environment():
-    return {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
+from ctl import CAIRNCTL
+from programs import environment, run, run_program
 
 
 def connected_ports(pid):
@@ -44,18 +40,32 @@ def connected_ports(pid):
     return ports
 
 
-class Watch:
+class Command:
+    """A running cairnctl, whose standard output the subclass's _read() consumes on a thread."""
+
+    def __init__(self, endpoints, *arguments):
+        self.process = subprocess.Popen([CAIRNCTL, "--endpoints", endpoints, *arguments], env=environment(),
+                                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.thread = threading.Thread(target=self._read)
+        self.thread.start()
+
+    def close(self):
+        """Ends it if it has not ended; returns its exit code and what it wrote to standard error."""
+        self.process.terminate()
+        code = self.process.wait(timeout=10)
+        self.thread.join(timeout=10)
+        with self.process.stdout, self.process.stderr:
+            return code, self.process.stderr.read()
+
+
+class Watch(Command):
     """`cairnctl watch ... -w json` and the events that it has printed so far."""
 
     def __init__(self, cluster, *arguments):
         self.cluster = cluster
-        self.process = subprocess.Popen(
-            [CAIRNCTL, "--endpoints", cluster.endpoints, "watch", *arguments, "-w", "json"], env=environment(),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.events = []  # (mod_revision, key, value), in the order printed.
         self.odd = []  # Lines that are not puts.
-        self.thread = threading.Thread(target=self._read)
-        self.thread.start()
+        super().__init__(cluster.endpoints, "watch", *arguments, "-w", "json")
 
     def _read(self):
         for line in self.process.stdout:
@@ -88,16 +98,6 @@ class Watch:
         wait_for(lambda: self.events and self.events[-1][0] >= revision,
                  lambda: f"revision {revision} in the watch, which is at {self.events[-1:]} after {len(self.events)} events; "
                          f"odd: {self.odd}; exit code: {self.process.poll()}", seconds)
-
-    def close(self):
-        """Ends it; returns what it wrote to standard error."""
-        self.process.terminate()
-        code = self.process.wait(timeout=10)
-        self.thread.join(timeout=10)
-        error = self.process.stderr.read()
-        self.process.stdout.close()
-        self.process.stderr.close()
-        return code, error
 
 
 class CairnctlWatchTest(unittest.TestCase):
@@ -177,17 +177,13 @@ class CairnctlWatchTest(unittest.TestCase):
                 watch.close()
 
 
-class KeepAlive:
+class KeepAlive(Command):
     """`cairnctl lease keep-alive` and the lines that it has printed so far."""
 
     def __init__(self, cluster, lease):
         self.cluster = cluster
-        self.process = subprocess.Popen(
-            [CAIRNCTL, "--endpoints", cluster.endpoints, "lease", "keep-alive", lease], env=environment(),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.lines = []
-        self.thread = threading.Thread(target=self._read)
-        self.thread.start()
+        super().__init__(cluster.endpoints, "lease", "keep-alive", lease)
 
     def _read(self):
         for line in self.process.stdout:
@@ -204,24 +200,12 @@ class KeepAlive:
         assert len(nodes) == 1, f"connected to {[node.name for node in nodes]}"
         return nodes[0]
 
-    def close(self):
-        """Ends it if it has not ended; returns its exit code and what it wrote to standard error."""
-        if self.process.poll() is None:
-            self.process.terminate()
-        code = self.process.wait(timeout=10)
-        self.thread.join(timeout=10)
-        error = self.process.stderr.read()
-        self.process.stdout.close()
-        self.process.stderr.close()
-        return code, error
-
 
 class CairnctlKeepAliveTest(unittest.TestCase):
     def test_a_lease_outlives_the_node_it_is_renewed_at_and_ends_when_it_is_revoked(self):
         with Cluster(cairnd_from_environment()) as cluster:
             def ctl(*arguments):
-                return subprocess.run([CAIRNCTL, "--endpoints", cluster.endpoints, *arguments], env=environment(),
-                                      capture_output=True, text=True, timeout=30, check=True).stdout
+                return run(CAIRNCTL, "--endpoints", cluster.endpoints, *arguments, timeout=30)
             lease = ctl("lease", "grant", "9").split()[1]
             ctl("put", "kept", "x", "--lease", lease)
             keep_alive = KeepAlive(cluster, lease)
@@ -240,15 +224,12 @@ class CairnctlKeepAliveTest(unittest.TestCase):
             self.assertEqual(keep_alive.lines[-1], f"lease {lease} expired or revoked.\n")
 
 
-class Holder:
+class Holder(Command):
     """`cairnctl lock` or `elect`, and the lines that it has printed so far."""
 
     def __init__(self, endpoints, *arguments):
-        self.process = subprocess.Popen([CAIRNCTL, "--endpoints", endpoints, *arguments], env=environment(),
-                                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.lines = []
-        self.thread = threading.Thread(target=self._read)
-        self.thread.start()
+        super().__init__(endpoints, *arguments)
 
     def _read(self):
         for line in self.process.stdout:
@@ -265,15 +246,10 @@ class Holder:
         if number is not None and self.process.poll() is None:
             self.process.send_signal(number)
         try:
-            code = self.process.wait(timeout=seconds)
+            self.process.wait(timeout=seconds)
         except subprocess.TimeoutExpired:
             self.process.kill()
-            code = self.process.wait(timeout=10)
-        self.thread.join(timeout=10)
-        error = self.process.stderr.read()
-        self.process.stdout.close()
-        self.process.stderr.close()
-        return code, error
+        return super().close()
 
     def close(self):
         if self.process.stdout.closed:
@@ -294,9 +270,8 @@ class CairnctlLockTest(unittest.TestCase):
         self.addCleanup(holder.close)
         return holder
 
-    def out(self, *arguments, stdin=None):
-        return subprocess.run([CAIRNCTL, "--endpoints", self.cluster.endpoints, *arguments], env=environment(), input=stdin,
-                              capture_output=True, text=True, timeout=30, check=True).stdout
+    def out(self, *arguments, stdin=""):
+        return run(CAIRNCTL, "--endpoints", self.cluster.endpoints, *arguments, stdin=stdin, timeout=30)
 
     def keys(self, prefix):
         return self.out("get", prefix, "--prefix", "--keys-only").split()
@@ -338,8 +313,8 @@ class CairnctlLockTest(unittest.TestCase):
 
     def test_a_command_runs_under_the_lock_and_its_exit_code_is_ours(self):
         def run(*arguments):
-            return subprocess.run([CAIRNCTL, "--endpoints", self.cluster.endpoints, "lock", "command", *arguments], env=environment(),
-                                  capture_output=True, text=True, timeout=30, check=False)
+            return run_program(CAIRNCTL, "--endpoints", self.cluster.endpoints, "lock", "command", *arguments, code=None,
+                               timeout=30)
         done = run("--", "sh", "-c", 'echo "$ETCD_LOCK_KEY"; echo "$ETCD_LOCK_REV"; cat; exit 7')
         self.assertEqual((done.returncode, done.stderr), (7, "Error: exit status 7\n"))
         key, revision = done.stdout.split()
@@ -409,9 +384,8 @@ class CairnctlLockAndDyingNodesTest(unittest.TestCase):
             try:
                 holder.key()
                 waiter = Holder(cluster.endpoints, "lock", "l", "--ttl", "9")
-                wait_for(lambda: subprocess.run([CAIRNCTL, "--endpoints", cluster.endpoints, "get", "l/", "--prefix", "--keys-only"],
-                                                env=environment(), capture_output=True, text=True, timeout=30,
-                                                check=True).stdout.count("l/") == 2, "the second to wait")
+                wait_for(lambda: run(CAIRNCTL, "--endpoints", cluster.endpoints, "get", "l/", "--prefix", "--keys-only",
+                                     timeout=30).count("l/") == 2, "the second to wait")
                 for process in (waiter.process, holder.process):
                     ports = connected_ports(process.pid)
                     victim = next(node for node in cluster.nodes if int(node.client.split(":")[1]) in ports)
@@ -623,8 +597,8 @@ class CairnctlCommandsTest(unittest.TestCase):
 
     def test_check_perf(self):
         # Whether it passes is the machine's business.
-        result = subprocess.run([CAIRNCTL, "--endpoints", self.cluster.endpoints, "check", "perf", "--duration", "2s", "--auto-compact",
-                                 "--auto-defrag"], env=environment(), capture_output=True, text=True, timeout=60, check=False)
+        result = run_program(CAIRNCTL, "--endpoints", self.cluster.endpoints, "check", "perf", "--duration", "2s",
+                             "--auto-compact", "--auto-defrag", code=None, timeout=60)
         lines = result.stdout.splitlines()
         self.assertEqual((result.returncode, lines[-1]), (0, "PASS") if result.returncode == 0 else (1, "FAIL"), result.stderr)
         self.assertRegex(result.stdout, r"Compacted with revision \d+\n")

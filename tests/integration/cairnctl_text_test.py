@@ -2,13 +2,13 @@
 
 import json
 import os
-import subprocess
 import unittest
 
 import suite
 from client import Client
 from cluster import Cluster, cairnd_from_environment, wait_for, free_ports
 from ctl import Background, ctl
+from programs import run
 from users import FAST
 
 ODD = b"u\x1b[2J\nforged"
@@ -60,8 +60,7 @@ class TextTest(unittest.TestCase):
             sentence, settings = self.ctl("member", "add", name, "--learner", "--peer-urls", url).split(b"\n\n", 1)
             self.assertEqual(settings.count(b"\n"), 4)
             self.assertNotIn(b"\x1b", settings)
-            read = subprocess.check_output(["bash", "-ec", settings + b'printf "%s\\0" "$ETCD_NAME" "$ETCD_INITIAL_CLUSTER"'],
-                                           timeout=30).split(b"\0")
+            read = run("bash", "-ec", settings + b'printf "%s\\0" "$ETCD_NAME" "$ETCD_INITIAL_CLUSTER"', stdin=b"").split(b"\0")
             self.assertEqual(read[0], name)
             self.assertIn(b"n$(echo 1)=", read[1])
             self.ctl("member", "remove", sentence.split()[1])

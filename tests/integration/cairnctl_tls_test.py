@@ -12,7 +12,8 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, environment, run_program
+from ctl import CAIRNCTL
+from programs import environment, run_program, running
 
 BENCH = pathlib.Path(CAIRNCTL).parent / "cairn-bench"
 
@@ -132,11 +133,8 @@ class TlsTest(unittest.TestCase):
         return result.stdout
 
     def start(self, cluster, *arguments, stderr=None):
-        process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", CAIRNCTL, "--endpoints", cluster.endpoints,
-                                    *cluster.flags(), *arguments], env=environment(), stdout=subprocess.DEVNULL, stderr=stderr)
-        self.addCleanup(process.wait, 30)
-        self.addCleanup(process.kill)
-        return process
+        return self.enterContext(running(CAIRNCTL, "--endpoints", cluster.endpoints, *cluster.flags(), *arguments,
+                                         env=environment(), stdout=subprocess.DEVNULL, stderr=stderr))
 
     def test_flags_and_variables_with_and_without_a_scheme(self):
         self.succeeds(self.cluster.ctl("put", "k", "v"))

@@ -27,39 +27,13 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 
-from cluster import dies_with_parent, free_ports
+from cluster import Cluster
+from programs import environment
 
 SKIPPED = 77
 TIMEOUT = 20
-
-
-class Server:
-    """One node on loopback, with a data directory that goes away."""
-
-    def __init__(self, binary):
-        self.directory = tempfile.mkdtemp(prefix="cairnctl-vs-")
-        client, peer = free_ports(2)
-        self.endpoint = f"127.0.0.1:{client}"
-        self.log = open(os.path.join(self.directory, "log"), "wb")
-        self.process = subprocess.Popen(
-            [binary, "--name", "n1", "--data-dir", os.path.join(self.directory, "data"),
-             "--listen-client-urls", f"http://{self.endpoint}", "--advertise-client-urls", f"http://{self.endpoint}",
-             "--listen-peer-urls", f"http://127.0.0.1:{peer}", "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
-             "--initial-cluster", f"n1=http://127.0.0.1:{peer}", "--initial-cluster-state", "new"],
-            stdout=self.log, stderr=self.log, preexec_fn=dies_with_parent())
-
-    def stop(self):
-        self.process.terminate()
-        try:
-            self.process.wait(10)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-        self.log.close()
-        shutil.rmtree(self.directory, ignore_errors=True)
 
 
 class Tool:
@@ -69,7 +43,7 @@ class Tool:
         self.name, self.binary, self.prefix, self.shared = name, binary, prefix, shared
         self.names = {}  # What stands for leases in arguments, and their ids in hexadecimal.
         self.leases = []  # Those that only one of the tools looks at; the list is shared by both, as both can list them.
-        self.environment = {k: v for k, v in os.environ.items() if not k.startswith(("ETCDCTL_", "CAIRNCTL_"))}
+        self.environment = environment()
         self.environment["ETCDCTL_API"] = "3"
         self.environment["ETCDCTL_ENDPOINTS"] = endpoints
 
@@ -619,8 +593,8 @@ def main():
         print(f"SKIPPED: {options.server} is not installed (Debian: apt-get install etcd-server), and no --endpoints given")
         return SKIPPED
 
-    server = None if options.endpoints else Server(options.server)
-    endpoints = options.endpoints or server.endpoint
+    server = None if options.endpoints else Cluster(options.server, nodes=1).__enter__()
+    endpoints = options.endpoints or server.endpoints
     stamp = f"{os.getpid() % 10000:04d}{int(time.time()) % 100000:05d}"
     shared = f"vs/{stamp}e/"
     reference = Tool("etcdctl", options.etcdctl, endpoints, shared, shared)
@@ -666,7 +640,7 @@ def main():
             for lease in {*tool.leases, *tool.names.values()}:
                 tool.run(["lease", "revoke", lease])
         if server:
-            server.stop()
+            server.close()
 
 
 if __name__ == "__main__":

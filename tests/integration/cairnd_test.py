@@ -4,13 +4,13 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 import types
 import unittest
 
 import suite
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run_program
 from rpc import Rpc
 
 CAIRND = cairnd_from_environment()
@@ -20,7 +20,7 @@ class ProgramTest(unittest.TestCase):
     """What a person sees who types cairnd."""
 
     def run_cairnd(self, *arguments):
-        return subprocess.run([CAIRND, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30, check=False)
+        return run_program(CAIRND, *arguments, code=None, timeout=30)
 
     def test_version_shows_version_and_commit(self):
         result = self.run_cairnd("--version")

@@ -6,8 +6,9 @@ import functools
 import hashlib
 import ipaddress
 import pathlib
-import subprocess
 import time
+
+from programs import run
 
 KEY_KINDS = {
     "P-256": ("EC", "ec_paramgen_curve:P-256"), "P-384": ("EC", "ec_paramgen_curve:P-384"),
@@ -91,7 +92,7 @@ def pem(label, content):
 
 
 def openssl(*arguments, stdin=b""):
-    return subprocess.run(["openssl", *arguments], input=stdin, check=True, capture_output=True, timeout=60).stdout
+    return run("openssl", *arguments, stdin=stdin)
 
 
 class Key:

@@ -5,7 +5,6 @@ ETCD_BIN names the directory of another etcd than the one on PATH.
 
 import json
 import pathlib
-import subprocess
 import tempfile
 import time
 import unittest
@@ -14,6 +13,7 @@ import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import Background, ctl
 from migration import ETCD
+from programs import run
 from users import FAST
 
 ROOT, APP = "--user=root:r", "--user=app:p"
@@ -25,7 +25,7 @@ CHANGES = ["auth enable", "user passwd other --interactive=false", "role add ext
 class AuthChangesTest(unittest.TestCase):
     def jwt_flags(self):
         key = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-jwt-")), "key")
-        subprocess.run(["openssl", "genrsa", "-traditional", "-out", key, "2048"], check=True, capture_output=True, timeout=60)
+        run("openssl", "genrsa", "-traditional", "-out", key, "2048")
         return [f"--auth-token=jwt,priv-key={key},sign-method=RS256,ttl={TOKEN_SECONDS}s"]
 
     def check(self, server, flags):

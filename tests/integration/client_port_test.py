@@ -19,9 +19,9 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, filler
 from cluster import Cluster, cairnd_from_environment, wait_for
-from interop import running
 from json_clients import Curl, as_json, check_json_calls, exchange, open_websocket, value_of_event
 from pki import TlsCluster, client_files
+from programs import running
 from rpc import Rpc, outcome
 from slow_link import SlowLink
 

@@ -4,18 +4,18 @@ No test may set the machine's clock. Instead the processes read a time that is a
 a wall-clock deadline, that is the same as a step back of an hour just after it began.
 """
 
-import os
 import signal
-import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL
+from programs import run
 from wrong_clock import shifted_clock
 
 
 def ctl(*arguments):
-    return subprocess.run([os.environ["CAIRNCTL"], *arguments], stdout=subprocess.PIPE, text=True, timeout=60, check=False).stdout
+    return run(CAIRNCTL, *arguments, code=None, timeout=60)
 
 
 class ClockStepTest(unittest.TestCase):

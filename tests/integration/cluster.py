@@ -226,6 +226,17 @@ def wait_for(condition, what, seconds=30):
         time.sleep(0.05)
 
 
+def wait_for_log(node, text):
+    wait_for(lambda: text in node.log_text(), lambda: f"{node.name} to log '{text}':\n{node.log_text()[-3000:]}")
+
+
+def wait_for_port(port):
+    def accepts():
+        with socket.socket() as connection:
+            return connection.connect_ex(("127.0.0.1", port)) == 0
+    wait_for(accepts, f"a listener on port {port}")
+
+
 def http_get(address, path, seconds=10, context=None):
     """Status code and body of one HTTP/1.1 GET, by hand: the tests should see the bytes as they are."""
     host, port = address.rsplit(":", 1)

@@ -18,7 +18,8 @@ import unittest
 
 import suite
 from cluster import cairnd_from_environment, http_get, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run, run_program, running, succeeds
 
 CAIRND = os.path.abspath(cairnd_from_environment())
 ETCD = shutil.which(os.environ.get("ETCD", "etcd"))
@@ -50,11 +51,8 @@ class ConfigurationTest(unittest.TestCase):
 
     def start(self, *arguments, server=CAIRND, **environment):
         with open(self.directory / "output", "ab") as log:
-            process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", server, *arguments], cwd=self.directory,
-                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | environment)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
+            return self.enterContext(running(server, *arguments, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=log,
+                                             stderr=log, env=os.environ | environment))
 
     def wait_healthy(self, process):
         def healthy():
@@ -92,12 +90,12 @@ class ConfigurationTest(unittest.TestCase):
     def every_flag_of_etcd(self):
         """With the default that its help prints."""
         usage = subprocess.run([ETCD, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
-        known = subprocess.check_output([CAIRND, "--help"], text=True)
+        known = run(CAIRND, "--help")
         names = set(re.findall(r"^ +(--[\w-]+)", usage, re.MULTILINE)) - {"--discovery-token", "--discovery-endpoints"}
         self.assertEqual([name for name in names if name not in known], [])
         flags = [f"{name}={value}" for name, value in re.findall(r"^ +(--[\w-]+) '(.*?)'", usage, re.MULTILINE)]
         # Some printed defaults are not values.
-        flags = [flag for flag in flags if subprocess.run([ETCD, flag, "--version"], capture_output=True).returncode == 0]
+        flags = [flag for flag in flags if succeeds(ETCD, flag, "--version")]
         flags.remove("--cipher-suites=")
         self.assertGreater(len(flags), 50)
         return flags
@@ -217,7 +215,7 @@ def enter_namespaces():
     unshare = ["unshare", "-nm" if os.geteuid() == 0 else "-rnm", "sh", "-ec",
                'ip link set lo up; mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts;'
                'echo nameserver 127.0.0.1 > /run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf; exec "$@"', "sh"]
-    if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+    if not succeeds(*unshare, "true"):
         print("skipped: needs namespaces")
         sys.exit(suite.SKIPPED)
     os.execvp("unshare", [*unshare, sys.executable, "-B", *sys.argv, current])

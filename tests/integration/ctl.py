@@ -1,4 +1,4 @@
-"""Runs cairnctl and other programs, without the client settings of the caller's environment."""
+"""Runs the cairnctl under test."""
 
 import contextlib
 import os
@@ -6,24 +6,9 @@ import subprocess
 import tempfile
 
 from cluster import wait_for
+from programs import environment, run_program
 
 CAIRNCTL = os.environ["CAIRNCTL"]
-
-
-def environment():
-    return {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_", "GRPC_DNS"))}
-
-
-def run_program(*command, code=0, stdin="", cwd=None, **variables):
-    """Returns the CompletedProcess, whose output is text or bytes as `stdin` is. A `code` of None accepts any exit code.
-
-    In a session of its own, the program has no terminal to prompt on.
-    """
-    words = [word if isinstance(word, bytes) else str(word) for word in command]
-    result = subprocess.run(words, input=stdin, env=environment() | variables, cwd=cwd, capture_output=True, timeout=300,
-                            errors="surrogateescape" if isinstance(stdin, str) else None, start_new_session=True, check=False)
-    assert code in (None, result.returncode), result
-    return result
 
 
 def ctl(endpoints, *arguments, code=0, stdin=b""):

@@ -5,7 +5,6 @@ import os
 import pathlib
 import re
 import signal
-import subprocess
 import unittest
 
 import grpc
@@ -13,6 +12,8 @@ import grpc
 import suite
 from client import Client, filler
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
+from ctl import CAIRNCTL
+from programs import run, run_program
 
 KEYS = 3000
 NO_REPAIR = "--self-repair=false"  # repair_test.py has the default.
@@ -33,7 +34,7 @@ def tables(node):
 
 def check(node):
     """`cairnctl check` of a stopped member: exit code and output."""
-    done = subprocess.run([os.environ["CAIRNCTL"], "check", "--data-dir", str(node.data)], capture_output=True, text=True, timeout=60)
+    done = run_program(CAIRNCTL, "check", "--data-dir", node.data, code=None, timeout=60)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -133,7 +134,7 @@ class DamageTest(unittest.TestCase):
             self.stop(victim)
             with Client(leader) as client:
                 client.put(b"k/00000", b"right")
-            subprocess.run([os.environ["APPLY_ALONE"], victim.data / "store", "k/00000", "wrong"], check=True, timeout=60)
+            run(os.environ["APPLY_ALONE"], victim.data / "store", "k/00000", "wrong")
             code, text = check(victim)
             self.assertEqual(code, 0, "nothing is damaged: " + text)
             victim.start()
@@ -147,8 +148,7 @@ class DamageTest(unittest.TestCase):
             self.assert_out_of_service(victim, "the state of this member has the digest")
             self.assert_others_serve(cluster, victim)
             for _ in range(15):  # etcd's Go client picks any endpoint that is connected.
-                subprocess.run(["etcdctl", "--endpoints", f"{victim.client},{leader.client}", "--command-timeout=30s", "put", "k", "1"],
-                               env={**os.environ, "ETCDCTL_API": "3"}, check=True, capture_output=True, timeout=60)
+                run("etcdctl", "--endpoints", f"{victim.client},{leader.client}", "--command-timeout=30s", "put", "k", "1")
 
     def test_whoever_is_alone_answers_what_is_whole(self):
         keys = [b"large/%03d" % i for i in range(200)]
@@ -192,8 +192,7 @@ class DamageTest(unittest.TestCase):
         with Cluster(cairnd_from_environment()) as cluster:
             with Client(cluster.nodes[0]) as client:
                 client.put(b"k", b"v")
-            done = subprocess.run([os.environ["CAIRNCTL"], "check", "--endpoints", cluster.endpoints], capture_output=True, text=True, timeout=60)
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            done = run_program(CAIRNCTL, "check", "--endpoints", cluster.endpoints, timeout=60)
             digests = set(re.findall(r"digest ([0-9a-f]{16}), history ([0-9a-f]{8}); as the others", done.stdout))
             self.assertEqual(len(digests), 1, done.stdout)
             self.assertEqual(len(done.stdout.splitlines()), 3)

@@ -7,7 +7,6 @@ import json
 import pathlib
 import signal
 import socket
-import subprocess
 import threading
 import time
 import unittest
@@ -16,8 +15,9 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from ctl import CAIRNCTL, Background, ctl, environment, run_program
+from ctl import CAIRNCTL, Background, ctl
 from peer_proxy import PeerProxies
+from programs import run_program
 from users import FAST
 
 
@@ -148,8 +148,8 @@ class DeadEndpointsTest(unittest.TestCase):
                                      code=None)
                 self.assertTrue(status.stdout.startswith(good), status)
                 for example in ("registry", "topic", "job_queue"):
-                    subprocess.run([pathlib.Path(CAIRNCTL).with_name(f"{example}_example"), f"{bad},{good}", "--user=root:r"],
-                                   env=environment(), stdout=subprocess.DEVNULL, timeout=60, check=True)
+                    run_program(pathlib.Path(CAIRNCTL).with_name(f"{example}_example"), f"{bad},{good}", "--user=root:r",
+                                timeout=60)
 
     def test_a_member_without_a_leader(self):
         cluster = Cluster(cairnd_from_environment(), extra=FAST)

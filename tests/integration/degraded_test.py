@@ -13,6 +13,7 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
 from ctl import Background, ctl
+from programs import run_program, running
 from self_managed import findings, readiness, run, wait_for_reason, wait_until_ready
 
 
@@ -93,14 +94,10 @@ class DegradedTest(unittest.TestCase):
             lease = run(other, "lease", "grant", "600").split()[1]
             wait_for(lambda: time_to_live(other, lease) < 597, "the lease to age", 60)
             renewal = ["etcdctl", "--endpoints", node.client, "--command-timeout=1s", "lease", "keep-alive", lease]
-            with subprocess.Popen(renewal, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as renewer:
-                try:
-                    wait_for(lambda: time_to_live(other, lease) >= 598, "the stalled member to forward a renewal")
-                finally:
-                    renewer.kill()
+            with running(*renewal, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+                wait_for(lambda: time_to_live(other, lease) >= 598, "the stalled member to forward a renewal")
             for number in range(12):  # etcd's client picks any of the endpoints.
-                subprocess.run(["etcdctl", "--endpoints", cluster.endpoints, "put", "small", f"v{number}"], check=True,
-                               timeout=60, stdout=subprocess.DEVNULL)
+                run_program("etcdctl", "--endpoints", cluster.endpoints, "put", "small", f"v{number}")
             watch.expect(b"v11")
             stack.close()
             wait_until_ready(node)

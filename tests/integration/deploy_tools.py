@@ -4,9 +4,9 @@ import os
 import pathlib
 import platform
 import re
-import subprocess
 
-from package_test import ROOT, run
+from package_test import ROOT
+from programs import run, succeeds
 
 # The directory of docker-compose and a Python with CycloneDX's library.
 TOOLS = pathlib.Path(os.environ.get("DEPLOY_TOOLS_BIN", "/nonexistent"))
@@ -26,7 +26,7 @@ def released_chart(directory, index=3):
 
 
 def can_unshare():
-    return subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "true"], capture_output=True).returncode == 0
+    return succeeds("unshare", "--mount", "--net", "--pid", "--fork", "true")
 
 
 def package(out, *flags):

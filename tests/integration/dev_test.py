@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import suite
+from programs import run, run_program, succeeds
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -80,28 +81,26 @@ class DevTest(DevFixture):
         certs = f"{self.state}/certs"
         export = "\n".join(re.findall(r"^  (export .*)$", shown, re.MULTILINE))
         for key, code in (("greeting", 0), ("other", 1)):  # The examples' certificate is not root's.
-            self.assertEqual(subprocess.call(["bash", "-c", f"{export}\n{ROOT}/build/release/bin/cairnctl put {key} v"], timeout=30), code)
+            run("bash", "-c", f"{export}\n{ROOT}/build/release/bin/cairnctl put {key} v", code=code, timeout=30)
         curl = ["curl", "-fs", "--noproxy", "*", "--cacert", f"{certs}/ca.crt", f"https://127.0.0.1:{self.port}/version"]
-        self.assertNotEqual(subprocess.call(curl, timeout=30), 0)
-        self.assertEqual(subprocess.call([*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key"], timeout=30), 0)
+        self.assertFalse(succeeds(*curl, timeout=30))
+        run(*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key", timeout=30)
         self.assertIn("stops it first", self.dev("up", check=False))
 
         self.dev("down")
         self.assertIn("hello again", self.dev("up", "--secure"))
         # A member's certificate passes the handshake, but names no user.
-        denied = subprocess.run(
-            [ROOT / "build/release/bin/cairnctl", f"--endpoints=127.0.0.1:{self.port}", f"--cacert={certs}/ca.crt",
-             f"--cert={certs}/127.0.0.1.crt", f"--key={certs}/127.0.0.1.key", "get", "k"],
-            capture_output=True, text=True, timeout=30, check=False)
+        denied = run_program(
+            ROOT / "build/release/bin/cairnctl", f"--endpoints=127.0.0.1:{self.port}", f"--cacert={certs}/ca.crt",
+            f"--cert={certs}/127.0.0.1.crt", f"--key={certs}/127.0.0.1.key", "get", "k", code=None, timeout=30)
         self.assertIn("permission denied", denied.stderr)
 
     def test_a_port_in_use_gets_a_sentence(self):
         self.dev("up", "--nodes", "1", "--data", f"{self.state}/data")
         other = tempfile.mkdtemp(prefix="cairn-dev-")
         try:
-            result = subprocess.run(
-                [str(ROOT / "dev"), "up", "--nodes", "1", "--data", f"{other}/data"], cwd=ROOT, capture_output=True, text=True,
-                timeout=600, env={**os.environ, "CAIRN_DEV_STATE": other, "CAIRN_DEV_PORT": str(self.port)}, check=False)
+            result = run_program(ROOT / "dev", "up", "--nodes", "1", "--data", f"{other}/data", code=None, cwd=ROOT, timeout=600,
+                                 CAIRN_DEV_STATE=other, CAIRN_DEV_PORT=str(self.port))
             self.assertNotEqual(result.returncode, 0)
             self.assertIn(f"port {self.port} is in use by another program", result.stderr)
         finally:
@@ -110,7 +109,7 @@ class DevTest(DevFixture):
     def test_down_needs_neither_sources_nor_a_build(self):
         self.dev("up", "--nodes", "1")
         alone = shutil.copy(ROOT / "dev", self.state)
-        subprocess.run([alone, "down"], env={**os.environ, "CAIRN_DEV_STATE": self.state}, timeout=60, check=True)
+        run(alone, "down", timeout=60, CAIRN_DEV_STATE=self.state)
         self.assertIn("node 1: stopped", self.dev("status"))
 
     def test_a_wrong_word_gets_help(self):

@@ -4,7 +4,6 @@ import json
 import pathlib
 import re
 import shutil
-import subprocess
 import tarfile
 import tempfile
 import unittest
@@ -13,7 +12,8 @@ import podman
 import suite
 from cluster import wait_for
 from deploy_tools import CHART, HELMS, TOOLS, bootstrap, can_unshare, package
-from package_test import ROOT, run
+from package_test import ROOT
+from programs import run, run_program, succeeds
 
 PROGRAMS = ("cairnd", "cairnctl", "cairn-bench", "cairn-torture")
 # The mounts and every process end with the namespaces.
@@ -60,7 +60,7 @@ class DistTest(unittest.TestCase):
 
         def passes_after(change):
             script = f"{change}\n{self.printed.split('in that directory:')[1]}"
-            return subprocess.run(["sh", "-ec", script], cwd=copy, capture_output=True).returncode == 0
+            return succeeds("sh", "-ec", script, cwd=copy)
 
         self.assertTrue(passes_after(":"))
         self.assertFalse(passes_after(f"echo >> {self.deb.name}"))
@@ -69,8 +69,7 @@ class DistTest(unittest.TestCase):
     def test_bad_options_are_rejected(self):
         for flags, message in ((["--out", self.dist], "is not empty"), (["--arch", "aarch64"], "arm64, not 'aarch64'"),
                                (["--out", self.work / "new", "--key", self.work / "key.pub"], "takes an SSH private key")):
-            result = subprocess.run([ROOT / "dev", "package", "--quick", "--no-build", *flags], capture_output=True, text=True)
-            self.assertEqual(result.returncode, 1)
+            result = run_program(ROOT / "dev", "package", "--quick", "--no-build", *flags, code=1)
             self.assertIn(message, result.stderr)
 
     @unittest.skipUnless(HELMS, "HELM_BIN has no helm")

@@ -8,8 +8,9 @@ import subprocess
 import unittest
 
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from pki import client_files
+from programs import run_program
 
 PROBLEMS_FOUND = 7
 # A busy machine causes these by itself, and they last for minutes.

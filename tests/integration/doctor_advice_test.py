@@ -6,11 +6,12 @@ import subprocess
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from doctor import DoctorCase, settings_file, start_with_settings
 from doctor_test import EXPIRED
 from full_disk_test import MIB, fill, small_disk
 from pki import Authority, TlsCluster, client_context
+from programs import run_program
 from rpc import Rpc, outcome
 
 NOBODY = 65534

@@ -2,12 +2,12 @@
 
 import json
 import os
-import subprocess
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from doctor import DoctorCase
+from programs import succeeds
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
 
@@ -42,7 +42,7 @@ class DoctorSetupTest(DoctorCase):
             self.systemctl("restart", node)
         self.expect(first, [])
 
-    @unittest.skipIf(subprocess.run(["unshare", "-rn", "true"], capture_output=True).returncode, "no user namespaces")
+    @unittest.skipUnless(succeeds("unshare", "-rn", "true"), "no user namespaces")
     def test_wildcard_listeners_without_tls(self):
         """In a namespace that has only loopback, so that nothing is exposed."""
         self.cluster = Cluster(cairnd_from_environment(), nodes=1)

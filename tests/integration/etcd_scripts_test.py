@@ -1,14 +1,14 @@
 """What scripts around etcd do to DATA-DIR/member, and the log lines that they wait for."""
 
 import re
-import subprocess
 
 import isolated
-from cluster import Cluster, wait_for
+from cluster import Cluster, wait_for, wait_for_log
 from isolated import CAIRNCTL, CAIRND, ETCD, ETCDCTL
 from pki import TlsCluster
 from migration import run, tls_flags
-from swap import QUICK, kill, members, on, start, wait_for_log
+from programs import run_program
+from swap import QUICK, kill, members, on, start
 
 FLAGS = "--data-dir=d --heartbeat-interval=20 --election-timeout=200"
 
@@ -20,7 +20,7 @@ class EtcdScriptsTest(isolated.IsolatedTest):
             (self.directory / name).symlink_to(program)
 
     def shell(self, script):
-        subprocess.run(["bash", "-ec", script], cwd=self.directory, check=True, capture_output=True, timeout=60)
+        run_program("bash", "-ec", script, cwd=self.directory, timeout=60)
 
     def serve(self, script, program="./etcd"):
         process = self.start(f"{program} {FLAGS}")

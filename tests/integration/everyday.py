@@ -3,9 +3,9 @@
 import base64
 import json
 import os
-import subprocess
 
 from isolated import CAIRNCTL, CAIRND, IsolatedTest
+from programs import run_program
 from terminal import Terminal
 
 
@@ -32,9 +32,8 @@ class EverydayTest(IsolatedTest):
 
     def sh(self, script, code=0, stdin=b""):
         """Standard output, or standard error if `code` is that of a failure."""
-        result = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", script], cwd=self.directory, env=self.environment,
-                                input=stdin, capture_output=True, timeout=120, start_new_session=True, check=False)
-        self.assertEqual(result.returncode, code, result)
+        result = run_program("bash", "-e", "-o", "pipefail", "-c", script, code=code, stdin=stdin, cwd=self.directory,
+                             env=self.environment, timeout=120)
         return (result.stderr if code else result.stdout).decode()
 
     def terminal(self, script):

@@ -8,7 +8,8 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment
-from package_test import ROOT, blocks, run
+from package_test import ROOT, blocks
+from programs import run
 
 SERVER_PACKAGES = ("RocksDB", "spdlog", "prometheus-cpp", "CLI11", "GTest", "benchmark")
 

@@ -2,13 +2,13 @@
 
 import json
 import shutil
-import subprocess
 import unittest
 
 import suite
 from archive_test import ArchiveCase, read_all
 from client import wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run_program
 from self_managed import findings, managed, member_id, resize, run, wait_until_ready, wipe
 
 FORCE = "--force-new-cluster"
@@ -164,8 +164,7 @@ class BumpTest(ArchiveCase):
         for each in (lost, node):
             each.kill()
         library = cluster.directory / "kill.so"
-        subprocess.run(["c++", "-shared", "-fPIC", "-o", library, "-xc++", "-"], input=KILL_AT_RENAME, text=True, check=True,
-                       timeout=120)
+        run_program("c++", "-shared", "-fPIC", "-o", library, "-xc++", "-", stdin=KILL_AT_RENAME)
         original = node.data.rename(cluster.directory / "original")
         is_recorded, count = False, 0
         while not is_recorded:

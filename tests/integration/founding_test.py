@@ -12,7 +12,8 @@ import migration
 import suite
 from archive_test import ArchiveCase
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 from self_managed import findings, managed, readiness, resize, run, wait_for_reason, wait_until_ready, wipe
 
 ROOT = "--user=root:s3cret pw"

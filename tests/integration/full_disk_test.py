@@ -4,7 +4,6 @@ import contextlib
 import errno
 import os
 import shutil
-import subprocess
 import unittest
 
 import grpc
@@ -13,6 +12,7 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Writers, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run_program
 from rpc import Rpc, outcome
 
 MIB = 1 << 20
@@ -23,8 +23,7 @@ CAIRND = cairnd_from_environment()
 def small_disk(directory, mebibytes):
     """A file system of its own in a directory, which it makes. Skips the test where mounting is not permitted."""
     directory.mkdir(parents=True)
-    mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "tmpfs", str(directory)], capture_output=True,
-                             text=True, timeout=30, check=False)
+    mounted = run_program("mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "tmpfs", directory, code=None)
     if mounted.returncode != 0:
         directory.rmdir()
         raise unittest.SkipTest(f"a file system cannot be mounted here: {mounted.stderr.strip()}")
@@ -32,7 +31,7 @@ def small_disk(directory, mebibytes):
         yield directory
     finally:
         # Lazily: whoever still holds it has been told to end, and a test that fails should say why, not "busy".
-        subprocess.run(["umount", "--lazy", str(directory)], check=True, timeout=30)
+        run_program("umount", "--lazy", directory)
 
 
 def fill(directory, leave):

@@ -14,7 +14,8 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, Background, ctl, environment, run_program
+from ctl import CAIRNCTL, Background, ctl
+from programs import environment, run_program
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
 

@@ -14,6 +14,7 @@ import sys
 
 import suite
 from cluster import cairnd_from_environment, wait_for
+from programs import run, succeeds
 
 HERE = pathlib.Path(__file__).resolve().parent
 DEPLOY = HERE.parents[1] / "deploy"
@@ -126,13 +127,13 @@ def main():
     if "CAIRN_IN_NAMESPACE" not in os.environ:
         for mode, flags in (("root", []), ("user", ["--map-root-user"])):
             unshare = ["unshare", *flags, "--net", "--pid", "--kill-child", "--mount-proc"]
-            if subprocess.run([*unshare, "true"], capture_output=True, check=False, timeout=30).returncode == 0:
+            if succeeds(*unshare, "true"):
                 os.execvpe("setpriv", ["setpriv", "--pdeathsig", "KILL", *unshare, sys.executable, "-B", *sys.argv],
                            os.environ | {"CAIRN_IN_NAMESPACE": mode})
         print("skipped: needs namespaces")
         sys.exit(suite.SKIPPED)
     os.umask(0o022)
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=30)
+    run("ip", "link", "set", "lo", "up")
     # A peer's certificate must name the source address, and those of `cert init` all name 127.0.0.1.
-    subprocess.run("ip route add local 192.0.2.0/24 dev lo src 127.0.0.1".split(), check=True, timeout=30)
+    run(*"ip route add local 192.0.2.0/24 dev lo src 127.0.0.1".split())
     suite.main()

@@ -3,7 +3,6 @@
 import os
 import pathlib
 import socket
-import subprocess
 import sys
 import tempfile
 import unittest
@@ -11,16 +10,17 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment
 from ctl import Background, ctl
+from programs import run, succeeds
 
 
 class HostsFileTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="cairn-hosts-")))
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=30)
+        run("ip", "link", "set", "lo", "up")
         for name, text in (("hosts", ""), ("resolv.conf", "nameserver 127.0.0.1\n")):
             (directory / name).write_text(text)
-            subprocess.run(["mount", "--bind", directory / name, f"/etc/{name}"], check=True, timeout=30)
+            run("mount", "--bind", directory / name, f"/etc/{name}")
         cls.hosts = directory / "hosts"
         cls.cluster = cls.enterClassContext(Cluster(cairnd_from_environment(), nodes=1))
         cls.port = cls.cluster.endpoints.split(":")[1]
@@ -59,7 +59,7 @@ class HostsFileTest(unittest.TestCase):
 if __name__ == "__main__":
     if "CAIRN_IN_NAMESPACE" not in os.environ:
         UNSHARE = ["unshare", "--map-root-user", "--net", "--mount"]
-        if subprocess.run([*UNSHARE, "true"], check=False, timeout=30).returncode != 0:
+        if not succeeds(*UNSHARE, "true"):
             print("skipped: this system does not allow namespaces")
             sys.exit(suite.SKIPPED)
         os.execvpe("unshare", [*UNSHARE, sys.executable, *sys.argv], os.environ | {"CAIRN_IN_NAMESPACE": "1"})

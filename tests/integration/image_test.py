@@ -4,7 +4,6 @@ import ctypes
 import json
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
@@ -15,7 +14,7 @@ from cluster import Cluster, wait_for
 from deploy_tools import bootstrap, package
 from manifests_test import DEPLOY  # Before kubeadm: skips this file without python3-yaml.
 from kubeadm import CLIENT_FLAGS, KUBEADM, Host
-from package_test import run
+from programs import run, succeeds
 from version_test import VERSION
 
 IMAGE, ETCD_IMAGE = f"localhost/cairn:{VERSION}", f"localhost/cairn/etcd:{VERSION}"
@@ -24,7 +23,7 @@ WAIT = ("--dial-timeout=60s", "--command-timeout=60s")
 
 
 def retry(command):
-    wait_for(lambda: subprocess.run(command, capture_output=True, timeout=120).returncode == 0, str(command), 120)
+    wait_for(lambda: succeeds(*command, timeout=120), str(command), 120)
 
 
 def member_list(host):

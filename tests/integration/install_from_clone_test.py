@@ -8,7 +8,8 @@ import unittest
 import package_test
 import suite
 from dev_test import free_base_port
-from package_test import ROOT, run
+from package_test import ROOT
+from programs import run
 
 
 @unittest.skipUnless((ROOT / ".git").exists(), "the sources are not a Git repository")

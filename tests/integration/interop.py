@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import pathlib
 import queue
-import socket
 import subprocess
 import threading
 
@@ -15,28 +14,13 @@ import grpc
 from client import OPTIONS, filler
 from cluster import Cluster, cairnd_from_environment, wait_for
 from pki import TlsCluster, client_files, grpc_channel
+from programs import running
 from rpc import MESSAGES, METHODS, Rpc
 from slow_link import SlowLink
 
 CLIENTS = pathlib.Path(__file__).with_name("interop_clients")
 CODES = {code.value[0]: code.name for code in grpc.StatusCode}
 SECONDS = 60
-
-
-@contextlib.contextmanager
-def running(*command, **how):
-    with subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, command)], **how) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
-
-
-def wait_for_port(port):
-    def accepts():
-        with socket.socket() as connection:
-            return connection.connect_ex(("127.0.0.1", port)) == 0
-    wait_for(accepts, f"a listener on port {port}")
 
 
 class Calls:

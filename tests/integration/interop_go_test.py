@@ -5,9 +5,10 @@ import subprocess
 import unittest
 
 import suite
-from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from interop import GrpcTests, PythonClient, running, wait_for_port
+from cluster import Cluster, cairnd_from_environment, free_ports, wait_for, wait_for_port
+from interop import GrpcTests, PythonClient
 from migration import etcd_program
+from programs import run_program, running
 
 ENVIRONMENT = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
 
@@ -34,10 +35,10 @@ class EtcdctlTest(unittest.TestCase):
 
     def check(self, endpoint):
         command = [etcd_program("etcdctl"), f"--endpoints={endpoint}", "--dial-timeout=30s", "--command-timeout=30s"]
-        how = {"env": ENVIRONMENT, "cwd": self.cluster.directory, "text": True}
+        how = {"env": ENVIRONMENT, "cwd": self.cluster.directory}
 
         def etcdctl(*arguments, stdin=""):
-            result = subprocess.run([*command, *arguments], input=stdin, capture_output=True, timeout=90, check=False, **how)
+            result = run_program(*command, *arguments, code=None, stdin=stdin, timeout=90, **how)
             return result.stderr if result.returncode else result.stdout
 
         values = [os.urandom(500_000).hex() for _ in range(6)]

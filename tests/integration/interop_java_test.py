@@ -2,12 +2,12 @@
 
 import os
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 import suite
 from interop import CLIENTS, GrpcTests, ProgramClient
+from programs import run
 
 JARS = [f"/usr/share/java/{name}.jar" for name in (
     "grpc-api", "grpc-context", "grpc-core", "grpc-netty", "guava", "perfmark-api", "netty-buffer", "netty-codec",
@@ -21,7 +21,7 @@ class JavaTest(GrpcTests, unittest.TestCase):
     def setUpClass(cls):
         classes = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.path = ":".join([classes, *JARS])
-        subprocess.run(["javac", "-cp", cls.path, "-d", classes, CLIENTS / "Client.java"], timeout=120, check=True)
+        run("javac", "-cp", cls.path, "-d", classes, CLIENTS / "Client.java")
 
     def connect(self):
         return ProgramClient(self, "java", "-XX:TieredStopAtLevel=1", "-cp", self.path, "Client", self.address)

@@ -1,14 +1,13 @@
 """grpc-js, which the npm package etcd3 uses. NODE_PATH names the node_modules directory that has it."""
 
 import shutil
-import subprocess
 import unittest
 
 import suite
 from interop import CLIENTS, GrpcTests, ProgramClient
+from programs import succeeds
 
-INSTALLED = shutil.which("node") and subprocess.run(
-    ["node", "-e", "require.resolve('@grpc/grpc-js')"], capture_output=True, timeout=60, check=False).returncode == 0
+INSTALLED = shutil.which("node") and succeeds("node", "-e", "require.resolve('@grpc/grpc-js')")
 
 
 @unittest.skipUnless(INSTALLED, "needs node, and the npm package @grpc/grpc-js in NODE_PATH")

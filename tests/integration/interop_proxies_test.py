@@ -4,13 +4,13 @@ import collections
 import os
 import pathlib
 import shutil
-import subprocess
 import unittest
 
 import suite
-from cluster import free_ports, wait_for
-from interop import Calls, GrpcTests, PythonClient, running, wait_for_port
+from cluster import free_ports, wait_for, wait_for_port
+from interop import Calls, GrpcTests, PythonClient
 from json_clients import Curl, as_json, check_json_calls, exchange, open_websocket
+from programs import run_program, running
 from rpc import Rpc
 
 HAPROXY, NGINX = (shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin") for name in ("haproxy", "nginx"))
@@ -97,10 +97,10 @@ class ProxyTests(GrpcTests):
     def test_concurrent_json_puts_under_a_memory_limit(self):
         self.start("--memory-limit=256MiB")
         curl = Curl(self.json_address, version="1.1")
-        result = subprocess.run(
-            [*curl.command, "--parallel", "--parallel-immediate", "--parallel-max", "100", "--no-progress-meter",
-             "-w", "%{stderr}%{http_code}\n", "-d", "@-", f"{curl.url}/v3/kv/put?[1-200]"],
-            input=as_json(key=b"k", value=bytes(200_000)), capture_output=True, text=True, check=False)
+        result = run_program(
+            *curl.command, "--parallel", "--parallel-immediate", "--parallel-max", "100", "--no-progress-meter",
+            "-w", "%{stderr}%{http_code}\n", "-d", "@-", f"{curl.url}/v3/kv/put?[1-200]",
+            stdin=as_json(key=b"k", value=bytes(200_000)), code=None)
         self.assertEqual(collections.Counter(result.stderr.splitlines()), {"200": 200})
         self.assertEqual(self.direct.Range(key=b"k").kvs[0].version, 200)
 

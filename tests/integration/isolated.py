@@ -10,6 +10,7 @@ import unittest
 
 import suite
 from cluster import cairnd_from_environment, wait_for
+from programs import run, run_program, running, succeeds
 
 CAIRND = os.path.abspath(cairnd_from_environment())
 CAIRNCTL = os.path.abspath(os.environ["CAIRNCTL"])
@@ -28,10 +29,8 @@ class IsolatedTest(unittest.TestCase):
 
     def start(self, command, **environment):
         with open(self.directory / "output", "ab") as log:
-            process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command.split()], cwd=self.directory,
-                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-        self.addCleanup(self.stop, process)
-        return process
+            return self.enterContext(running(*command.split(), cwd=self.directory, stdin=subprocess.DEVNULL, stdout=log,
+                                             stderr=log, env=environment))
 
     def stop(self, *processes):
         for process in processes:
@@ -39,8 +38,7 @@ class IsolatedTest(unittest.TestCase):
             process.wait()
 
     def attempt(self, command, **environment):
-        return subprocess.run(command.split(), cwd=self.directory, env=environment, stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, timeout=60, check=False)
+        return run_program(*command.split(), code=None, cwd=self.directory, env=environment, timeout=60)
 
     def call(self, command, code=0, **environment):
         """Standard output, or standard error if `code` is that of a failure."""
@@ -54,21 +52,21 @@ class IsolatedTest(unittest.TestCase):
 
 def prepare_namespaces():
     """Provides loopback, an empty /run, and /run/hosts as the only DNS. REQUIRES: private network and mount namespaces."""
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=30)
-    subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True, timeout=30)  # Hides the host's resolver sockets.
+    run("ip", "link", "set", "lo", "up")
+    run("mount", "-t", "tmpfs", "none", "/run")  # Hides the host's resolver sockets.
     for name, text in (("hosts", "127.0.0.1 localhost\n"), ("resolv.conf", "nameserver 127.0.0.1\nsearch test\n")):
         pathlib.Path("/run", name).write_text(text)
         target = pathlib.Path("/etc", name).resolve()
         if target.is_relative_to("/run"):
             target.parent.mkdir(parents=True, exist_ok=True)
             target.touch()
-        subprocess.run(["mount", "--bind", f"/run/{name}", target], check=True, timeout=30)
+        run("mount", "--bind", f"/run/{name}", target)
 
 
 def main():
     if "CAIRN_IN_NAMESPACE" not in os.environ:
         unshare = ["unshare", "--map-root-user", "--net", "--mount"]
-        if not ETCD or subprocess.run([*unshare, "true"], check=False, timeout=30).returncode != 0:
+        if not ETCD or not succeeds(*unshare, "true"):
             print("skipped: needs etcd and namespaces")
             sys.exit(suite.SKIPPED)
         os.execvpe("unshare", [*unshare, sys.executable, "-B", *sys.argv], os.environ | {"CAIRN_IN_NAMESPACE": "1"})

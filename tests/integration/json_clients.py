@@ -9,7 +9,7 @@ import subprocess
 import websocket
 
 from client import filler
-from interop import running
+from programs import run_program, running
 
 Response = collections.namedtuple("Response", "status headers body")
 
@@ -33,10 +33,8 @@ class Curl:
             self.command += ["--cacert", files[0], "--cert", files[1], "--key", files[2]]
 
     def request(self, path, *flags, body=None):
-        result = subprocess.run(
-            [*self.command, self.url + path, *flags, "-w", "%{stderr}%{http_version} %{http_code} %{header_json}",
-             *([] if body is None else ["--data-binary", "@-"])], input=(body or "").encode(), capture_output=True, check=False)
-        assert result.returncode == 0, result.stderr
+        result = run_program(*self.command, self.url + path, *flags, "-w", "%{stderr}%{http_version} %{http_code} %{header_json}",
+                             *([] if body is None else ["--data-binary", "@-"]), stdin=(body or "").encode())
         version, status, headers = result.stderr.decode().split(" ", 2)
         assert version == self.version, version
         return Response(int(status), json.loads(headers), result.stdout)

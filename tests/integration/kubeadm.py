@@ -12,7 +12,7 @@ import yaml
 
 import migration
 from kubernetes_test import PROGRAMS
-from package_test import run
+from programs import run
 
 KUBEADM = PROGRAMS / "kubeadm"
 PKI = "/etc/kubernetes/pki/etcd"

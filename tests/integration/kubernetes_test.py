@@ -9,7 +9,6 @@ import os
 import pathlib
 import re
 import ssl
-import subprocess
 import unittest
 import urllib.error
 import urllib.request
@@ -18,6 +17,7 @@ import migration
 import suite
 from cluster import Cluster, Node, cairnd_from_environment, free_ports, http_get, wait_for
 from pki import TlsCluster, client_context
+from programs import run
 
 PROGRAMS = pathlib.Path(os.environ.get("KUBERNETES_BIN", "/nonexistent"))
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
@@ -141,7 +141,7 @@ class KubernetesTest(unittest.TestCase):
         cluster = Cluster(cairnd_from_environment(), 1)
         self.addCleanup(cluster.close)
         node, root = cluster.nodes[0], cluster.directory
-        version = subprocess.check_output([PROGRAMS / "kubeadm", "version", "-o", "short"], text=True).strip()
+        version = run(PROGRAMS / "kubeadm", "version", "-o", "short").strip()
         # kubeadm refuses a loopback address. This one is only written into files, and replaced below.
         placeholder = "192.0.2.1"
         api = {"apiVersion": "kubeadm.k8s.io/v1beta4"}
@@ -151,9 +151,8 @@ class KubernetesTest(unittest.TestCase):
             {**api, "kind": "ClusterConfiguration", "kubernetesVersion": version, "certificatesDir": f"{root}/pki",
              "etcd": {"local": {"dataDir": str(node.data)}}}])))
         for phase in ("certs all", "etcd local --dry-run"):
-            subprocess.run([PROGRAMS / "kubeadm", "init", "phase", *phase.split(), f"--config={root}/kubeadm.yaml"],
-                           env={**os.environ, "KUBEADM_INIT_DRYRUN_DIR": str(root)}, check=True, timeout=120,
-                           stdout=subprocess.DEVNULL)
+            run(PROGRAMS / "kubeadm", "init", "phase", *phase.split(), f"--config={root}/kubeadm.yaml",
+                KUBEADM_INIT_DRYRUN_DIR=str(root))
         manifest = next(root.rglob("etcd.yaml")).read_text()
         second, metrics = (f"127.0.0.1:{port}" for port in free_ports(2))
         addresses = {"127.0.0.1:2379": second, "127.0.0.1:2381": metrics,

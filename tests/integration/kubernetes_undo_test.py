@@ -1,7 +1,6 @@
 """`cairnctl undo` brings back a namespace that a real control plane has deleted, and --pretty decodes its objects."""
 
 import json
-import subprocess
 import unittest
 
 import suite
@@ -10,6 +9,7 @@ from ctl import ctl
 from kubernetes_migration_test import ControlPlane
 from kubernetes_test import PROGRAMS
 from pki import TlsCluster
+from programs import run
 
 KINDS = "configmaps,secrets,serviceaccounts,roles,services,deployments,replicasets,pods,widgets.example.com"
 WIDGETS = {"metadata": {"name": "widgets.example.com"}, "spec": {
@@ -27,8 +27,8 @@ class KubernetesUndoTest(unittest.TestCase):
 
     def kubectl(self, command):
         directory = self.cluster.directory
-        return subprocess.check_output([PROGRAMS / "kubectl", f"--kubeconfig={directory}/kubeconfig",
-                                        f"--cache-dir={directory}/cache", *command.split()], text=True, timeout=180)
+        return run(PROGRAMS / "kubectl", f"--kubeconfig={directory}/kubeconfig", f"--cache-dir={directory}/cache",
+                   *command.split(), timeout=180)
 
     def output(self, *arguments):
         cert, key = self.cluster.client_pair

@@ -4,10 +4,8 @@ import base64
 import concurrent.futures
 import http.client
 import json
-import os
 import pathlib
 import re
-import subprocess
 import unittest
 
 import grpc
@@ -16,6 +14,8 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, filler
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL
+from programs import run_program
 
 MIB = 1 << 20
 KEYS = 300  # More than 256 MiB in all.
@@ -117,9 +117,8 @@ class LargeResponseTest(unittest.TestCase):
 
     def test_cairnctl_which_writes_in_a_session(self):
         for command in (["get"], ["del", "--prev-kv"]):
-            result = subprocess.run([os.environ["CAIRNCTL"], "--endpoints", self.node.client, "--command-timeout", f"{SECONDS}s",
-                                     *command, "--prefix", "k/"], capture_output=True, timeout=SECONDS, check=False)
-            self.assertEqual(result.returncode, 0, result.stderr)
+            result = run_program(CAIRNCTL, "--endpoints", self.node.client, "--command-timeout", f"{SECONDS}s", *command,
+                                 "--prefix", "k/", stdin=b"", timeout=SECONDS)
             self.assertTrue(result.stdout.endswith(b"".join(b"%s\n%s\n" % pair for pair in self.values.items())))
 
     def test_only_what_grpc_cannot_send_is_rejected(self):

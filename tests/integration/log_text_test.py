@@ -2,13 +2,13 @@
 
 import json
 import signal
-import subprocess
 import unittest
 
 import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment
+from programs import run_program
 
 HOSTILE = "a\x1b[2J\nerror forged\x9b\udce9"
 
@@ -40,8 +40,8 @@ class LogTextTest(unittest.TestCase):
         self.assertTrue(directories[0].endswith(HOSTILE[:-1] + "\\xe9"), directories)
 
     def test_usage_error(self):
-        done = subprocess.run([cairnd_from_environment(), f"--{HOSTILE}"], capture_output=True, text=True, timeout=30)
-        self.assertEqual((done.returncode, done.stderr[:-1].isprintable()), (2, True), done.stderr)
+        done = run_program(cairnd_from_environment(), f"--{HOSTILE}", code=2, timeout=30)
+        self.assertTrue(done.stderr[:-1].isprintable(), done.stderr)
 
 
 if __name__ == "__main__":

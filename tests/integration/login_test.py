@@ -14,8 +14,9 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from cluster_version_test import at_first_version
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from pki import Authority, TlsCluster, client_files
+from programs import run_program
 from rpc import Rpc, outcome
 from users import BAD_LOGIN, BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
 

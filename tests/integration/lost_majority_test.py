@@ -4,9 +4,10 @@ import os
 import shutil
 
 import suite
-from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, ctl, run_program
+from cluster import Cluster, cairnd_from_environment, wait_for, wait_for_log
+from ctl import CAIRNCTL, ctl
 from doctor import DoctorCase
+from programs import run_program
 from rpc import Rpc, outcome
 
 
@@ -33,10 +34,6 @@ def wipe(*nodes):
         if node.process:
             node.kill()
         shutil.rmtree(node.data)
-
-
-def wait_for_log(node, text):
-    wait_for(lambda: text in node.log_text(), f"{node.name} to log '{text}'")
 
 
 def warnings_of(node, *arguments):

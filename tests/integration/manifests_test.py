@@ -15,8 +15,9 @@ import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
 from deploy_tools import TOOLS, can_unshare, expand
 from kubernetes_test import PROGRAMS, ApiServer
-from package_test import ROOT, run
+from package_test import ROOT
 from pki import TlsCluster
+from programs import run
 
 try:
     import yaml

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import re
 import shlex
 import shutil
@@ -18,13 +17,10 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Traveller, Writers, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import CAIRNCTL
+from programs import environment, run_program
 
-CAIRNCTL = os.environ["CAIRNCTL"]
 NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner"
-
-
-def environment():
-    return {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
 
 
 class Ctl:
@@ -39,7 +35,7 @@ class Ctl:
         return [CAIRNCTL, "--endpoints", ",".join(node.client for node in nodes), *arguments]
 
     def run(self, *arguments, nodes=None):
-        return subprocess.run(self.arguments(*arguments, nodes=nodes), env=environment(), capture_output=True, text=True, timeout=60, check=False)
+        return run_program(*self.arguments(*arguments, nodes=nodes), code=None, timeout=60)
 
     def out(self, *arguments):
         answer = self.run(*arguments)

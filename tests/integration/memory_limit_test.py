@@ -3,7 +3,6 @@
 import os
 import pathlib
 import re
-import subprocess
 import unittest
 
 import grpc
@@ -11,6 +10,7 @@ import grpc
 import suite
 from client import Client, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run_program
 from rpc import Rpc
 
 CAIRND = pathlib.Path(cairnd_from_environment())
@@ -43,7 +43,7 @@ class MemoryLimitTest(unittest.TestCase):
                            "--clients", clients, "--value-size", value_size, "--key-space", 1000, "--duration", 5]
                 # Requests wait their turn, so on a slow machine none may finish within the five measured seconds.
                 before = sum(node.metric("etcd_mvcc_put_total") for node in cluster.nodes)
-                subprocess.run(map(str, command), capture_output=True, timeout=120, check=False)
+                run_program(*command, code=None, timeout=120)
                 self.assertGreater(sum(node.metric("etcd_mvcc_put_total") for node in cluster.nodes), before)
             self.assertEqual([node.metric("etcd_server_leader_changes_seen_total") for node in cluster.nodes], elections)
             self.assertLess(max(map(peak_bytes, cluster.nodes)), 256 * MIB)
@@ -112,7 +112,7 @@ class MemoryLimitTest(unittest.TestCase):
 
         def cairnctl(node, *arguments, text=""):
             command = [CAIRND.with_name("cairnctl"), "--endpoints", node.client, "--command-timeout", "60s", *arguments]
-            return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=False)
+            return run_program(*command, code=None, stdin=text, timeout=120)
 
         with cluster, Client(unlimited) as client:
             for number in range(200):

@@ -5,9 +5,9 @@ ETCD_BIN names a directory with another version's etcd, etcdctl and etcdutl. By 
 
 import os
 import shutil
-import subprocess
 
-from ctl import CAIRNCTL, run_program as run
+from ctl import CAIRNCTL
+from programs import run_program as run
 
 
 def etcd_program(name):
@@ -61,4 +61,4 @@ def verify(source, destination, *flags, code=0):
 
 
 def is_version(program, series):
-    return program and f"Version: {series}." in subprocess.check_output([program, "--version"], text=True, timeout=60)
+    return program and f"Version: {series}." in run(program, "--version").stdout

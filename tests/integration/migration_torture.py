@@ -4,10 +4,10 @@ import json
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 
 import migration
+from programs import run_program
 
 TORTURE = pathlib.Path(migration.CAIRNCTL).parent / "cairn-torture"
 SWAP_STEPS = ("inspect", "agree", "import", "replay", "commit", "converted")
@@ -19,7 +19,7 @@ def torture(folder, way, plan, *flags):
                "--out", folder, *flags]
     for step, fault in plan:
         command += ["--at", step, fault]
-    return subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+    return run_program(*command, code=None, timeout=600)
 
 
 def passes(way, plan, *flags):

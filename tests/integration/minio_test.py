@@ -4,15 +4,15 @@ import base64
 import contextlib
 import os
 import pathlib
-import subprocess
 import tempfile
 import unittest
 import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from object_stores import KEYS, LARGE, Contract, StoreTest, signed_curl
+from programs import run_program, running
 from rpc import Rpc
 from s3_mock import KEY_ID, SECRET, xml
 
@@ -28,17 +28,13 @@ def minio(max_versions):
                      "MINIO_CALLHOME_ENABLE": "off", "AWS_EC2_METADATA_DISABLED": "true",
                      "MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_API_OBJECT_MAX_VERSIONS": str(max_versions),
                      "MINIO_KMS_SECRET_KEY": "k1:" + base64.b64encode(os.urandom(32)).decode()}
-        server = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", MINIO, "server", "--quiet", "--address", address, "objects"],
-                                  cwd=home, env=variables, stdout=log, stderr=log)
-        try:
+        with running(MINIO, "server", "--quiet", "--address", address, "objects", cwd=home, env=variables, stdout=log,
+                     stderr=log):
             wait_for(lambda: signed_curl(f"http://{address}/bucket", "-XPUT").returncode == 0,
                      lambda: "MinIO:\n" + pathlib.Path(log.name).read_text()[-3000:], 120)
             signed_curl(f"http://{address}/bucket?versioning=", "-XPUT", "-Hcontent-type: application/xml",
                         "-d", xml("VersioningConfiguration", Status="Enabled")).check_returncode()
             yield f"http://{address}"
-        finally:
-            server.kill()
-            server.wait()
 
 
 @unittest.skipUnless(MINIO.exists(), "needs MINIO_BIN")

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from programs import run_program, running
 from s3_mock import KEY_ID, SECRET
 
 SHELL = pathlib.Path(os.environ["CAIRNCTL"]).with_name("objects_shell")
@@ -16,9 +17,8 @@ KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
 
 
 def signed_curl(url, *arguments):
-    return subprocess.run(["curl", "-qsf", "--noproxy", "*", "-m10", "--aws-sigv4", "aws:amz:us-east-1:s3",
-                           f"-u{KEY_ID}:{SECRET}", "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD", *arguments, url],
-                          stdout=subprocess.PIPE)
+    return run_program("curl", "-qsf", "--noproxy", "*", "-m10", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY_ID}:{SECRET}",
+                       "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD", *arguments, url, code=None, stdin=b"")
 
 
 class StoreError(Exception):
@@ -72,9 +72,8 @@ class StoreTest(unittest.TestCase):
 
     def open(self, keys=KEYS, key_file="", timeout=180, **variables):
         environment = {"HOME": self.home, "AWS_ENDPOINT_URL": self.endpoint, **keys, **variables}
-        process = self.enterContext(subprocess.Popen([SHELL, self.url, key_file, str(timeout)], env=environment, text=True,
-                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        self.addCleanup(process.kill)
+        process = self.enterContext(running(SHELL, self.url, key_file, timeout, env=environment, text=True, stdin=subprocess.PIPE,
+                                            stdout=subprocess.PIPE))
         return Store(process, self.home / "scratch")
 
     def fails(self, pattern, function, *arguments):

@@ -2,7 +2,6 @@
 
 import json
 import os
-import subprocess
 import unittest
 
 from google.protobuf import json_format
@@ -10,6 +9,7 @@ from google.protobuf import json_format
 import suite
 from otlp_receiver import SERVICE
 from profile_test import ProfileCase, during_writes
+from programs import run
 from rpc import Rpc, outcome
 from tracing_test import ENTRY, Export, TracingCase, traceparent
 
@@ -27,9 +27,9 @@ class PprofTest(ProfileCase):
     def test_pprof_opens_them(self):
         node = self.start_with_gperftools()
         for path, kind in (("profile?seconds=2", "cpu"), ("heap", "inuse_space")):
-            text, = during_writes(node, lambda: subprocess.check_output(
-                [*os.environ["PPROF"].split(), "-top", f"http://{node.client}/debug/pprof/{path}"], text=True, timeout=200,
-                env={**os.environ, "PPROF_TMPDIR": str(self.cluster.directory)}))
+            text, = during_writes(node, lambda: run(
+                *os.environ["PPROF"].split(), "-top", f"http://{node.client}/debug/pprof/{path}", timeout=200,
+                PPROF_TMPDIR=str(self.cluster.directory)))
             self.assertIn(f"Type: {kind}", text)
             self.assertIn("cairn::raft::ApplyWorker::", text)
 
@@ -43,7 +43,7 @@ class OtlpTest(TracingCase):
         rpc.Put(key=b"k")
         self.expect(1, "etcdserverpb.KV/Put", {"n1": ["queue", *ENTRY]})
         sent = b"".join(self.exports)  # Concatenated messages merge.
-        service, decoded = json.loads(subprocess.check_output([os.environ["OTLP_PYTHON"], "-c", DECODE], input=sent, timeout=60))
+        service, decoded = json.loads(run(os.environ["OTLP_PYTHON"], "-c", DECODE, stdin=sent))
         self.assertEqual(service, SERVICE)
         text = json.dumps(decoded)
         for name in ("SPAN_KIND_SERVER", "SPAN_KIND_INTERNAL", "STATUS_CODE_ERROR"):

@@ -7,7 +7,8 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 from self_managed import findings, managed, member_id, resize, run, wait_for_reason, wait_until_ready, wipe
 
 THREE = ["n1", "n2", "n3"]

@@ -3,12 +3,12 @@
 import os
 import pathlib
 import re
-import subprocess
 import tempfile
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment
+from programs import run
 from version_test import VERSION
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -19,12 +19,6 @@ def blocks(language):
     """The code of that kind in docs/applications/client.md."""
     text = (ROOT / "docs/applications/client.md").read_text(encoding="utf-8")
     return re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
-
-
-def run(*command, timeout=240):
-    result = subprocess.run([str(part) for part in command], capture_output=True, text=True, timeout=timeout, check=False)
-    assert result.returncode == 0, f"{command}\n{result.stdout[-4000:]}{result.stderr[-4000:]}"
-    return result.stdout
 
 
 class PackageTest(unittest.TestCase):

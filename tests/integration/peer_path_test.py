@@ -5,12 +5,12 @@ import socket
 import unittest
 
 import suite
-from cluster import Cluster, free_ports
+from cluster import Cluster, free_ports, wait_for_port
 from etcd_members import check
-from interop import running, wait_for_port
 from interop_proxies_test import HAPROXY, NGINX
 from migration import ETCD
 from pki import Authority
+from programs import running
 from rpc import Rpc
 
 HAPROXY_CONFIGURATION = """

@@ -3,11 +3,11 @@
 import contextlib
 import select
 import socket
-import subprocess
 import threading
 import time
 
 from cluster import free_ports
+from programs import run
 
 
 class PeerProxies:
@@ -36,7 +36,7 @@ class PeerProxies:
 
     def dialer_of(self, connection):
         ports = f"sport = :{connection.getpeername()[1]} and dport = :{connection.getsockname()[1]}"
-        owner = subprocess.check_output(["ss", "-Htnp", ports], text=True, timeout=30)
+        owner = run("ss", "-Htnp", ports)
         return next((node for node in self.nodes if (process := node.process) and f"pid={process.pid}," in owner), None)
 
     def relay(self, inbound, target, port):

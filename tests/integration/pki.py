@@ -1,14 +1,13 @@
 """Certificates made by the openssl program, so that the tests do not depend on cairn's own, and clusters that use them."""
 
-import os
 import pathlib
 import secrets
 import shutil
 import ssl
-import subprocess
 import tempfile
 
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run
 
 HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 
@@ -28,7 +27,7 @@ class Authority:
         self.ca("-gencrl", "-out", self.crl)
 
     def openssl(self, *arguments):
-        subprocess.run(["openssl", *arguments], cwd=self.directory, check=True, capture_output=True, timeout=30)
+        run("openssl", *arguments, cwd=self.directory)
 
     def request(self, name, *arguments):
         subject = f"/CN={name}" if name else "/O=tests"
@@ -129,8 +128,5 @@ class TlsCluster(Cluster):
 
     def etcdctl(self, node, *arguments, stdin=""):
         tls = ["--cacert", self.ca, "--cert", self.client_pair[0], "--key", self.client_pair[1]] if node.context else []
-        result = subprocess.run(
-            ["etcdctl", "--endpoints", f"{node.scheme}://{node.client}", "--command-timeout=30s", *tls, *arguments],
-            env={**os.environ, "ETCDCTL_API": "3"}, input=stdin, capture_output=True, text=True, timeout=60)
-        assert result.returncode == 0, result.stderr
-        return result.stdout.strip()
+        return run("etcdctl", "--endpoints", f"{node.scheme}://{node.client}", "--command-timeout=30s", *tls, *arguments,
+                   stdin=stdin, timeout=60).strip()

@@ -3,7 +3,7 @@
 import shutil
 
 from deploy_tools import can_unshare
-from package_test import run
+from programs import run
 
 # podman's defaults exceed the hard limits of some machines.
 LIMITS = ("--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096")

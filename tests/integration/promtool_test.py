@@ -4,12 +4,12 @@ import json
 import pathlib
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 import suite
 from monitoring_test import RULES, dashboard_queries
+from programs import run
 
 # For each alert: its series, each with values that fire it and values that do not. One value per minute, for an hour.
 FSYNC = "etcd_disk_wal_fsync_duration_seconds_bucket"
@@ -87,8 +87,7 @@ class PromtoolTest(unittest.TestCase):
     def promtool(self, verb, content):
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "rules.yml"
         file.write_text(content)
-        done = subprocess.run(["promtool", verb, "rules", file], capture_output=True, text=True, timeout=120)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        run("promtool", verb, "rules", file)
 
     def test_alerts(self):
         self.promtool("check", RULES.read_text())

@@ -3,12 +3,12 @@
 import os
 import pathlib
 import re
-import subprocess
 import tempfile
 import unittest
 
 import suite
 from dev_test import free_base_port
+from programs import run_program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -30,10 +30,7 @@ class ReadmeTest(unittest.TestCase):
                        "no_proxy": "*", "CAIRNCTL_DIAL_TIMEOUT": "30s", "CAIRNCTL_COMMAND_TIMEOUT": "30s"}
 
         def run(line):
-            result = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", line], cwd=directory, env=environment,
-                                    stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
-            self.assertEqual(result.returncode, 0, f"{line}\n{result.stdout}{result.stderr}")
-            return result.stdout
+            return run_program("bash", "-e", "-o", "pipefail", "-c", line, cwd=directory, env=environment, timeout=120).stdout
 
         # In place of `./dev up`, which builds. It leaves keys in the store, so no command may count on a revision.
         port = free_base_port()
@@ -63,7 +60,7 @@ class ReadmeTest(unittest.TestCase):
         self.assertEqual((len(after), len(after - before)), (3, 1), "one member has a new ID")
 
     def test_every_verb_in_the_readme_is_one(self):
-        verbs = subprocess.run([str(ROOT / "dev"), "help"], capture_output=True, text=True, check=True).stdout
+        verbs = run_program(ROOT / "dev", "help").stdout
         for line in commands():
             if line.startswith("./dev"):
                 self.assertRegex(verbs, rf"\b{line.split()[1]}\b", line)

@@ -5,7 +5,8 @@ import tempfile
 import unittest
 
 import suite
-from package_test import BUILD, run
+from package_test import BUILD
+from programs import run
 from recipes_test import check_examples
 
 

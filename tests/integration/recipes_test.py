@@ -13,8 +13,9 @@ import grpc
 import suite
 from cluster import Cluster, cairnd_from_environment
 from ctl import ctl
-from package_test import ROOT, run
+from package_test import ROOT
 from pki import TlsCluster, client_files
+from programs import run
 from users import FAST
 
 BIN = pathlib.Path(cairnd_from_environment()).parent

@@ -10,20 +10,20 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import sys
 import tarfile
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from programs import run
 
 RELEASES = sorted(pathlib.Path(__file__).with_name("released").glob("*.tar.xz"))
 
 
 def ctl(node, *arguments):
     program = pathlib.Path(node.cluster.binary).with_name("cairnctl")
-    return subprocess.check_output([program, "--endpoints", node.client, *arguments], text=True, timeout=60)
+    return run(program, "--endpoints", node.client, *arguments, timeout=60)
 
 
 def quotas(node, *fields):
@@ -85,8 +85,7 @@ def record(programs, archive, *flags):
         expected["backup"] = current_state(node)
         if "--quota-metrics" in flags:
             backups.append("backup-by-etcdctl")
-            subprocess.run(["etcdctl", "--endpoints", node.client, "snapshot", "save", cluster.directory / backups[-1]],
-                           check=True, timeout=60)
+            run("etcdctl", "--endpoints", node.client, "snapshot", "save", cluster.directory / backups[-1])
             ctl(node, "quota", "remove", "removed")
             ctl(node, "quota", "set", "only-in-the-log", "--bytes=1MB")
         ctl(node, "put", "only-in-the-log", "value")

@@ -3,15 +3,16 @@
 import os
 import shutil
 import signal
-import subprocess
 
 import suite
 import users
 from client import Client, wait_for_equal_hashes
-from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
+from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for, wait_for_log
+from ctl import CAIRNCTL
 from damage_test import flip, tables
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
+from programs import run
 
 
 def stop(node):
@@ -35,13 +36,8 @@ def files_of(node):
     return {path: path.stat().st_size for pattern in ("store/store-*/*.sst", "log/*.log") for path in node.data.glob(pattern)}
 
 
-def wait_for_log(node, text):
-    wait_for(lambda: text in node.log_text(), lambda: f"'{text}' in:\n{node.log_text()[-3000:]}")
-
-
 def ctl(node, *arguments):
-    return subprocess.run([os.environ["CAIRNCTL"], "--endpoints", node.client, *arguments], check=True, capture_output=True,
-                          text=True, timeout=60).stdout
+    return run(CAIRNCTL, "--endpoints", node.client, *arguments, timeout=60)
 
 
 class RepairTest(DoctorCase):
@@ -90,7 +86,7 @@ class RepairTest(DoctorCase):
         leader = self.cluster.leader()
         ctl(leader, "defrag")
         damage_table(leader)
-        with self.assertRaises(subprocess.CalledProcessError):
+        with self.assertRaisesRegex(AssertionError, "exited with"):
             ctl(leader, "defrag")
         self.assert_repaired(leader)
         self.assertEqual(http_get(leader.client, "/debug/pprof/heap")[0], 200)
@@ -100,7 +96,7 @@ class RepairTest(DoctorCase):
         victim, _, _ = self.start_filled()
         ctl(victim, "defrag")
         damage_table(victim)
-        with self.assertRaises(subprocess.CalledProcessError):
+        with self.assertRaisesRegex(AssertionError, "exited with"):
             ctl(victim, "snapshot", "save", self.cluster.directory / "backup.db")
         self.assert_repaired(victim)
 
@@ -119,7 +115,7 @@ class RepairTest(DoctorCase):
         victim = next(node for node in nodes if node is not leader)
         stop(victim)
         ctl(leader, "put", "key", "right")
-        subprocess.run([os.environ["APPLY_ALONE"], victim.data / "store", "key", "wrong"], check=True, timeout=60)
+        run(os.environ["APPLY_ALONE"], victim.data / "store", "key", "wrong")
         victim.start()
         wait_for(lambda: ctl(leader, "put", "other", "1") and "has the digest" in victim.log_text(), "the divergence to be found")
         self.assert_repaired(victim)
@@ -148,7 +144,7 @@ class RepairTest(DoctorCase):
         ctl(victim, "defrag")
         damage_table(victim)
         # This reads the table without the compaction that would end the member's writes.
-        with self.assertRaises(subprocess.CalledProcessError):
+        with self.assertRaisesRegex(AssertionError, "exited with"):
             ctl(victim, "endpoint", "hashkv")
         wait_for_log(victim, "no healthy majority")
         with Client(other) as client:

@@ -4,13 +4,13 @@ import pathlib
 import shutil
 import signal
 import ssl
-import subprocess
 import time
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from ctl import CAIRNCTL, environment, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 from self_managed import managed, member_id, resize, run, wait_for_reason, wait_until_ready
 
 THREE = ["n1", "n2", "n3"]
@@ -128,15 +128,13 @@ class NoFoundingTest(unittest.TestCase):
             with self.subTest(make.__name__), make(1) as cluster:
                 (node,) = fill(cluster)
                 backup = cluster.directory / "backup.db"
-                options = {"env": environment(), "check": True, "capture_output": True, "timeout": 60}
-                subprocess.run([tool, "--endpoints", node.client, "snapshot", "save", backup], **options)
+                run_program(tool, "--endpoints", node.client, "snapshot", "save", backup, timeout=60)
                 delete(node.data)
                 self.assert_waiting([node], seconds=2)
                 name = pathlib.Path(f"/proc/{node.process.pid}/comm").read_text().strip()
                 self.assertEqual(name, pathlib.Path(cluster.binary).name)
-                subprocess.run([tool, "snapshot", "restore", backup, "--name=n1", f"--data-dir={node.data}",
-                                f"--initial-cluster={cluster.founders}", f"--initial-advertise-peer-urls={node.peer_url}"],
-                               **options)
+                run_program(tool, "snapshot", "restore", backup, "--name=n1", f"--data-dir={node.data}",
+                            f"--initial-cluster={cluster.founders}", f"--initial-advertise-peer-urls={node.peer_url}", timeout=60)
                 self.assert_restart_has_the_data([node])
                 self.assertEqual(node.log_text().count(f"snapshot restore FILE --data-dir {node.data}"), 1)
 

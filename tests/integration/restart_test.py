@@ -10,7 +10,8 @@ import grpc
 import suite
 from client import Client, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 
 CAIRND = cairnd_from_environment()
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"

@@ -4,15 +4,15 @@ import contextlib
 import json
 import os
 import pathlib
-import subprocess
 import tempfile
 import unittest
 import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from object_stores import KEYS, LARGE, Contract, StoreTest, signed_curl
+from programs import run_program, running
 from s3_mock import KEY_ID, SECRET
 
 WEED = pathlib.Path(os.environ.get("SEAWEEDFS_BIN", "/usr/local/bin"), "weed")
@@ -26,20 +26,17 @@ def seaweedfs():
     identity = {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin"]}
     with tempfile.TemporaryDirectory(prefix="cairn-it-") as home, open(f"{home}/log", "w") as log:
         pathlib.Path(home, "s3.json").write_text(json.dumps({"identities": [identity]}))
-        server = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", WEED, "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
-             "-master.peers=none", f"-dir={home}", "-master.volumeSizeLimitMB=100", "-volume.max=30", "-s3", "-s3.config=s3.json",
-             "-s3.port.iceberg=0", "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
-             *(f"-{name}={port}" for name, port in ports.items())],
-            cwd=home, env={"HOME": home, "TMPDIR": home}, stdout=log, stderr=log)
+        command = [WEED, "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
+                   f"-dir={home}", "-master.volumeSizeLimitMB=100", "-volume.max=30", "-s3", "-s3.config=s3.json",
+                   "-s3.port.iceberg=0", "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
+                   *(f"-{name}={port}" for name, port in ports.items())]
         try:
-            endpoint = f"http://127.0.0.1:{ports['s3.port']}"
-            wait_for(lambda: signed_curl(f"{endpoint}/bucket", "-XPUT").returncode == 0,
-                     lambda: "SeaweedFS:\n" + pathlib.Path(log.name).read_text()[-3000:], 120)
-            yield endpoint
+            with running(*command, cwd=home, env={"HOME": home, "TMPDIR": home}, stdout=log, stderr=log):
+                endpoint = f"http://127.0.0.1:{ports['s3.port']}"
+                wait_for(lambda: signed_curl(f"{endpoint}/bucket", "-XPUT").returncode == 0,
+                         lambda: "SeaweedFS:\n" + pathlib.Path(log.name).read_text()[-3000:], 120)
+                yield endpoint
         finally:
-            server.kill()
-            server.wait()
             for name, port in ports.items():  # It ignores TMPDIR for these.
                 pathlib.Path(f"/tmp/seaweedfs-{name.split('.')[0]}-grpc-{port}.sock").unlink(missing_ok=True)
 

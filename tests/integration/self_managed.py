@@ -6,8 +6,9 @@ import shutil
 import struct
 
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from ctl import CAIRNCTL, ctl, run_program
+from ctl import CAIRNCTL, ctl
 from pki import client_files
+from programs import run_program
 
 
 def managed(nodes=3, extra=()):

@@ -6,7 +6,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from ctl import run_program
+from programs import run_program
 from self_managed import findings, is_recorded_voter, managed, member_id, resize, run, wait_for_reason, wait_until_ready, wipe
 
 THREE = ["n1", "n2", "n3"]

@@ -2,11 +2,11 @@
 
 import os
 import pathlib
-import subprocess
 import tempfile
 import unittest
 
 import suite
+from programs import run_program
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
 # Gives every process the cluster's secret.
@@ -21,9 +21,9 @@ class SelfManagedTortureTest(unittest.TestCase):
 
     def torture(self, nemesis, *flags, seconds=1, server=os.environ["CAIRND"]):
         """A fault that has begun runs to its end, so one second gives one round of faults."""
-        return subprocess.run([TORTURE, "run", "--server", server, "--out", self.folder / nemesis, "--nemesis", nemesis,
-                               f"--time={seconds}s", "--workload=register,serializable,watch,lease", "--clients=1",
-                               "--max-rate=50", "--min-rate=1", *flags], capture_output=True, text=True, timeout=400)
+        return run_program(TORTURE, "run", "--server", server, "--out", self.folder / nemesis, "--nemesis", nemesis,
+                           f"--time={seconds}s", "--workload=register,serializable,watch,lease", "--clients=1", "--max-rate=50",
+                           "--min-rate=1", *flags, code=None, timeout=400)
 
     def passes(self, nemesis, *flags, seconds=1):
         run = self.torture(nemesis, "--self-managed", *flags, seconds=seconds)

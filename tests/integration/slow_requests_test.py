@@ -11,7 +11,8 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 from rpc import Rpc
 from users import FAST, add_user, enable, password
 

@@ -2,13 +2,13 @@
 
 import http.client
 import shutil
-import subprocess
 import unittest
 
 import suite
 from browser import MARKUP, PageTest, start_browser
 from cluster import Cluster, cairnd_from_environment, wait_for
 from pki import TlsCluster, client_files
+from programs import run_program
 from users import FAST, add_user, enable, password
 
 
@@ -108,7 +108,7 @@ class StatusPageTest(PageTest):
                     mkdir -p .pki/nssdb
                     certutil -d sql:.pki/nssdb -N --empty-password
                     pk12util -d sql:.pki/nssdb -i client.p12 -W ''"""
-        subprocess.run(["sh", "-ec", script, "sh", *files], cwd=cluster.directory, check=True, timeout=60)
+        run_program("sh", "-ec", script, "sh", *files, cwd=cluster.directory)
         self.browser = self.enterContext(start_browser(cluster.directory))
         self.browser.set_page_load_timeout(30)
         self.origin = f"https://{cluster.nodes[0].client}/"

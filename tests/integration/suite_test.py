@@ -2,18 +2,18 @@
 
 import pathlib
 import socket
-import subprocess
 import sys
 import unittest
 
 import suite
 from cluster import free_ports, join_chunks, wait_for
+from programs import run_program
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 
 def run(script):
-    return subprocess.run([sys.executable, "-c", script], cwd=HERE, capture_output=True, text=True, timeout=60, check=False)
+    return run_program(sys.executable, "-c", script, code=None, cwd=HERE, timeout=60)
 
 
 def run_tests(*bodies, before=""):

@@ -5,7 +5,7 @@ import json
 import re
 import signal
 
-from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster import Cluster, cairnd_from_environment
 from migration import ETCD, ETCDCTL, run, tls_flags
 
 QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
@@ -63,10 +63,6 @@ def rejection(node, program=None):
     code, log = node.start_refused()
     assert code != 0, log
     return log
-
-
-def wait_for_log(node, text):
-    wait_for(lambda: text in node.log_text(), f"{node.name} to log {text}")
 
 
 def etcd_files(node):

@@ -6,12 +6,11 @@ import unittest
 import urllib.request
 
 import suite
-from cluster import http_get, wait_for
-from ctl import run_program
+from cluster import http_get, wait_for, wait_for_log
 from migration import ETCD, ETCDCTL
 from pki import TlsCluster
-from swap import (QUICK, contents, delete_cairn_files, etcd_cluster, kill, leader_first, members, on, rejection, start, stop,
-                  wait_for_log)
+from programs import run_program
+from swap import QUICK, contents, delete_cairn_files, etcd_cluster, kill, leader_first, members, on, rejection, start, stop
 
 
 def change_members(node, *arguments):

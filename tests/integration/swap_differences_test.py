@@ -4,10 +4,11 @@ import re
 import unittest
 
 import suite
-from ctl import run_program
+from cluster import wait_for_log
 from migration import ETCD, ETCDCTL
+from programs import run_program
 from rpc import Rpc
-from swap import contents, etcd_cluster, kill, leader_first, on, start, stop, wait_for_log
+from swap import contents, etcd_cluster, kill, leader_first, on, start, stop
 
 
 def differing_members(cluster):

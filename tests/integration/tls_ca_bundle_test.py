@@ -2,12 +2,12 @@
 
 import pathlib
 import ssl
-import subprocess
 import unittest
 
 import suite
 from ctl import ctl
 from pki import TlsCluster
+from programs import run
 
 
 class CaBundleTest(unittest.TestCase):
@@ -22,8 +22,8 @@ class CaBundleTest(unittest.TestCase):
                 ctl(node.client, f"--cacert={cluster.ca}", f"--cert={certificate}", f"--key={key}", "--dial-timeout=30s",
                     "--command-timeout=30s", "put", "k", "v")
                 self.assertEqual(cluster.etcdctl(node, "get", "k"), "k\nv")
-                shown = subprocess.run(["openssl", "s_client", "-connect", node.client, "-cert", certificate, "-key", key],
-                                       input=b"", capture_output=True, timeout=60).stdout
+                shown = run("openssl", "s_client", "-connect", node.client, "-cert", certificate, "-key", key, code=None,
+                            stdin=b"", timeout=60)
                 self.assertEqual(b"Acceptable client certificate CA names" in shown, listed)
 
 

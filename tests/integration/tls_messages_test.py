@@ -7,8 +7,9 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
 from pki import Authority, TlsCluster
+from programs import run_program
 
 EXPIRED = ("-startdate", "200101000000Z", "-enddate", "200102000000Z")
 GET = ("get", "k")

@@ -6,7 +6,6 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
 import time
 import unittest
 import unittest.mock
@@ -14,6 +13,7 @@ import unittest.mock
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
 from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context
+from programs import run
 
 
 def reaches_grpc(address, context):
@@ -51,8 +51,8 @@ class TlsTest(unittest.TestCase):
             curl = ["curl", "-sS", "--noproxy", "*", "--cacert", cluster.ca, "--cert", cluster.client_pair[0],
                     "--key", cluster.client_pair[1]]
             url = f"https://{cluster.nodes[0].client}"
-            self.assertIn(b'"true"', subprocess.check_output([*curl, f"{url}/health"], timeout=30))
-            response = subprocess.check_output([*curl, f"{url}/v3/kv/range", "-d", '{"key":"a2V5"}'], timeout=30)
+            self.assertIn('"true"', run(*curl, f"{url}/health", timeout=30))
+            response = run(*curl, f"{url}/v3/kv/range", "-d", '{"key":"a2V5"}', timeout=30)
             self.assertGreater(len(response), 1_333_333)
 
     def test_bad_certificates_are_refused_on_both_ports(self):

@@ -7,12 +7,12 @@ import contextlib
 import os
 import socket
 import ssl
-import subprocess
 
 import suite
 import tls_verdicts_test
 from certificates import pem
 from cluster import Cluster, cairnd_from_environment
+from programs import run_program
 from tls_verdicts_test import CAIRNCTL, ENVIRONMENT, dialling, is_trusted, tls_context
 
 
@@ -52,8 +52,8 @@ class AllVerdictsTest(tls_verdicts_test.VerdictsTest):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             for program in verdicts:
                 endpoint = f"127.0.0.1:{listener.getsockname()[1]}"
-                done = subprocess.run([program, f"--endpoints={endpoint}", f"--cacert={file}", "get", "k"],
-                                      env=ENVIRONMENT, capture_output=True, timeout=60)
+                done = run_program(program, f"--endpoints={endpoint}", f"--cacert={file}", "get", "k", code=None, stdin=b"",
+                                   env=ENVIRONMENT, timeout=60)
                 self.assertNotEqual(done.returncode, 0)
                 self.assertRegex(done.stderr, b"x509: malformed|truncated or damaged")
 

@@ -15,10 +15,11 @@ import unittest
 import suite
 from certificates import revocation_list
 from cluster import Cluster, cairnd_from_environment
+from ctl import CAIRNCTL
 from pki import HTTP2_PREFACE
+from programs import running
 from tls_setups import HOST, Generator
 
-CAIRNCTL = os.environ["CAIRNCTL"]
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.lower().endswith("_proxy") and not name.startswith(("ETCD", "CAIRNCTL_"))} | {"ETCDCTL_API": "3"}
 
@@ -59,13 +60,9 @@ def dialling(command, **variables):
     """Runs `command(address)`, and gives the listener at that address."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(60)
-        arguments = ["setpriv", "--pdeathsig", "KILL", *command(f"127.0.0.1:{listener.getsockname()[1]}")]
-        with subprocess.Popen(arguments, env=ENVIRONMENT | variables, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL) as process:
-            try:
-                yield listener
-            finally:
-                process.kill()
+        with running(*command(f"127.0.0.1:{listener.getsockname()[1]}"), env=ENVIRONMENT | variables, stdout=subprocess.DEVNULL,
+                     stderr=subprocess.DEVNULL):
+            yield listener
 
 
 class VerdictsTest(unittest.TestCase):

@@ -6,7 +6,8 @@ import unittest
 
 import suite
 from cluster import cairnd_from_environment
-from ctl import CAIRNCTL, run_program
+from ctl import CAIRNCTL
+from programs import run_program
 
 
 class ShortTortureTest(unittest.TestCase):

@@ -5,13 +5,13 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 import cluster
 import pki
 import suite
+from programs import run_program, succeeds
 
 CAIRND = os.environ["CAIRND"]
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).parent / "cairn-torture"
@@ -24,8 +24,8 @@ class TortureTest(unittest.TestCase):
         self.folder = self.directory / "run"
 
     def torture(self, *arguments, server=CAIRND, verb="run", folder="run"):
-        return subprocess.run([TORTURE, verb, "--server", server, "--out", self.directory / folder, *arguments], capture_output=True, text=True,
-                              timeout=400, check=False)
+        return run_program(TORTURE, verb, "--server", server, "--out", self.directory / folder, *arguments, code=None,
+                           timeout=400)
 
     def verdict(self):
         return json.loads((self.folder / "verdict.json").read_text())
@@ -39,8 +39,7 @@ class TortureTest(unittest.TestCase):
         self.assertGreater(len(faults), 1)
         self.assertEqual(sorted(path.name for path in (self.folder / "logs").iterdir()), ["n1.log", "n2.log", "n3.log"])
         self.assertFalse((self.folder / "data").exists())
-        check = subprocess.run([TORTURE, "check", self.folder / "history.jsonl"], capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(check.returncode, 0, check)
+        run_program(TORTURE, "check", self.folder / "history.jsonl", timeout=60)
 
     def test_disasters_are_survived(self):
         for nemesis in ("disaster-crash", "disaster-disks", "disaster-split"):
@@ -123,9 +122,8 @@ class TortureTest(unittest.TestCase):
 
     def test_thin_links_use_proxies_without_the_permission_for_namespaces(self):
         unprivileged = ["setpriv", "--bounding-set=-sys_admin"] if self.has_namespaces() else []
-        run = subprocess.run([*unprivileged, TORTURE, "run", "--server", CAIRND, "--out", self.folder, "--time=1s", "--min-rate=1",
-                              "--workload=register", "--nemesis=thin-links"], capture_output=True, text=True, timeout=400, check=False)
-        self.assertEqual(run.returncode, 0, run)
+        run = run_program(*unprivileged, TORTURE, "run", "--server", CAIRND, "--out", self.folder, "--time=1s", "--min-rate=1",
+                          "--workload=register", "--nemesis=thin-links", timeout=400)
         self.assertIn("using proxies instead of namespaces", run.stderr)
         self.assertIn("Links: proxies", (self.folder / "summary.txt").read_text())
 
@@ -142,7 +140,7 @@ class TortureTest(unittest.TestCase):
     @staticmethod
     def has_namespaces():
         devices = "ip link add type bridge && ip tuntap add mode tun"
-        return subprocess.run(["unshare", "--net", "sh", "-c", devices], capture_output=True, check=False).returncode == 0
+        return succeeds("unshare", "--net", "sh", "-c", devices)
 
     def test_nothing_is_lost_when_nodes_are_killed_in_turn(self):
         run = self.torture("--kills", "100", verb="kills")

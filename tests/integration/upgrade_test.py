@@ -21,9 +21,9 @@ from archive_test import ArchiveCase, now, read_all
 from client import Client, Traveller, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
 from cluster_version_test import may_raise_version
-from ctl import run_program
 from lost_majority_test import LostMajorityCase, start_listening, stop, wipe
 from migration import CAIRNCTL, ETCD, ctl
+from programs import run_program
 from replace_etcd import FENCED, cut_over, follow_flags
 from rpc import Rpc, outcome
 from self_managed import member_id, resize, run, wait_until_ready
@@ -44,17 +44,17 @@ def released_before(release):
 def recorded_lineage(node):
     """The node's file `lineage`, in protobuf's text format."""
     message = base64.b64decode((node.data / "lineage").read_text().splitlines()[3])
-    return subprocess.check_output(["protoc", "--decode=cairn.raft.wire.Lineage", "cairn/raft_wire.proto"], input=message,
-                                   cwd=pathlib.Path(__file__).resolve().parents[2] / "proto", timeout=60).decode()
+    return run_program("protoc", "--decode=cairn.raft.wire.Lineage", "cairn/raft_wire.proto", stdin=message,
+                       cwd=pathlib.Path(__file__).resolve().parents[2] / "proto").stdout.decode()
 
 
 def removal_progress(node):
     """The compact revision whose removal the stopped node has finished, and the number of old versions in its index."""
     (store,) = {manifest.parent for manifest in node.data.rglob("MANIFEST-*")}
     scan = ["ldb", f"--db={store}", "--try_load_options=false", "scan", "--hex"]
-    meta = subprocess.check_output([*scan, "--column_family=meta"], text=True, timeout=60)
+    meta = run_program(*scan, "--column_family=meta").stdout
     row = re.search(rf"^0x{b'compaction'.hex()} \S+ 0x(\w{{16}})", meta, re.MULTILINE | re.IGNORECASE)
-    return row and int(row[1], 16), subprocess.check_output(scan, timeout=60).count(b"\n")
+    return row and int(row[1], 16), run_program(*scan).stdout.count("\n")
 
 
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
@@ -407,7 +407,7 @@ class MixedLostMajorityTest(LostMajorityCase):
 @unittest.skipUnless(RELEASED and ETCD, "RELEASED_CAIRND is not set, or etcd is missing")
 class TakeoverUpgradeTest(unittest.TestCase):
     def test_a_takeover_goes_on(self):
-        if "--follow-etcd" not in subprocess.check_output([RELEASED, "--help"], text=True):
+        if "--follow-etcd" not in run_program(RELEASED, "--help").stdout:
             return  # A skip would hide this file's other results.
         etcd = self.enterContext(Cluster(ETCD, 1))
         old = Rpc(etcd.nodes[0].client)
@@ -435,7 +435,7 @@ class TakeoverUpgradeTest(unittest.TestCase):
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
 class ArchiveUpgradeTest(ArchiveCase):
     def test_leaders_of_both_versions_continue_one_history(self):
-        if b"--archive" not in subprocess.run([RELEASED, "--help"], capture_output=True, timeout=60).stdout:
+        if "--archive" not in run_program(RELEASED, "--help").stdout:
             return  # A skip would hide this file's other results.
         cluster, states = self.members(3), {}
         cluster.extra.append("--backup-interval=1s")

@@ -5,12 +5,12 @@ import json
 import os
 import pty
 import select
-import subprocess
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
+from programs import run_program, running
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
 
@@ -32,9 +32,9 @@ class UsageCase(DoctorCase):
         return [os.environ["CAIRNCTL"], *arguments, f"--endpoints={self.cluster.nodes[0].client}", "--command-timeout=30s", *tls]
 
     def ctl(self, *arguments, ok=True):
-        done = subprocess.run(self.command(*arguments), capture_output=True, text=True, timeout=60)
+        done = run_program(*self.command(*arguments), code=None, stdin=b"", timeout=60)
         self.assertEqual(done.returncode == 0, ok, done.stderr)
-        return done.stdout if ok else done.stderr
+        return (done.stdout if ok else done.stderr).decode()
 
     def report(self, *arguments):
         return json.loads(self.ctl(*arguments, "-w", "json"))
@@ -133,8 +133,7 @@ class TopTest(UsageCase):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
-        top = self.enterContext(subprocess.Popen(self.command("top", "--interval=100ms"), stdout=theirs))
-        self.addCleanup(top.kill)
+        self.enterContext(running(*self.command("top", "--interval=100ms"), stdout=theirs))
         screen = bytearray()
 
         def refreshed():

@@ -3,11 +3,11 @@
 import os
 import pathlib
 import re
-import subprocess
 import unittest
 
 import suite
 from cluster import cairnd_from_environment
+from programs import run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -21,7 +21,7 @@ RELEASES = find_all(r"^\| (\d+\.\d+\.\d+) \| `([0-9a-f]{7})` \|", "docs/operatin
 
 
 def version_text(program):
-    return subprocess.check_output([program, "--version"], text=True, timeout=60)
+    return run(program, "--version")
 
 
 def release_of(cairnd):

@@ -2,8 +2,9 @@
 
 import contextlib
 import os
-import subprocess
 import unittest.mock
+
+from programs import run
 
 SOURCE = """
 #include <sys/syscall.h>
@@ -28,8 +29,7 @@ int gettimeofday(struct timeval* time, void* zone) {
 def shifted_clock(directory, seconds):
     """Processes that start meanwhile read a time that is so far ahead of the kernel's, which still times their waits."""
     library = directory / "clock.so"
-    subprocess.run(["cc", "-shared", "-fPIC", f"-DOFFSET={seconds}", "-o", library, "-xc", "-"], input=SOURCE, text=True,
-                   check=True, timeout=120)
+    run("cc", "-shared", "-fPIC", f"-DOFFSET={seconds}", "-o", library, "-xc", "-", stdin=SOURCE)
     asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
     with unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(library), ASAN_OPTIONS=asan):
         yield

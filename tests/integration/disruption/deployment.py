@@ -5,7 +5,6 @@ import json
 import pathlib
 import shutil
 import signal
-import subprocess
 import tempfile
 import time
 
@@ -13,6 +12,7 @@ from cluster import Cluster, Node, wait_for
 from disruption.network import inside
 from disruption.transports import Gateway, RequestFailed
 from pki import Authority, client_context
+from programs import run_program
 
 STEP_SECONDS = 60
 
@@ -87,8 +87,8 @@ class Deployment(Cluster):
         """Repeats a command that is rejected, as a membership change is until the members have been connected for a while."""
         deadline = time.monotonic() + STEP_SECONDS
         while True:
-            result = subprocess.run([self.etcdctl, *self.client_flags([at or self.running()[0]]), *map(str, arguments)],
-                                    capture_output=True, text=True, timeout=STEP_SECONDS, check=False)
+            result = run_program(self.etcdctl, *self.client_flags([at or self.running()[0]]), *arguments, code=None,
+                                 timeout=STEP_SECONDS)
             if result.returncode == 0:
                 return result.stdout
             assert time.monotonic() < deadline, f"etcdctl {arguments[0]}: {result.stderr.strip().splitlines()[-1]}"

@@ -15,9 +15,9 @@ import suite
 from cluster import Node, http_get, wait_for
 from deploy_tools import CHART, HELMS, can_unshare
 from kubernetes_test import PROGRAMS, ApiServer
-from package_test import run
 from pki import TlsCluster
 from pod_runner import NODE_LABEL, PodRunner
+from programs import run, run_program
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
 CONTROLLERS = "statefulset,job,garbagecollector,endpointslice,serviceaccount,pvc-protection,disruption"
@@ -82,8 +82,7 @@ class ChartTest(unittest.TestCase):
         """`error` is a text that helm or one of the Jobs that it starts must fail with."""
         print(time.strftime("%T"), "helm", *(word for word in arguments if word != CHART), flush=True)
         before = len(self.pods())
-        result = subprocess.run([self.program, "-n", self.namespace, *arguments, "--timeout=150s"],
-                                capture_output=True, text=True, timeout=600)
+        result = run_program(self.program, "-n", self.namespace, *arguments, "--timeout=150s", code=None, timeout=600)
         self.assertEqual(result.returncode != 0, bool(error), result.stderr + self.logs())
         if error:
             self.assertIn(error, result.stderr + "".join(pod.log.read_text() for pod in self.pods()[before:]))

@@ -7,7 +7,7 @@ import tempfile
 
 from deploy_tools import CHART
 from manifests_test import yaml
-from package_test import run
+from programs import run
 
 
 def parent_chart(directory, values, *objects):

@@ -13,7 +13,8 @@ from deploy_tools import CHART
 from gitops import parent_chart
 from kubernetes_test import PROGRAMS
 from manifests_test import yaml
-from package_test import ROOT, run
+from package_test import ROOT
+from programs import run
 
 PAGE = (ROOT / "docs/from-etcd/bitnami.md").read_text()
 LABELS = {"app.kubernetes.io/name": "etcd", "app.kubernetes.io/instance": "shop"}

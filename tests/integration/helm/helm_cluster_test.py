@@ -3,13 +3,12 @@
 import json
 import socket
 import ssl
-import subprocess
 
 import chart_fixture
 from chart_fixture import TORTURE
 from deploy_tools import HELMS
-from package_test import run
 from pki import HTTP2_PREFACE, Authority, client_context
+from programs import run
 from recorded_load import RecordedLoad
 
 PASSWORD = " -p4ss:'\"$(POD) $$ `id` \\n*"
@@ -63,8 +62,7 @@ class ClusterTest(chart_fixture.ChartTest):
 
         # The checker notices one lost write.
         del load.operations[-1]["elements"][0]
-        check = subprocess.run([TORTURE, "check", load.save(self.directory / "lossy.jsonl")], capture_output=True, timeout=600)
-        self.assertEqual(check.returncode, 1)
+        run(TORTURE, "check", load.save(self.directory / "lossy.jsonl"), code=1, timeout=600)
 
     def test_rollbacks_resize_with_a_password_and_without_tls(self):
         self.program = HELMS[-1]

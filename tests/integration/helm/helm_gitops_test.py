@@ -5,8 +5,8 @@ import unittest.mock
 
 import chart_fixture
 from gitops import apply, parent_chart, render, sync
-from package_test import run
 from pod import Pod
+from programs import run
 
 LOGIN = "--user=root:secret"
 

@@ -7,8 +7,8 @@ import chart_fixture
 from cluster import Cluster, cairnd_from_environment, http_get
 from ctl import ctl
 from deploy_tools import HELMS
-from package_test import run
 from pod import now
+from programs import run
 
 REQUEST = "/var/lib/cairn/force-new-cluster"
 ARCHIVE = "--set=archive.url=file:///archive,archive.existingClaim=archive,archive.keySecret=archive"

@@ -9,7 +9,7 @@ import suite
 from chart_fixture import TORTURE
 from deploy_tools import CHART, HELMS, released_chart
 from gitops import sync
-from package_test import run
+from programs import run
 from recorded_load import RecordedLoad
 
 

@@ -3,7 +3,6 @@
 import base64
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
@@ -11,7 +10,7 @@ import suite
 from deploy_tools import CHART, HELMS, expand, released_chart
 from gitops import annotation, parent_chart
 from manifests_test import CONTAINER, DEPLOY, OBJECTS, yaml  # Skips this file without python3-yaml.
-from package_test import run
+from programs import run, run_program, succeeds
 
 REJECTED = {
     "replicas=16": "replicas", "replicas=-1": "replicas", "replicas=three": "replicas", "replicas=null": "replicas",
@@ -66,7 +65,7 @@ class RenderTest(unittest.TestCase):
                              {"", "pre-upgrade,pre-rollback"})
 
     def test_the_defaults_of_the_last_release_give_the_same_objects(self):
-        if subprocess.run(["git", "-C", CHART, "cat-file", "-e", "32dd3e6"], capture_output=True).returncode != 0:
+        if not succeeds("git", "-C", CHART, "cat-file", "-e", "32dd3e6"):
             self.skipTest("needs the repository's history")
         released, chart = released_chart(self.directory), shutil.copytree(CHART, self.directory / "chart")
         shutil.copy(released / "values.yaml", chart)
@@ -166,9 +165,7 @@ class RenderTest(unittest.TestCase):
         for helm in HELMS:
             for values, message in REJECTED.items():
                 with self.subTest(helm=helm, values=values):
-                    result = subprocess.run([helm, "template", CHART, "--set", values],
-                                            capture_output=True, text=True, timeout=60)
-                    self.assertEqual(result.returncode, 1)
+                    result = run_program(helm, "template", CHART, "--set", values, code=1)
                     self.assertIn(message, result.stderr.partition("Error:")[2])
                     self.assertNotIn("p4ss", result.stderr)
 

@@ -7,7 +7,7 @@ import socket
 import struct
 import threading
 
-from package_test import run
+from programs import run
 
 GATEWAY = "10.244.0.1"
 
