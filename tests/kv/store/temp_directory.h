@@ -13,10 +13,12 @@ class TempDirectory {
  public:
   TempDirectory() {
     static std::atomic<int> last = 0;
-    path_ = (std::filesystem::temp_directory_path() /
-             ("cairn-test-" + std::to_string(getpid()) + "-" + std::to_string(++last)))
-                .string();
-    std::filesystem::create_directories(path_);
+    // A killed test leaves its directories behind, and a later process may get the same ID.
+    do {
+      path_ = (std::filesystem::temp_directory_path() /
+               ("cairn-test-" + std::to_string(getpid()) + "-" + std::to_string(++last)))
+                  .string();
+    } while (!std::filesystem::create_directories(path_));
   }
   ~TempDirectory() {
     std::error_code ignored;  // A full or vanished /tmp is not this test's failure.
