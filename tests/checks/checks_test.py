@@ -258,9 +258,10 @@ class TableTest(unittest.TestCase):
     def test_every_path_and_need_exists(self):
         files = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
         cases = " | ".join(re.findall(r"^    (\w[\w.|*\[\] -]*)\)", (ROOT / ".ci/with").read_text(), re.MULTILINE)).split(" | ")
-        for stage in stages.short_tests() + stages.load():
-            for prefix in stage.touches:
-                self.assertTrue(fnmatch.filter(files.split("\n"), f"{prefix}*"), f"{stage.name}: {prefix}")
+        paths, all_stages = files.split("\n"), stages.short_tests() + stages.load()
+        for prefix, name in {prefix: stage.name for stage in all_stages for prefix in stage.touches}.items():
+            self.assertTrue(prefix in paths or fnmatch.filter(paths, f"{prefix}*"), f"{name}: {prefix}")
+        for stage in all_stages:
             for need in stage.needs:
                 self.assertTrue(any(fnmatch.fnmatch(need, case) for case in cases), f"{stage.name}: {need}")
 

@@ -74,8 +74,11 @@ TEST(Sets, AddsAfterTheLastReadAreUnchecked) {
 bool HasOrder(const History& history) {
   std::vector<std::size_t> order(history.size());
   std::iota(order.begin(), order.end(), 0);
+  unsigned certain = 0;
+  for (const std::size_t i : order) certain |= history[i].call.ok() ? 1U << i : 0U;
   do {
     for (unsigned applied = 0; applied < (1U << history.size()); ++applied) {
+      if ((applied & certain) != certain) continue;
       std::vector<std::int64_t> set;
       std::int64_t now = 0;
       bool fits = true;

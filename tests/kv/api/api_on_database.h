@@ -75,6 +75,10 @@ class ApiOnDatabase : public testing::Test {
 
   ~ApiOnDatabase() override {
     group_->Release();  // Held requests must complete before the server is destroyed.
+    // The server would wait a second for an idle client to disconnect.
+    kv_.reset();
+    lease_.reset();
+    channel_.reset();
     server_.reset();
     group_.reset();  // No more Apply().
     database_->SetFeed(nullptr);

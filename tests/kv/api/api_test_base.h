@@ -46,6 +46,12 @@ class ApiTest : public testing::Test {
 
   ~ApiTest() override {
     group_.Release();  // Held requests must complete before the server is destroyed.
+    // The server would wait a second for an idle client to disconnect.
+    kv_.reset();
+    watch_.reset();
+    maintenance_.reset();
+    cluster_.reset();
+    channel_.reset();
     server_.reset();
   }
 

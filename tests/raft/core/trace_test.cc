@@ -80,8 +80,13 @@ TEST_P(TraceTest, MatchesExpectedOutput) {
 std::set<int> NumbersIn(const std::string& text) {
   static const std::regex number("\\bR([0-9]{2,3})\\b");
   std::set<int> numbers;
-  for (std::sregex_iterator it(text.begin(), text.end(), number); it != std::sregex_iterator(); ++it) {
-    numbers.insert(std::stoi((*it)[1]));
+  // Matching only at each R is much faster than letting std::regex search all the sources.
+  for (std::size_t at = text.find('R'); at != std::string::npos; at = text.find('R', at + 1)) {
+    auto flags = std::regex_constants::match_continuous;
+    if (at > 0) flags |= std::regex_constants::match_prev_avail;
+    std::cmatch match;
+    if (std::regex_search(text.data() + at, text.data() + text.size(), match, number, flags))
+      numbers.insert(std::stoi(match[1]));
   }
   return numbers;
 }

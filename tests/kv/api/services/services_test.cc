@@ -283,6 +283,10 @@ TEST_F(Services, HealthServes) {
 }
 
 TEST_F(Services, EveryMethodIsImplemented) {
+  // A membership change retries until its deadline while the applied configuration differs from Raft's.
+  raft::GroupStatus status = group_.status();
+  status.config = members_->config;
+  group_.SetStatus(status);
   Start();
   for (const MethodInfo& method : Methods()) {
     // These wait for requests, or for what there is to tell.
