@@ -409,12 +409,14 @@ void RunScenarios(std::uint64_t first, std::uint64_t count, std::uint64_t member
 }
 
 // R110; after each storm R112.
-TEST(Simulation, ThreeMembersKeepInvariantsUnderFaults) { RunScenarios(1000, 20, 3); }
+TEST(Simulation, ThreeMembersKeepInvariantsUnderFaults) { RunScenarios(1000, 5, 3); }
+TEST(Simulation, ThreeMembersKeepInvariantsUnderFaultsWithMoreSeeds) { RunScenarios(1005, 15, 3); }
 
-TEST(Simulation, FiveMembersKeepInvariantsUnderFaults) { RunScenarios(5000, 6, 5); }
+TEST(Simulation, FiveMembersKeepInvariantsUnderFaults) { RunScenarios(5000, 1, 5); }
+TEST(Simulation, FiveMembersKeepInvariantsUnderFaultsWithMoreSeeds) { RunScenarios(5001, 5, 5); }
 
 // A simulation that never meets the rare branches proves nothing about them.
-TEST(Simulation, ReachesTheRareBranches) {
+TEST(Simulation, ReachesTheRareBranchesWithMoreSeeds) {
   RunScenarios(300, 150, 3);
   std::map<std::string, std::uint64_t> hits;
   for (const Probe::Count& count : Probe::All()) hits[count.name] = count.hits;
@@ -445,10 +447,15 @@ TEST(Simulation, IsDeterministic) {
   EXPECT_EQ(RunScenario(scenario).hash, RunScenario(scenario).hash);
 }
 
-TEST(SimulatedAuth, MatchesTheModelUnderFaults) {
-  for (const std::uint64_t seed : {3U, 6U, 9U, 12U, 15U})
+// A scenario enables authentication if its seed is a multiple of three.
+void RunAuthScenarios(const std::vector<std::uint64_t>& seeds) {
+  for (const std::uint64_t seed : seeds)
     EXPECT_GT(RunScenario({.seed = seed, .duration = 180 * kSecond}).requests, 1000U) << seed;
 }
+
+TEST(SimulatedAuth, MatchesTheModelUnderFaults) { RunAuthScenarios({3}); }
+
+TEST(SimulatedAuth, MatchesTheModelUnderFaultsWithMoreSeeds) { RunAuthScenarios({6, 9, 12, 15}); }
 
 }  // namespace
 }  // namespace cairn::sim

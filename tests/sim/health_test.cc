@@ -98,7 +98,8 @@ TEST_P(SimulatedHealth, EqualStallsChangeNothing) {
   EXPECT_EQ(Term(), term);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SimulatedHealth, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, SimulatedHealth, testing::Range<std::uint64_t>(1, 3));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, SimulatedHealth, testing::Range<std::uint64_t>(3, 7));
 
 }  // namespace
 }  // namespace cairn::sim

@@ -143,7 +143,8 @@ TEST_P(IdleClock, LeaderChangesOnlyDelayDeadlinesAndWithinTheBound) {
   ExpectExpiry(kLongLease, long_deadline, total_delay_max);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, IdleClock, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, IdleClock, testing::Range<std::uint64_t>(1, 3));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, IdleClock, testing::Range<std::uint64_t>(3, 7));
 
 }  // namespace
 }  // namespace cairn::sim

@@ -64,6 +64,32 @@ class RepairTest : public ::testing::Test {
     }
   }
 
+  // The simulator's oracle checks every response, and that each start has all that the member acknowledged.
+  void DamageAndHeal(std::uint64_t damages) {
+    constexpr std::uint64_t kPerSeed = 25;
+    Repairer::Counts total;
+    std::uint64_t requests = 0;
+    for (std::uint64_t seed = 1; seed <= damages / kPerSeed; ++seed) {
+      SCOPED_TRACE(seed);
+      const std::uint64_t members = seed % 4 == 0 ? 5 : 3;
+      Start(members, seed);
+      cluster_->AddClients(16, 2);
+      for (std::uint64_t i = 0; i < kPerSeed; ++i) ASSERT_NO_FATAL_FAILURE(DamageAmidFaults(members));
+      cluster_->HealAndCheck();
+      total.by_entries += repairer().counts().by_entries;
+      total.by_snapshot += repairer().counts().by_snapshot;
+      total.crashes += repairer().counts().crashes;
+      requests += cluster_->oracle().counts().writes + cluster_->oracle().counts().reads;
+    }
+    fmt::print(
+        "{} damages: {} repaired with entries, {} with a snapshot; {} crashes of repairs; {} responses "
+        "checked\n",
+        damages, total.by_entries, total.by_snapshot, total.crashes, requests);
+    EXPECT_GT(total.by_entries, damages / 10);
+    EXPECT_GT(total.by_snapshot, damages / 10);
+    EXPECT_GT(total.crashes, damages / 20);
+  }
+
   std::optional<Cluster> cluster_;
   std::uint64_t leader_ = 0;
   std::uint64_t victim_ = 0;
@@ -208,33 +234,12 @@ TEST_F(RepairTest, ServesOnlyMembers) {
   EXPECT_EQ(code(1, 2, 9), absl::StatusCode::kPermissionDenied);
 }
 
-// The simulator's oracle checks every response, and that each start has all that the member acknowledged.
 TEST_F(RepairTest, SeededDamagesHeal) {
-  constexpr std::uint64_t kPerSeed = 25;
   const char* const wanted = std::getenv("CAIRN_DAMAGES");  // NOLINT(concurrency-mt-unsafe)
-  const std::uint64_t damages = wanted == nullptr ? 250 : std::stoull(wanted);
-  Repairer::Counts total;
-  std::uint64_t requests = 0;
-  for (std::uint64_t seed = 1; seed <= damages / kPerSeed; ++seed) {
-    SCOPED_TRACE(seed);
-    const std::uint64_t members = seed % 4 == 0 ? 5 : 3;
-    Start(members, seed);
-    cluster_->AddClients(16, 2);
-    for (std::uint64_t i = 0; i < kPerSeed; ++i) ASSERT_NO_FATAL_FAILURE(DamageAmidFaults(members));
-    cluster_->HealAndCheck();
-    total.by_entries += repairer().counts().by_entries;
-    total.by_snapshot += repairer().counts().by_snapshot;
-    total.crashes += repairer().counts().crashes;
-    requests += cluster_->oracle().counts().writes + cluster_->oracle().counts().reads;
-  }
-  fmt::print(
-      "{} damages: {} repaired with entries, {} with a snapshot; {} crashes of repairs; {} responses "
-      "checked\n",
-      damages, total.by_entries, total.by_snapshot, total.crashes, requests);
-  EXPECT_GT(total.by_entries, damages / 10);
-  EXPECT_GT(total.by_snapshot, damages / 10);
-  EXPECT_GT(total.crashes, damages / 20);
+  DamageAndHeal(wanted == nullptr ? 50 : std::stoull(wanted));
 }
+
+TEST_F(RepairTest, SeededDamagesHealWithMoreSeeds) { DamageAndHeal(250); }
 
 }  // namespace
 }  // namespace cairn::sim

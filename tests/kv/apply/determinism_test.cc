@@ -199,7 +199,8 @@ TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
   EXPECT_EQ(others, responses);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, Determinism, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, Determinism, testing::Range<std::uint64_t>(1, 3));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, Determinism, testing::Range<std::uint64_t>(3, 7));
 
 }  // namespace
 }  // namespace cairn::kv::test

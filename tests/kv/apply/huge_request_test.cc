@@ -185,9 +185,9 @@ TEST(HugeRequest, UsesBoundedMemoryAndGivesTheSameResponse) {
 
 // Numbers of ReplaceAll()'s writes. Each of its batches is followed by many of the index; this has the batch,
 // where the index family is behind, and in turn the write before it, where that is level, or the one after.
-std::vector<std::uint64_t> WritesAroundBatches() {
+std::vector<std::uint64_t> WritesAroundBatches(int keys) {
   MemoryStoreDirectory store_directory;
-  Member member(store_directory, Member::Split::kOften, kSomeKeys);
+  Member member(store_directory, Member::Split::kOften, keys);
   member.Fill();
   const std::uint64_t before = store_directory.current().writes();
   std::vector<std::uint64_t> writes;
@@ -203,9 +203,9 @@ std::vector<std::uint64_t> WritesAroundBatches() {
   return writes;
 }
 
-TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) {
+void CrashDuringARequest(int keys) {
   MemoryStoreDirectory whole_directory;
-  Member whole(whole_directory, Member::Split::kNever, kSomeKeys);
+  Member whole(whole_directory, Member::Split::kNever, keys);
   whole.Fill();
   const raft::Index filled = whole.applied();
   const std::string state_before = whole.State();
@@ -213,11 +213,11 @@ TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) {
   const std::string state_after = whole.State();
 
   int in_the_middle = 0;
-  for (const std::uint64_t writes : WritesAroundBatches()) {
+  for (const std::uint64_t writes : WritesAroundBatches(keys)) {
     SCOPED_TRACE(fmt::format("flushed after write {}", writes));
     MemoryStoreDirectory store_directory;
     {
-      Member member(store_directory, Member::Split::kOften, kSomeKeys);
+      Member member(store_directory, Member::Split::kOften, keys);
       member.Fill();
       ASSERT_EQ(member.State(), state_before);
       const std::uint64_t before = store_directory.current().writes();
@@ -225,7 +225,7 @@ TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) {
       ASSERT_EQ(member.ReplaceAll(), response);
     }
     // Not closed: what was written after the flush is gone.
-    Member member(store_directory, Member::Split::kOften, kSomeKeys);
+    Member member(store_directory, Member::Split::kOften, keys);
     if (member.applied() != filled) {  // What came after its last batch was the index alone.
       EXPECT_EQ(member.State(), state_after);
       continue;
@@ -241,9 +241,14 @@ TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) {
   EXPECT_GE(in_the_middle, 5) << "it was hardly split";
 }
 
-TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletion) {
-  constexpr std::size_t kKeys =
-      20'000;  // Several tables of the key index: the worker looks when one is full.
+TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) { CrashDuringARequest(3000); }
+
+TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgainWithMoreSeeds) {
+  CrashDuringARequest(kSomeKeys);
+}
+
+// The keys must fill several tables of the key index, because the worker looks when one is full.
+void ObserveLeaseDuringRequests(std::size_t keys) {
   MemoryStoreDirectory store_directory;
   Member member(store_directory, Member::Split::kOften, kSomeKeys);
   etcdserverpb::LeaseGrantRequest grant;
@@ -251,7 +256,7 @@ TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletion) {
   grant.set_ttl(60);
   member.Apply(CommandKind::kLeaseGrant, grant);
   etcdserverpb::TxnRequest attach;
-  for (std::size_t i = 0; i < kKeys; ++i) {
+  for (std::size_t i = 0; i < keys; ++i) {
     auto& put = *attach.add_success()->mutable_request_put();
     put.set_key(fmt::format("k{:05}", i));
     put.set_lease(1);
@@ -266,13 +271,17 @@ TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletion) {
   member.Apply(CommandKind::kTxn, attach);
   EXPECT_GE(seen[0], 3) << "it was hardly split";
   member.Apply(CommandKind::kTxn, attach);  // Each key detached and attached again.
-  const int attached = seen[kKeys];
+  const int attached = seen[keys];
   EXPECT_GE(attached, 4);
   member.DeleteAll();
-  EXPECT_GE(seen[kKeys], attached + 3);
+  EXPECT_GE(seen[keys], attached + 3);
   EXPECT_EQ(seen.size(), 2U);
   member.worker->look = nullptr;
 }
+
+TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletion) { ObserveLeaseDuringRequests(5000); }
+
+TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletionWithMoreSeeds) { ObserveLeaseDuringRequests(20'000); }
 
 TEST(HugeRequest, ARestartReadsItIntoTablesOfTheUsualSize) {
   MemoryStoreDirectory store_directory;

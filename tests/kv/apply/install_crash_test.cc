@@ -100,7 +100,8 @@ TEST(InstallCrash, DISABLED_Child) {
   member.reset();
 }
 
-TEST(InstallCrash, KilledAtAnyOperationAMemberComesBackWholeAndTheNextTransferSucceeds) {
+// Kills before one operation in `stride`, and before each of the last few, when the new store is current.
+void KillDuringInstallation(int stride) {
   const TempDirectory temporary;
   const std::string& root = temporary.path();
   std::uint32_t old_hash = 0;
@@ -135,15 +136,18 @@ TEST(InstallCrash, KilledAtAnyOperationAMemberComesBackWholeAndTheNextTransferSu
 
   int came_back_old = 0;
   int came_back_new = 0;
-  int operation = 1;
-  for (;; ++operation) {
+  int step = stride;
+  for (int operation = 1;; operation += step) {
     SCOPED_TRACE(fmt::format("killed before operation {}", operation));
     fs::remove_all(root + "/receiver");
     fs::copy(root + "/start", root + "/receiver", fs::copy_options::recursive);
     const int exit_code = RunChild(root, operation);
     if (exit_code != kKilled) {
       ASSERT_EQ(exit_code, 0);
-      break;
+      if (step == 1) break;
+      operation -= step + 2;
+      step = 1;
+      continue;
     }
     {
       MemberUnderTest back(root + "/receiver", Options());
@@ -166,8 +170,16 @@ TEST(InstallCrash, KilledAtAnyOperationAMemberComesBackWholeAndTheNextTransferSu
     }
     ASSERT_EQ(stores, 1U) << "a copy was left behind";
   }
-  EXPECT_GT(came_back_old, 20);
+  EXPECT_GT(came_back_old, 20 / stride);
   EXPECT_GE(came_back_new, 2) << "the end of the installation was not reached";
+}
+
+TEST(InstallCrash, KilledAtAnyOperationAMemberComesBackWholeAndTheNextTransferSucceeds) {
+  KillDuringInstallation(11);
+}
+
+TEST(InstallCrash, KilledAtAnyOperationAMemberComesBackWholeAndTheNextTransferSucceedsWithMoreSeeds) {
+  KillDuringInstallation(1);
 }
 
 }  // namespace

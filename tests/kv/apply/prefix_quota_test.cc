@@ -424,21 +424,27 @@ class QuotaCluster {
   std::vector<Payload> recounts_;
 };
 
-TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) {
+void CompareWithRecounts(int seeds) {
   int live_comparisons = 0;
   int comparisons = 0;
   int rejections = 0;
-  for (std::uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
+  for (int seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
-    QuotaCluster cluster(seed);
+    QuotaCluster cluster(static_cast<std::uint64_t>(seed));
     cluster.Run();
     comparisons += cluster.comparisons;
     live_comparisons += cluster.live_comparisons;
     rejections += cluster.rejections;
   }
-  EXPECT_GT(comparisons, 10'000);
-  EXPECT_GT(live_comparisons, 5000);
-  EXPECT_GT(rejections, 50);
+  EXPECT_GT(comparisons, 500 * seeds);
+  EXPECT_GT(live_comparisons, 250 * seeds);
+  EXPECT_GT(rejections, 5 * seeds / 2);
+}
+
+TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) { CompareWithRecounts(4); }
+
+TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshotsWithMoreSeeds) {
+  CompareWithRecounts(20);
 }
 
 }  // namespace

@@ -164,30 +164,34 @@ class RangeCounts : public testing::Test {
     member_ = std::make_unique<MemberUnderTest>(store_directory_, options);
   }
 
+  void RunSeeds(std::uint64_t first, std::uint64_t end) {
+    for (std::uint64_t seed = first; seed < end && !HasFailure(); ++seed) {
+      SCOPED_TRACE(fmt::format("seed {}", seed));
+      Rng rng(seed);
+      MemoryStoreDirectory store_directory;
+      for (int start = 0; start < 3; ++start) {
+        member_ = std::make_unique<MemberUnderTest>(store_directory, TinySpans(seed));
+        for (int step = 0; step < 60 && !HasFailure(); ++step) {
+          RandomRead(rng);
+          RandomWrite(rng);
+          if (rng.Chance(1, 80)) InstallSnapshot(rng);
+        }
+        if (rng.Chance(2, 3)) {
+          EXPECT_TRUE(member_->database().Close().ok());
+        }
+        member_.reset();
+      }
+    }
+  }
+
   TempDirectory directory_;
   MemoryStoreDirectory store_directory_;
   std::unique_ptr<MemberUnderTest> member_;
 };
 
-TEST_F(RangeCounts, EqualTheWalkThroughRestartsCompactionsAndSnapshots) {
-  for (std::uint64_t seed = 0; seed < 30 && !HasFailure(); ++seed) {
-    SCOPED_TRACE(fmt::format("seed {}", seed));
-    Rng rng(seed);
-    MemoryStoreDirectory store_directory;
-    for (int start = 0; start < 3; ++start) {
-      member_ = std::make_unique<MemberUnderTest>(store_directory, TinySpans(seed));
-      for (int step = 0; step < 60 && !HasFailure(); ++step) {
-        RandomRead(rng);
-        RandomWrite(rng);
-        if (rng.Chance(1, 80)) InstallSnapshot(rng);
-      }
-      if (rng.Chance(2, 3)) {
-        EXPECT_TRUE(member_->database().Close().ok());
-      }
-      member_.reset();
-    }
-  }
-}
+TEST_F(RangeCounts, EqualTheWalkThroughRestartsCompactionsAndSnapshots) { RunSeeds(0, 4); }
+
+TEST_F(RangeCounts, EqualTheWalkThroughRestartsCompactionsAndSnapshotsWithMoreSeeds) { RunSeeds(4, 30); }
 
 TEST_F(RangeCounts, EqualTheWalkBesideWritesAndDefragmentation) {
   member_ = std::make_unique<MemberUnderTest>(directory_.path(), TinySpans(13));

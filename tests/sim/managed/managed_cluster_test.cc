@@ -10,7 +10,19 @@
 namespace cairn::sim {
 namespace {
 
+ScenarioResult RunSelfManaged(std::uint64_t seed) {
+  const std::uint64_t founders = 1 + seed % 5;
+  fmt::print(stderr, "cairn-sim --self-managed --seed {} --minutes 2 --members {}\n", seed, founders);
+  return RunScenario({.seed = seed, .members = founders, .duration = 120 * kSecond, .self_managed = true});
+}
+
 TEST(SelfManaged, KeepsInvariantsUnderFaults) {
+  int converged = 0;
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) converged += RunSelfManaged(seed).has_quorum ? 1 : 0;
+  EXPECT_GE(converged, 2);
+}
+
+TEST(SelfManaged, KeepsInvariantsUnderFaultsWithMoreSeeds) {
   std::set<std::string> unreached = {"founding: member crashes",
                                      "repeated enrollment",
                                      "a removed member returns",
@@ -32,10 +44,7 @@ TEST(SelfManaged, KeepsInvariantsUnderFaults) {
   std::uint64_t seed = 1;
   // Any change of timing changes which seeds reach the rare situations.
   for (; seed <= 30 || (!unreached.empty() && seed <= 120); ++seed) {
-    const std::uint64_t founders = 1 + seed % 5;
-    fmt::print(stderr, "cairn-sim --self-managed --seed {} --minutes 2 --members {}\n", seed, founders);
-    const ScenarioResult result =
-        RunScenario({.seed = seed, .members = founders, .duration = 120 * kSecond, .self_managed = true});
+    const ScenarioResult result = RunSelfManaged(seed);
     std::erase_if(unreached, [&](const std::string& each) { return result.reached.contains(each); });
     if (!result.has_quorum) ++ended_early;
   }

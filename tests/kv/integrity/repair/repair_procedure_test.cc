@@ -71,6 +71,27 @@ class SnapshotFetchTest : public testing::Test {
     return KvDatabase::Open(directory, options_, {}).value()->digest().index;
   }
 
+  // Crashes at one operation in `stride`.
+  void CrashAndResume(int stride) {
+    bool finished = false;
+    for (int operation = 0; !finished; operation += stride) {
+      SCOPED_TRACE(operation);
+      const test::TempDirectory copy;
+      fs::copy(target_.path(), copy.path(), fs::copy_options::recursive);
+      {
+        const test::FileObserver crash([left = operation](auto, const auto&) mutable {
+          return left-- > 0 ? absl::OkStatus() : absl::AbortedError("crash");
+        });
+        finished = Fetch(copy.path()).ok();
+      }
+      ASSERT_TRUE(finished || Fetch(copy.path()).ok());
+      EXPECT_EQ(std::ranges::count_if(fs::directory_iterator(copy.path()),
+                                      [](const auto& entry) { return entry.is_directory(); }),
+                2);
+      EXPECT_EQ(AppliedIn(copy.path()), kLast);
+    }
+  }
+
   DatabaseOptions options_;
   const test::TempDirectory source_directory_;
   const test::TempDirectory target_;
@@ -91,24 +112,10 @@ TEST_F(SnapshotFetchTest, KeepsTheStoreOfAZeroedPointer) {
   EXPECT_EQ(files::ReadAll(target_.path() + "/damaged/IDENTITY").value(), identity);
 }
 
-TEST_F(SnapshotFetchTest, ResumesAfterACrashAtAnyOperationAndLeavesTwoStores) {
-  bool finished = false;
-  for (int operation = 0; !finished; ++operation) {
-    SCOPED_TRACE(operation);
-    const test::TempDirectory copy;
-    fs::copy(target_.path(), copy.path(), fs::copy_options::recursive);
-    {
-      const test::FileObserver crash([left = operation](auto, const auto&) mutable {
-        return left-- > 0 ? absl::OkStatus() : absl::AbortedError("crash");
-      });
-      finished = Fetch(copy.path()).ok();
-    }
-    ASSERT_TRUE(finished || Fetch(copy.path()).ok());
-    EXPECT_EQ(std::ranges::count_if(fs::directory_iterator(copy.path()),
-                                    [](const auto& entry) { return entry.is_directory(); }),
-              2);
-    EXPECT_EQ(AppliedIn(copy.path()), kLast);
-  }
+TEST_F(SnapshotFetchTest, ResumesAfterACrashAtAnyOperationAndLeavesTwoStores) { CrashAndResume(7); }
+
+TEST_F(SnapshotFetchTest, ResumesAfterACrashAtAnyOperationAndLeavesTwoStoresWithMoreSeeds) {
+  CrashAndResume(1);
 }
 
 }  // namespace

@@ -227,9 +227,10 @@ TEST_P(ArchiveSimulation, EveryMomentIsExactOrRejectedAndNoneExpiresEarly) {
   CheckOldBasesExpired();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveSimulation, stress::SeedRange(4));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, ArchiveSimulation, stress::SeedRange(0, 4));
 // These once restored a wrong state next to a short clock period.
-INSTANTIATE_TEST_SUITE_P(Regressions, ArchiveSimulation, ::testing::Values(14U, 16U, 91U, 200U));
+INSTANTIATE_TEST_SUITE_P(Regressions, ArchiveSimulation, ::testing::Values(14U, 91U));
+INSTANTIATE_TEST_SUITE_P(RegressionsWithMoreSeeds, ArchiveSimulation, ::testing::Values(16U, 200U));
 
 }  // namespace
 }  // namespace cairn::kv::recovery::archive

@@ -65,9 +65,9 @@ TEST(RocksKv, ACheckpointBesideWritesHasWholeBatches) {
   }
 }
 
-TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) {
+void CompactBesideWrites(int rounds) {
   const TempDirectory directory;
-  for (int round = 0; round < kRounds; ++round) {
+  for (int round = 0; round < rounds; ++round) {
     {
       const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
       const std::jthread writer(WritePairs, std::ref(*kv));
@@ -78,6 +78,10 @@ TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) {
     ExpectWholeBatches(directory.path());
   }
 }
+
+TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) { CompactBesideWrites(2); }
+
+TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatchesWithMoreSeeds) { CompactBesideWrites(kRounds); }
 
 // As they are: OrderedKv::CompactAll() would make one of them.
 void MoveFilesDown(const std::string& directory) {

@@ -160,7 +160,8 @@ TEST_P(StoreDamage, ManifestCutAtARecordBoundary) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, StoreDamage, SeedRange(3));
+INSTANTIATE_TEST_SUITE_P(Seed, StoreDamage, ::testing::Range<std::uint64_t>(0, 1));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, StoreDamage, SeedRange(1, 3), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace cairn::kv::stress

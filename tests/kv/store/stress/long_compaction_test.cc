@@ -104,7 +104,8 @@ TEST_P(MergesInLevelZero, KeepTheNewestRows) {
   EXPECT_EQ(ReadAll(), expected_);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, MergesInLevelZero, SeedRange(4));
+INSTANTIATE_TEST_SUITE_P(Seed, MergesInLevelZero, ::testing::Range<std::uint64_t>(0, 1));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, MergesInLevelZero, SeedRange(1, 4), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace cairn::kv::stress

@@ -334,7 +334,8 @@ TEST_P(HistoryRemoval, ReturnsTheSpace) {
       .Run();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, HistoryRemoval, SeedRange(5));
+INSTANTIATE_TEST_SUITE_P(Seed, HistoryRemoval, ::testing::Range<std::uint64_t>(0, 1));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, HistoryRemoval, SeedRange(1, 5), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace cairn::kv::stress

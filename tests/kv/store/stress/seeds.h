@@ -8,10 +8,10 @@
 
 namespace cairn::kv::stress {
 
-// For INSTANTIATE_TEST_SUITE_P: seeds from 0 on, CAIRN_STRESS_SEEDS of them if that is set.
-inline auto SeedRange(std::uint64_t count) {
+// For INSTANTIATE_TEST_SUITE_P: the seeds in [first, end). CAIRN_STRESS_SEEDS overrides `end`.
+inline auto SeedRange(std::uint64_t first, std::uint64_t end) {
   const char* const text = std::getenv("CAIRN_STRESS_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread.
-  return ::testing::Range<std::uint64_t>(0, text != nullptr ? std::stoull(text) : count);
+  return ::testing::Range<std::uint64_t>(first, text != nullptr ? std::stoull(text) : end);
 }
 
 }  // namespace cairn::kv::stress

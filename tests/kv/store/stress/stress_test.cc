@@ -205,7 +205,8 @@ TEST_P(StoreStress, MatchesTheModel) {
   EXPECT_EQ(model_.CheckState(member->store->generation()), absl::OkStatus());
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, StoreStress, SeedRange(6));
+INSTANTIATE_TEST_SUITE_P(Seed, StoreStress, ::testing::Range<std::uint64_t>(0, 1));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, StoreStress, SeedRange(1, 6), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace cairn::kv::stress

@@ -95,17 +95,21 @@ class RandomTraffic {
   std::vector<Sent> sent_;
 };
 
-TEST(Http2Property, MessagesArriveIntactAndNothingStallsOrLeaks) {
+void CheckRandomTraffic(int seeds) {
   std::map<std::string, int> seen;
-  for (std::uint64_t seed = 1; seed <= 40 && !HasFailure(); ++seed) {
+  for (int seed = 1; seed <= seeds && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    RandomTraffic traffic(seed, seen);
+    RandomTraffic traffic(static_cast<std::uint64_t>(seed), seen);
     for (int i = 0; i < 800; ++i) traffic.Step();
     traffic.DrainAndCheck();
   }
-  EXPECT_GT(seen["0"], 1000);
+  EXPECT_GT(seen["0"], 25 * seeds);
   for (const char* event : {"spilled", "reset 8"}) EXPECT_GT(seen[event], 0) << event;
 }
+
+TEST(Http2Property, MessagesArriveIntactAndNothingStallsOrLeaks) { CheckRandomTraffic(8); }
+
+TEST(Http2Property, MessagesArriveIntactAndNothingStallsOrLeaksWithMoreSeeds) { CheckRandomTraffic(40); }
 
 }  // namespace
 }  // namespace cairn::kv::api
