@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <map>
@@ -11,6 +10,7 @@
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/run/migration.h"
 #include "jepsen/workload/workload.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::torture {
 namespace {
@@ -194,8 +194,8 @@ namespace {
 std::string StepsAndFaults() {
   std::vector<std::string_view> faults;
   for (const jepsen::StepFaultKind& kind : jepsen::kStepFaultKinds) faults.push_back(kind.name);
-  return fmt::format("Steps of live: {}\nSteps of swap: {}\nFaults: {}", fmt::join(jepsen::kLiveSteps, ", "),
-                     fmt::join(jepsen::kSwapSteps, ", "), fmt::join(faults, ", "));
+  return fmt::format("Steps of live: {}\nSteps of swap: {}\nFaults: {}", JoinText(jepsen::kLiveSteps, ", "),
+                     JoinText(jepsen::kSwapSteps, ", "), JoinText(faults, ", "));
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
 #include "cmd/cairn-torture/run_flags.h"
 
 #include <absl/strings/str_replace.h>
-#include <fmt/chrono.h>
+#include <absl/time/clock.h>
+#include <absl/time/time.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <cstdio>
-#include <ctime>
 #include <filesystem>
 #include <random>
 #include <string>
@@ -43,10 +43,8 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
     options.server = options.target == "etcd" ? "/usr/bin/etcd" : NextToThisProgram("cairnd");
   if (options.cairnctl.empty()) options.cairnctl = NextToThisProgram("cairnctl");
   if (options.folder.empty()) {
-    const std::time_t now = std::time(nullptr);
-    std::tm local{};
-    localtime_r(&now, &local);
-    options.folder = fmt::format("torture-{:%Y%m%d-%H%M%S}-{}", local, options.seed);
+    const std::string now = absl::FormatTime("%Y%m%d-%H%M%S", absl::Now(), absl::LocalTimeZone());
+    options.folder = fmt::format("torture-{}-{}", now, options.seed);
   }
   std::error_code error;
   options.folder = std::filesystem::absolute(options.folder, error).string();

@@ -3,12 +3,12 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
 
 #include "jepsen/checker/transactions/versions.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -18,8 +18,8 @@ constexpr std::uint32_t kNoTransaction = static_cast<std::uint32_t>(-1);
 std::string Show(std::span<const std::int64_t> list) {
   // Only the tail is shown, since reads differ there.
   constexpr std::size_t kShown = 12;
-  if (list.size() <= kShown) return fmt::format("[{}]", fmt::join(list, " "));
-  return fmt::format("[… {}]", fmt::join(list.last(kShown), " "));
+  if (list.size() <= kShown) return fmt::format("[{}]", JoinText(list, " "));
+  return fmt::format("[… {}]", JoinText(list.last(kShown), " "));
 }
 
 std::string Show(const ListTransaction& transaction) {

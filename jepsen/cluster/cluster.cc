@@ -1,7 +1,6 @@
 #include "jepsen/cluster/cluster.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -15,6 +14,7 @@
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -292,7 +292,7 @@ absl::StatusOr<std::uint64_t> TortureCluster::AddLearner(std::size_t node) {
     });
     if (is_member) members.push_back(fmt::format("{}={}", one->config().name, url));
   }
-  joiner.SetMembership({.initial_cluster = fmt::format("{}", fmt::join(members, ",")), .joins = true});
+  joiner.SetMembership({.initial_cluster = JoinText(members, ","), .joins = true});
   CAIRN_RETURN_IF_ERROR(Start(node));
   return id;
 }

@@ -1,12 +1,12 @@
 #include "jepsen/run/migration.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <csignal>
 
 #include "jepsen/cluster/cluster.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -17,7 +17,7 @@ absl::StatusOr<std::vector<StepFault>> StepFault::Select(const MigrationOptions&
   for (const auto& [step, name] : options.faults) {
     if (std::ranges::find(steps, step) == steps.end()) {
       return absl::InvalidArgumentError(
-          fmt::format("--at {}: the steps of --way {} are {}", step, options.way, fmt::join(steps, ", ")));
+          fmt::format("--at {}: the steps of --way {} are {}", step, options.way, JoinText(steps, ", ")));
     }
     const auto kind = std::ranges::find(kStepFaultKinds, name, &StepFaultKind::name);
     if (kind == kStepFaultKinds.end())

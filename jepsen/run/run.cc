@@ -1,6 +1,6 @@
 #include "jepsen/run/run.h"
 
-#include <fmt/chrono.h>
+#include <absl/time/time.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -384,13 +384,14 @@ void Torture::Check() {
 }
 
 absl::StatusOr<RunResult> Torture::WriteResults() {
-  nlohmann::ordered_json metadata = {{"command", options_.command},
-                                     {"started", fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(started_))},
-                                     {"version", version_},
-                                     {"sizes", sizes_},
-                                     {"links", links_},
-                                     {"outcomes", faults_->Outcomes()},
-                                     {"nemeses", nlohmann::json::array()}};
+  nlohmann::ordered_json metadata = {
+      {"command", options_.command},
+      {"started", absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromTimeT(started_), absl::UTCTimeZone())},
+      {"version", version_},
+      {"sizes", sizes_},
+      {"links", links_},
+      {"outcomes", faults_->Outcomes()},
+      {"nemeses", nlohmann::json::array()}};
   for (const NemesisKind* kind : nemeses_.kinds) metadata["nemeses"].push_back(kind->name);
   CAIRN_RETURN_IF_ERROR(checks_.Write(PathOf("verdict.json"), std::move(metadata)));
   const absl::StatusOr<std::string> summary = report::WriteReport(options_.folder);

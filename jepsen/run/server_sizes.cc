@@ -1,10 +1,10 @@
 #include "jepsen/run/server_sizes.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <initializer_list>
 
+#include "raft/base/join_text.h"
 #include "raft/base/rng.h"
 
 namespace cairn::jepsen {
@@ -30,7 +30,7 @@ ServerSizes DrawServerSizes(std::uint64_t seed, std::string_view help) {
 std::string Describe(const ServerSizes& sizes) {
   std::vector<std::string> words = sizes.environment;
   words.insert(words.end(), sizes.flags.begin(), sizes.flags.end());
-  return fmt::format("{}", fmt::join(words, " "));
+  return JoinText(words, " ");
 }
 
 }  // namespace cairn::jepsen

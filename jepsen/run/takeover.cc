@@ -1,6 +1,5 @@
 // Lets a new cairn cluster follow etcd, and cuts over.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <atomic>
@@ -12,6 +11,7 @@
 #include "jepsen/run/followed_etcd.h"
 #include "jepsen/run/migration.h"
 #include "jepsen/run/repeated_faults.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -100,7 +100,7 @@ absl::Status LiveTakeover::StartEtcd(const std::string& etcd, const std::string&
                                      .name_prefix = "e"}));
   for (std::size_t node = 0; node < cairn_.size(); ++node) {
     cairn_.node(node).program().flags.push_back(
-        fmt::format("--follow-etcd={}", fmt::join(etcd_.proxy_urls(), ",")));
+        fmt::format("--follow-etcd={}", JoinText(etcd_.proxy_urls(), ",")));
     steps_.Follow(cairn_.node(node).config().log);
   }
   return etcd_.cluster().WaitAllServing(kStepTimeout);

@@ -1,7 +1,6 @@
 #include "kv/config/bootstrap_settings.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <initializer_list>
@@ -11,6 +10,7 @@
 #include "kv/config/urls.h"
 #include "kv/model/member.h"
 #include "kv/model/stamp.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -48,7 +48,7 @@ absl::StatusOr<std::vector<ClusterEntry>> DiscoverMembers(const FlagValues& flag
   if (own.urls.empty()) {
     return absl::InvalidArgumentError(
         fmt::format("--discovery-srv gives {}, and none is this member's {} (--initial-advertise-peer-urls)",
-                    fmt::join(TextsOf(urls), ","), fmt::join(settings.advertise_peer_urls, ",")));
+                    JoinText(TextsOf(urls), ","), JoinText(settings.advertise_peer_urls, ",")));
   }
   // With public CAs, a forged record could name any host that has a valid certificate.
   if (settings.peer_tls && settings.peer_tls->ca_file.empty()) settings.peer_tls->server_name = domain;

@@ -3,7 +3,6 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -16,6 +15,7 @@
 #include "kv/config/flag_syntax.h"
 #include "kv/config/urls.h"
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -258,7 +258,7 @@ class FlagParser {
       result_.warnings_.push_back(fmt::format("{}: {}", path, warning));
     if (!ignored.empty()) {
       result_.warnings_.push_back(
-          fmt::format("all settings come from {}; ignoring {}", path, fmt::join(ignored, ", ")));
+          fmt::format("all settings come from {}; ignoring {}", path, JoinText(ignored, ", ")));
     }
     for (auto& [name, setting] : file.settings) {
       CAIRN_RETURN_IF_ERROR(

@@ -1,7 +1,6 @@
 #include "kv/config/make_settings.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -18,6 +17,7 @@
 #include "kv/config/telemetry_settings.h"
 #include "kv/config/urls.h"
 #include "raft/base/checksum.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/base/utf8.h"
 
@@ -146,7 +146,7 @@ absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
       listed ? ParseInitialCluster(flags.Text("initial-cluster", "")) : DiscoverMembers(flags, settings));
   if (!settings.joins && !settings.initial_cluster.empty() && settings.initial_cluster.front().name.empty()) {
     return InvalidSetting("--initial-cluster gives {} no name; each of the first members has one",
-                          fmt::join(settings.initial_cluster.front().urls, ","));
+                          JoinText(settings.initial_cluster.front().urls, ","));
   }
   const auto own = std::find_if(settings.initial_cluster.begin(), settings.initial_cluster.end(),
                                 [&](const ClusterEntry& entry) { return entry.name == settings.name; });
@@ -162,8 +162,8 @@ absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
   if (!etcd_default && own->urls != settings.advertise_peer_urls &&
       !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
     return InvalidSetting("--{} gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
-                          listed ? "initial-cluster" : "discovery-srv", fmt::join(own->urls, ","),
-                          settings.name, fmt::join(settings.advertise_peer_urls, ","));
+                          listed ? "initial-cluster" : "discovery-srv", JoinText(own->urls, ","),
+                          settings.name, JoinText(settings.advertise_peer_urls, ","));
   }
   settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
   return absl::OkStatus();

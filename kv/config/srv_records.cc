@@ -1,7 +1,6 @@
 #include "kv/config/srv_records.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <netdb.h>
 #include <resolv.h>
 
@@ -10,6 +9,7 @@
 #include <map>
 
 #include "kv/config/settings_text.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -77,7 +77,7 @@ absl::StatusOr<std::vector<Url>> LookUpSrvUrls(std::string_view service, std::st
     for (const std::string& address : *addresses) urls += fmt::format("{}://{},", scheme, address);
   }
   if (urls.empty())
-    return absl::InvalidArgumentError(fmt::format("--discovery-srv: {}", fmt::join(failures, "; ")));
+    return absl::InvalidArgumentError(fmt::format("--discovery-srv: {}", JoinText(failures, "; ")));
   return ParseUrls(urls);
 }
 

@@ -1,7 +1,6 @@
 #include "kv/membership/join.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <chrono>
 #include <string>
@@ -14,6 +13,7 @@
 #include "kv/model/cluster_version.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -61,8 +61,7 @@ absl::StatusOr<Bootstrap> JoinCluster(const Settings& settings, const raft::TlsC
         "--initial-cluster-state is 'existing', and there is no data: --initial-cluster has to name members "
         "of the cluster that this one joins, beside itself ('cairnctl member add' prints it)");
   }
-  LogInfo("requesting this member's ID from the cluster",
-          {{"peers", fmt::format("{}", fmt::join(others, ","))}});
+  LogInfo("requesting this member's ID from the cluster", {{"peers", JoinText(others, ",")}});
   const steady_clock::time_point deadline = steady_clock::now() + kJoinTimeout;
   absl::Status last;
   while (true) {

@@ -1,11 +1,11 @@
 #include "kv/membership/stored_member.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "kv/telemetry/log/log.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv {
 
@@ -30,7 +30,7 @@ absl::Status CheckNotAnotherMember(const Members& stored, raft::NodeId self, con
                     settings.data_directory, self.value(), other->id.value()));
   }
   LogInfo("peers use the stored URLs of this member; 'cairnctl member update' changes them",
-          {{"urls", fmt::format("{}", fmt::join(own->peer_urls, ","))}});
+          {{"urls", JoinText(own->peer_urls, ",")}});
   return absl::OkStatus();
 }
 

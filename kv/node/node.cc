@@ -1,7 +1,6 @@
 #include "kv/node/node.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
@@ -43,6 +42,7 @@
 #include "kv/telemetry/log/log.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "kv/watch/hub.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/replica/runtime/runtime.h"
@@ -371,8 +371,8 @@ absl::Status Member::StartServers() {
   replica_->Start(*transport_);
   for (const auto& part : parts_) part->Start();
   storage_.StartScrub();
-  event_logger_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
-                        fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
+  event_logger_.emplace(JoinText(TextsOf(settings_.listen_client_urls), ","),
+                        JoinText(TextsOf(settings_.listen_peer_urls), ","));
   return absl::OkStatus();
 }
 

@@ -1,7 +1,6 @@
 #include "kv/supervisor/controller.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -10,6 +9,7 @@
 
 #include "kv/store/schema/schema.h"
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"
 
@@ -145,12 +145,12 @@ absl::Status CheckNotRetired(const Members& members, const Applicant& applicant,
     return absl::FailedPreconditionError(fmt::format(
         "an operator has removed it (member {:x}), so it stays out; to bring it back, run 'cairnctl member "
         "add {} --peer-urls {}'",
-        retired->id, applicant.member.name, fmt::join(applicant.member.peer_urls, ",")));
+        retired->id, applicant.member.name, JoinText(applicant.member.peer_urls, ",")));
   }
   return absl::FailedPreconditionError(fmt::format(
       "member {:x} at {} has taken its place, so it stays out; to move the member back, run 'cairnctl member "
       "replace {} {}'",
-      voter->id, fmt::join(voter->peer_urls, ","), voter->name, fmt::join(applicant.member.peer_urls, ",")));
+      voter->id, JoinText(voter->peer_urls, ","), voter->name, JoinText(applicant.member.peer_urls, ",")));
 }
 
 }  // namespace

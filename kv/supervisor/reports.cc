@@ -1,7 +1,6 @@
 #include "kv/supervisor/reports.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -9,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "raft/base/join_text.h"
 #include "raft/transport/wire_convert.h"
 
 namespace cairn::kv::supervisor {
@@ -19,9 +19,9 @@ using NamesByValue = std::map<std::string, std::set<std::string>>;
 void CheckAgreement(std::string_view flag, const NamesByValue& values, cairn::v1::MemberDetails& details) {
   if (values.size() < 2) return;
   std::set<std::string> groups;
-  for (const auto& [value, names] : values) groups.insert(fmt::to_string(fmt::join(names, ", ")));
+  for (const auto& [value, names] : values) groups.insert(JoinText(names, ", "));
   details.add_replacement_problems(
-      fmt::format("The members differ in {}: one value on {}.", flag, fmt::join(groups, "; another on ")));
+      fmt::format("The members differ in {}: one value on {}.", flag, JoinText(groups, "; another on ")));
 }
 
 v1::MemberProbe ProbeOf(const Situation& situation) {

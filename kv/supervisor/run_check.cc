@@ -1,13 +1,13 @@
 #include "kv/supervisor/run_check.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/transport/wire_convert.h"
 
 namespace cairn::kv::supervisor {
@@ -144,7 +144,7 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
   if (!is_at_url) {
     if (at_url != nullptr && at_url->run() != 0 && !at_url->is_rejected())
       return Rejection(
-          fmt::format("another process with its identity runs at {}", fmt::join(member->peer_urls, ",")));
+          fmt::format("another process with its identity runs at {}", JoinText(member->peer_urls, ",")));
     const bool has_searched =
         situation.view.HasResults(*member, claim.first) || situation.view.Hangs(*member);
     if (waited < timing.twin_search() && !has_searched) return {.kind = Verdict::Kind::kKeptWaiting};

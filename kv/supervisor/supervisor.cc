@@ -1,7 +1,6 @@
 #include "kv/supervisor/supervisor.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -11,6 +10,7 @@
 #include "kv/model/text.h"
 #include "kv/supervisor/reports.h"
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/transport/wire_convert.h"
 
@@ -40,8 +40,8 @@ std::string DescribeOtherAddress(const Situation& situation) {
   };
   if (own == nullptr || SharePeerUrl(*own, {.peer_urls = urls}) || std::ranges::all_of(urls, is_wildcard))
     return "";
-  return fmt::format("it advertises {}, but is recorded at {}", fmt::join(urls, ","),
-                     fmt::join(own->peer_urls, ","));
+  return fmt::format("it advertises {}, but is recorded at {}", JoinText(urls, ","),
+                     JoinText(own->peer_urls, ","));
 }
 
 // Peers of a release before 0.6.0 give no verdict, and rely on a copy to find the evidence itself. Empty if
@@ -323,7 +323,7 @@ void Supervisor::CheckAddress(const Step& step) {
       {.is_warning = true,
        .text = fmt::format("no peer reaches this member at its recorded URL; if it has moved, run 'cairnctl "
                            "member update {:x} --peer-urls {}'",
-                           step.self(), fmt::join(options_.peer_urls, ",")),
+                           step.self(), JoinText(options_.peer_urls, ",")),
        .evidence = std::move(evidence)});
 }
 

@@ -3,13 +3,13 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <openssl/err.h>
 
 #include <algorithm>
 #include <set>
 
 #include "kv/tls/path.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::tls {
@@ -36,7 +36,7 @@ absl::StatusOr<std::string> AlternativeNamesText(const std::vector<std::string>&
     }
     names.insert((is_address ? "IP:" : "DNS:") + host);
   }
-  return fmt::format("{}", fmt::join(names, ","));
+  return JoinText(names, ",");
 }
 
 bool AddExtension(X509* certificate, X509* issuer, int nid, const char* value) {

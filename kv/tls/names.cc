@@ -5,11 +5,12 @@
 #include <absl/strings/str_split.h>
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <optional>
+
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::tls {
 namespace {
@@ -112,7 +113,7 @@ std::string AlternativeNames::HostList() const {
     hosts.resize(kMaxListedHosts);
     hosts.emplace_back("...");
   }
-  return fmt::format("{}", fmt::join(hosts, ", "));
+  return JoinText(hosts, ", ");
 }
 
 AlternativeNames AlternativeNamesOf(const X509& certificate) {

@@ -2,11 +2,12 @@
 
 #include <absl/strings/match.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <string_view>
+
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::tls {
 
@@ -37,7 +38,7 @@ absl::StatusOr<Protocol> ProtocolOf(const Policy& policy) {
     if (!name.starts_with("TLS_")) names.push_back(name);  // TLS 1.3 suites are always allowed.
   }
   if (!names.empty()) {
-    protocol.ciphers = fmt::format("{}", fmt::join(names, ":"));
+    protocol.ciphers = JoinText(names, ":");
     return protocol;
   }
   if (protocol.max_version == TLS1_2_VERSION)

@@ -1,9 +1,10 @@
 #include "raft/transport/peers.h"
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 
 #include <utility>
 
+#include "raft/base/join_text.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"
@@ -267,7 +268,7 @@ void Peers::LogStreamEnd(const Exchange& exchange, bool broken) {
     if (now - unreachable_since_.try_emplace(exchange.peer(), now).first->second < kRestartTime) return;
     LogOnce(exchange.peer(), Environment::Severity::kWarning,
             fmt::format("member {:x} does not respond at {}; still trying", exchange.peer(),
-                        fmt::join(Targets(exchange.peer()), " or ")));
+                        JoinText(Targets(exchange.peer()), " or ")));
   }
 }
 

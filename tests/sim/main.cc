@@ -2,7 +2,6 @@
 
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,6 +18,7 @@
 #include <sstream>
 #include <string>
 
+#include "raft/base/join_text.h"
 #include "raft/base/probe.h"
 #include "tests/sim/scenario.h"
 
@@ -113,7 +113,7 @@ std::string CommandFor(const Scenario& scenario) {
                                     static_cast<double>(scenario.duration) / kMinute);
   if (scenario.members != 3) command += fmt::format(" --members {}", scenario.members);
   if (scenario.self_managed) command += " --self-managed";
-  if (!scenario.without.empty()) command += fmt::format(" --without {}", fmt::join(scenario.without, ","));
+  if (!scenario.without.empty()) command += fmt::format(" --without {}", JoinText(scenario.without, ","));
   return command;
 }
 
@@ -169,7 +169,7 @@ void ReportProbes(const Probes& probes) {
     if (hits > 0) never.erase(name);
   }
   fmt::print("rare branches reached: {} of {}; never: {}\n", known - never.size(), known,
-             fmt::join(never, " "));
+             JoinText(never, " "));
 }
 
 int Run(const Options& options) {

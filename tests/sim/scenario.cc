@@ -1,7 +1,6 @@
 #include "tests/sim/scenario.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <csignal>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/disaster.h"
 #include "tests/sim/edge_workload.h"
@@ -35,8 +35,8 @@ void PrintMembers(Cluster& cluster) {
     fmt::print(stderr,
                "member {}{}: term {}, commit {}, last {} of term {}; voters [{}], outgoing [{}] since {}\n",
                id, state.as_leader() != nullptr ? " (leads)" : "", state.term, state.log.commit(),
-               state.log.last().index, state.log.last().term, fmt::join(state.config().voters, " "),
-               fmt::join(state.config().outgoing, " "), state.configs.last_changed());
+               state.log.last().index, state.log.last().term, JoinText(state.config().voters, " "),
+               JoinText(state.config().outgoing, " "), state.configs.last_changed());
   }
 }
 

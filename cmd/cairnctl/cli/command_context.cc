@@ -2,7 +2,6 @@
 
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -11,6 +10,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/srv_records.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -46,7 +46,7 @@ absl::Status CommandContext::DiscoverEndpoints() {
     }
   }
   // As in etcdctl, --endpoints applies if none is left.
-  if (!usable.empty()) options_.endpoints = fmt::format("{}", fmt::join(usable, ","));
+  if (!usable.empty()) options_.endpoints = JoinText(usable, ",");
   // A forged record could name any host that has a valid certificate.
   if (!options_.insecure_discovery) options_.tls.options.server_name = options_.discovery_srv;
   return absl::OkStatus();

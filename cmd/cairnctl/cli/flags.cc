@@ -1,13 +1,13 @@
 #include "cmd/cairnctl/cli/flags.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <charconv>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/flag_syntax.h"
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -92,8 +92,7 @@ absl::Status FlagSet::Set(std::string_view name, std::string_view value) {
 void FlagSet::JoinRepeated(std::string_view name) {
   const Flag* flag = Find(name);
   CAIRN_ASSERT(flag != nullptr, "no flag {}", name);
-  if (!flag->given.empty())
-    *std::get<std::string*>(flag->target) = fmt::format("{}", fmt::join(flag->given, ","));
+  if (!flag->given.empty()) *std::get<std::string*>(flag->target) = JoinText(flag->given, ",");
 }
 
 const FlagSet::Flag* FlagSet::FindWithValue(std::string_view argument) const {

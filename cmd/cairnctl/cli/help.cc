@@ -2,13 +2,13 @@
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "kv/config/flag_syntax.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -118,7 +118,7 @@ class NearestNames {
 
   [[nodiscard]] bool empty() const { return candidates_.empty(); }
   [[nodiscard]] std::string Question() const {
-    return empty() ? "" : fmt::format("Did you mean '{}'?\n", fmt::join(candidates_, "' or '"));
+    return empty() ? "" : fmt::format("Did you mean '{}'?\n", JoinText(candidates_, "' or '"));
   }
 
  private:

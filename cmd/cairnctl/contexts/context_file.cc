@@ -1,7 +1,6 @@
 #include "cmd/cairnctl/contexts/context_file.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <system_error>
@@ -15,6 +14,7 @@
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -44,7 +44,7 @@ absl::Status CheckContextSetting(const std::string& flag, const std::string& val
     return BadArguments("a context holds no password; cairnctl asks for it, or reads CAIRNCTL_PASSWORD");
   if (std::ranges::count(kContextFlags, flag) == 0)
     return BadArguments(
-        fmt::format("unknown setting {}; a context has {}", Quoted(flag), fmt::join(kContextFlags, ", ")));
+        fmt::format("unknown setting {}; a context has {}", Quoted(flag), JoinText(kContextFlags, ", ")));
   if (!IsPrintableSetting(value)) return BadArguments(flag + " needs one value of printable UTF-8 text");
   if (flag.starts_with("insecure-") && !kv::ParseSwitch(value))
     return BadArguments(flag + " must be true or false");
@@ -141,10 +141,9 @@ absl::StatusOr<ContextSettings> ContextFile::Find(const std::string& name) const
   if (contexts.contains(name)) return contexts.at(name);
   std::vector<std::string> names;
   for (const auto& context : contexts) names.push_back(Quoted(context.first));
-  return BadArguments(
-      fmt::format("there is no context {}; {}{}", Quoted(name),
-                  names.empty() ? "`cairnctl context add` makes one" : Path().string() + " has ",
-                  fmt::join(names, ", ")));
+  return BadArguments(fmt::format(
+      "there is no context {}; {}{}", Quoted(name),
+      names.empty() ? "`cairnctl context add` makes one" : Path().string() + " has ", JoinText(names, ", ")));
 }
 
 }  // namespace cairn::ctl

@@ -1,10 +1,10 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -134,9 +134,8 @@ class FieldsPrinter final : public Printer {
       out += fmt::format("\"Leader\" : {}\n\"IsLearner\" : {}\n", status.leader(), status.islearner());
       out += fmt::format("\"RaftIndex\" : {}\n\"RaftTerm\" : {}\n\"RaftAppliedIndex\" : {}\n",
                          status.raftindex(), status.raftterm(), status.raftappliedindex());
-      out +=
-          fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n",
-                      Printable(fmt::to_string(fmt::join(status.errors(), " "))), Quoted(endpoint.endpoint));
+      out += fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n", Printable(JoinText(status.errors(), " ")),
+                         Quoted(endpoint.endpoint));
       out += Since36("DowngradeTargetVersion", Quoted(status.downgradeinfo().targetversion()));
       out += Since36("DowngradeEnabled", status.downgradeinfo().enabled()) + "\n";
     }

@@ -1,11 +1,11 @@
 #include <absl/strings/str_join.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/pretty_value.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -66,7 +66,7 @@ class SimplePrinter : public Printer {
     std::string out = fmt::format("lease {:016x} granted with TTL({}s), remaining({}s)", left.id(),
                                   left.grantedttl(), left.ttl());
     // --hex does not apply to these keys.
-    if (time.keys_requested) out += fmt::format(", attached keys([{}])", fmt::join(left.keys(), " "));
+    if (time.keys_requested) out += fmt::format(", attached keys([{}])", JoinText(left.keys(), " "));
     return out + '\n';
   }
 

@@ -1,7 +1,6 @@
 #include "jepsen/history/foreign/jepsen_calls.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -9,6 +8,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -92,7 +92,7 @@ absl::StatusOr<JepsenModel> JepsenShape::model() const {
                   "delete), texts (get, put, append), a mutex (acquire, release), sets (add, read), a bank "
                   "(transfer, read), queues (enqueue, "
                   "dequeue, drain) and transactions (txn) of [:r :w] or [:r :append]",
-                  fmt::join(f_, ", ")));
+                  JoinText(f_, ", ")));
 }
 
 namespace {

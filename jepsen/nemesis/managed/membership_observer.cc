@@ -1,13 +1,13 @@
 #include "jepsen/nemesis/managed/membership_observer.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "jepsen/nemesis/disaster/survivors.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -71,7 +71,7 @@ absl::Status StepCrashes::MaybeCrashAt(const std::string& step) {
   return absl::OkStatus();
 }
 
-std::string StepCrashes::description() const { return fmt::to_string(fmt::join(crashes_, ", ")); }
+std::string StepCrashes::description() const { return JoinText(crashes_, ", "); }
 
 // The logs tell the leader without delay; a Status call may take longer than the step.
 std::string StepCrashes::RoleIn(std::string_view line) {

@@ -1,11 +1,11 @@
 // One member fails at every start, until the operator repairs its host.
 #include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/operator/operator_fault.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -23,7 +23,7 @@ class WrongSetting final : public OperatorFault {
     if (cluster.options().self_managed) CAIRN_RETURN_IF_ERROR(LoseVolume(victim));
     ExpectServiceWithout({victim});
     for (const std::vector<std::string>& setting : WrongSettings(cluster, victim, rng)) {
-      observer().rules().Bar(victim, fmt::format("it has {}", fmt::join(setting, " ")));
+      observer().rules().Bar(victim, fmt::format("it has {}", JoinText(setting, " ")));
       for (std::uint64_t starts = rng.Between(1, 3); starts > 0; --starts)
         CAIRN_RETURN_IF_ERROR(CheckStartFails(cluster, victim, setting));
     }

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <numeric>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/operator/operator_fault.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -55,8 +55,7 @@ class ClonedVolume final : public OperatorFault {
       members.push_back(fmt::format("{}={}", copy.node->config().name, copy.node->config().peer_url()));
       copies.push_back(std::move(copy));
     }
-    for (const Outsider& copy : copies)
-      copy.node->SetMembership({.initial_cluster = fmt::to_string(fmt::join(members, ","))});
+    for (const Outsider& copy : copies) copy.node->SetMembership({.initial_cluster = JoinText(members, ",")});
     return copies;
   }
 

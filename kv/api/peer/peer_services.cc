@@ -1,7 +1,6 @@
 #include "kv/api/peer/peer_services.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <memory>
@@ -22,6 +21,7 @@
 #include "kv/model/monotonic_time.h"
 #include "kv/telemetry/trace/span_pipeline.h"
 #include "kv/telemetry/trace/tracer.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv {
 namespace {
@@ -125,13 +125,13 @@ class PeerServicesImpl final : public PeerServices {
     });
     if (member == members->members.end()) {
       return absl::NotFoundError(fmt::format(
-          "no member has the peer URLs {}: add it first ('cairnctl member add')", fmt::join(urls, ",")));
+          "no member has the peer URLs {}: add it first ('cairnctl member add')", JoinText(urls, ",")));
     }
     if (member->incarnation) {
       return absl::FailedPreconditionError(fmt::format(
           "member {:x} with the peer URLs {} has had data, and what it promised is lost with them: put a new "
           "member in its place ('cairnctl member replace {:x} NEW-URL')",
-          member->id, fmt::join(urls, ","), member->id));
+          member->id, JoinText(urls, ","), member->id));
     }
     const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
     if (const ClusterVersion needed = backend_.deps.cluster.version(); supported < needed) {

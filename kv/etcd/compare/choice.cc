@@ -1,11 +1,11 @@
 #include "kv/etcd/compare/choice.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "kv/model/text.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::etcd::compare {
 namespace {
@@ -23,7 +23,7 @@ std::string FollowFlagFor(const Group& group) {
     if (!member->connection.balanced) urls.push_back(member->connection.url());
   }
   if (urls.empty()) return "--follow-etcd with that member's own URL";
-  return "--follow-etcd " + ShellWord(fmt::to_string(fmt::join(urls, ",")));
+  return "--follow-etcd " + ShellWord(JoinText(urls, ","));
 }
 
 absl::Status CheckOnlyLeadsTo(const Group& chosen, const GivenEndpoint& endpoint, const Comparison& result) {
@@ -72,7 +72,7 @@ std::string DescribeChoices(const EtcdMemberList& cluster, const Comparison& res
     if (cluster.listed && group.size() >= cluster.majority()) return flags + " for the majority's data";
     choices.push_back(flags);
   }
-  return fmt::to_string(fmt::join(choices, " or "));
+  return JoinText(choices, " or ");
 }
 
 absl::Status CheckFollowable(const EtcdMemberList& cluster, const Comparison& result,

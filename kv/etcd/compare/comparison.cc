@@ -1,7 +1,6 @@
 #include "kv/etcd/compare/comparison.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -15,6 +14,7 @@
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::etcd::compare {
 namespace {
@@ -121,7 +121,7 @@ std::optional<std::uint64_t> RowOf(const Rows& rows, const std::string& name) {
 std::string Against(const std::vector<Group>& groups) {
   std::vector<std::string> names(groups.size());
   std::ranges::transform(groups, names.begin(), NamesOf);
-  return fmt::to_string(fmt::join(names, " against "));
+  return JoinText(names, " against ");
 }
 
 class MemberComparer {
@@ -322,7 +322,7 @@ std::size_t Comparison::compared() const {
 
 std::string Comparison::Describe() const {
   return fmt::format(
-      "{}: {}{}", Against(groups), fmt::join(examples, "; "),
+      "{}: {}{}", Against(groups), JoinText(examples, "; "),
       differences > examples.size() ? fmt::format("; and {} more", differences - examples.size()) : "");
 }
 
@@ -333,7 +333,7 @@ absl::StatusOr<Comparison> CompareMembers(EtcdMemberList& cluster, const Progres
 std::string NamesOf(const Group& group) {
   std::vector<std::string> names;
   for (const EtcdMemberInfo* member : group) names.push_back(EscapeUnprintable(member->name));
-  return fmt::to_string(fmt::join(names, ", "));
+  return JoinText(names, ", ");
 }
 
 std::vector<std::string> DescribeLeftOut(const EtcdMemberList& cluster) {

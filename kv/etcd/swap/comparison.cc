@@ -1,12 +1,12 @@
 #include "kv/etcd/swap/comparison.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
 
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 
 // In `states`, the proposer comes first.
 namespace cairn::kv::etcd::swap {
@@ -96,7 +96,7 @@ std::string DataComparison::Describe(const State& own) const {
   std::vector<std::string> parts;
   for (const auto& [id, summary] : summaries_)
     parts.push_back(fmt::format("{} {}", NameOfMember(own, id), DescribeSummary(summary)));
-  return fmt::format("{}", fmt::join(parts, "; "));
+  return JoinText(parts, "; ");
 }
 
 DataComparison::Verdict DataComparison::Take(std::uint64_t digest, const std::vector<State>& states) const {
@@ -178,7 +178,7 @@ DataComparison::Verdict DataComparison::WithEqualMinority(const std::vector<Stat
           .problem =
               fmt::format("only a minority of etcd's members could be compared. Start this version of cairnd "
                           "on {}, or restart with --trust-etcd-member={:x} to keep that member's data: {}",
-                          fmt::join(unknown, ", "), own.member(), Describe(own))};
+                          JoinText(unknown, ", "), own.member(), Describe(own))};
 }
 
 }  // namespace cairn::kv::etcd::swap

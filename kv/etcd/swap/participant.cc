@@ -2,7 +2,6 @@
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -13,6 +12,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd::swap {
@@ -248,10 +248,10 @@ void Participant::NoteProblem(const DataComparison::Verdict& verdict) {
     return (*ask)(request);
   };
   const auto names = FirstDifferences(own, theirs);
-  state_.set_problem(fmt::format("{}. First differences between {} and {}: {}", verdict.problem,
-                                 NameOfMember(state_, state_.member()), NameOfMember(state_, verdict.member),
-                                 names.ok() ? fmt::format("{}", fmt::join(*names, ", "))
-                                            : fmt::format("unknown ({})", MessageOf(names.status()))));
+  state_.set_problem(fmt::format(
+      "{}. First differences between {} and {}: {}", verdict.problem, NameOfMember(state_, state_.member()),
+      NameOfMember(state_, verdict.member),
+      names.ok() ? JoinText(*names, ", ") : fmt::format("unknown ({})", MessageOf(names.status()))));
 }
 
 absl::StatusOr<std::optional<v1::StoreOrigin>> Participant::Fetch(std::uint64_t member) {

@@ -1,7 +1,6 @@
 #include "kv/etcd/swap/peers.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -18,6 +17,7 @@
 #include "kv/recovery/repair/peer_client.h"
 #include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/schema/schema.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd::swap {
@@ -203,7 +203,7 @@ std::string SwapPeers::DescribeMissing() const {
       missing.push_back(
           fmt::format("{} ({:x}) at {}: {}", peer.name, peer.id, url, MessageOf(peer.response.status())));
   }
-  return fmt::format("{}", fmt::join(missing, "; "));
+  return JoinText(missing, "; ");
 }
 
 absl::StatusOr<std::string> SwapPeers::UrlOf(std::uint64_t member) const {

@@ -1,12 +1,12 @@
 #include "kv/etcd/takeover/member_check.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "kv/etcd/compare/choice.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::etcd::takeover {
 
@@ -39,7 +39,7 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
     return absl::UnavailableError(fmt::format(
         "the followed member cannot be compared with a majority of etcd ({}): give each member's own URL to "
         "--follow-etcd, or one URL and --trust-etcd-member",
-        fmt::join(compare::DescribeLeftOut(cluster), "; ")));
+        JoinText(compare::DescribeLeftOut(cluster), "; ")));
   }
 
   for (const std::string& cause : compare::DescribeLeftOut(cluster))

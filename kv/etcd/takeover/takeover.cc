@@ -1,7 +1,6 @@
 #include "kv/etcd/takeover/takeover.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -20,6 +19,7 @@
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/join_text.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -201,7 +201,7 @@ class EtcdTakeover final : public Takeover {
       notes.warning = fmt::format(
           "anybody who reaches {} reads and writes etcd with --follow-etcd-cert: require client "
           "certificates there, with https:// and --trusted-ca-file",
-          fmt::join(unguarded_, ", "));
+          JoinText(unguarded_, ", "));
     }
     const absl::MutexLock lock(&mu_);
     if (Clock::now() < trouble_until_) notes.trouble = trouble_;

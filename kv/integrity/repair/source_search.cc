@@ -1,11 +1,11 @@
 #include "kv/integrity/repair/source_search.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "kv/store/schema/schema.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"
 
@@ -31,7 +31,7 @@ absl::StatusOr<RepairCall> SourceSearch::Step(std::span<const Response> response
 absl::StatusOr<RepairCall> SourceSearch::TryNext() {
   if (candidates_.empty()) {
     return absl::UnavailableError(
-        fmt::format("no healthy majority of the other members ({})", fmt::join(rejections_, "; ")));
+        fmt::format("no healthy majority of the other members ({})", JoinText(rejections_, "; ")));
   }
   config_.reset();
   source_ = {.url = std::move(candidates_.front())};

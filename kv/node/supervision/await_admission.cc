@@ -3,7 +3,6 @@
 #include <absl/strings/str_split.h>
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -38,6 +37,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 
@@ -229,8 +229,8 @@ absl::StatusOr<Outcome> WaitingMember::Attempt(std::chrono::milliseconds waited)
   CAIRN_RETURN_IF_ERROR(former_.CheckUnchanged());
   const Joiner joiner = CopyJoiner();
   if (joiner.contacts() != recorded_contacts_) {
-    CAIRN_RETURN_IF_ERROR(WriteFields(settings_.data_directory, kContactsFile,
-                                      fmt::to_string(fmt::join(joiner.contacts(), "\n"))));
+    CAIRN_RETURN_IF_ERROR(
+        WriteFields(settings_.data_directory, kContactsFile, JoinText(joiner.contacts(), "\n")));
     recorded_contacts_ = joiner.contacts();
   }
   const std::vector<std::string> strangers = joiner.Strangers(round);

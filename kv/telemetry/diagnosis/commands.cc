@@ -1,13 +1,13 @@
 #include "kv/telemetry/diagnosis/commands.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "kv/model/text.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -71,7 +71,7 @@ std::string Commands::Empty(const MemberReport& member) const {
   return fmt::format(
       "{} && {}", CtlWithout(member, fmt::format("member remove {:x}", member.member().id())),
       CtlWithout(member, fmt::format("member add {} --peer-urls={}{}", ShellWord(DisplayName(member)),
-                                     ShellWord(fmt::to_string(fmt::join(member.member().peerurls(), ","))),
+                                     ShellWord(JoinText(member.member().peerurls(), ",")),
                                      member.voter() ? "" : " --learner")));
 }
 
@@ -84,8 +84,8 @@ std::string Commands::CtlWithout(const MemberReport& member, std::string_view ar
       urls.insert(urls.end(), other.member().clienturls().begin(), other.member().clienturls().end());
   }
   if (urls.empty()) return Ctl(arguments);
-  return CtlWith(arguments, {.endpoints = "--endpoints=" + ShellWord(fmt::to_string(fmt::join(urls, ","))),
-                             .others = flags_.others});
+  return CtlWith(arguments,
+                 {.endpoints = "--endpoints=" + ShellWord(JoinText(urls, ",")), .others = flags_.others});
 }
 
 std::string Commands::RenewCertificates() const {
@@ -123,7 +123,7 @@ std::string Commands::RestartWithQuota(std::int64_t bytes) const {
   std::vector<std::string> restarts;
   for (const MemberReport& member : all_)
     restarts.push_back(fmt::format("{} {}", setting, LauncherCommandFor(member, "restart")));
-  return fmt::to_string(fmt::join(restarts, " && "));
+  return JoinText(restarts, " && ");
 }
 
 std::string Commands::ReplaceStopped(const MemberReport& member) const {

@@ -1,6 +1,5 @@
 // Quorum, members that do not take part, peer links, placement, lag and slow progress.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -9,6 +8,7 @@
 
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -222,7 +222,7 @@ void CheckPlacement(const Reports& all, const Commands& commands, Findings& out)
            .members = names,
            .cause = fmt::format("The loss of one {} would take the quorum with it", kind),
            .evidence = fmt::format("{} of {} voters share the {} {}: {}.", names.size(), voters, kind, place,
-                                   fmt::join(names, ", ")),
+                                   JoinText(names, ", ")),
            .advice = fmt::format("Move one member at a time to a {} of its own.", kind),
            .command = commands.in_kubernetes() ? commands.ListProcesses() : commands.EndpointStatus()});
       return;  // Members that share a node also share its zone.

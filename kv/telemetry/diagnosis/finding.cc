@@ -1,12 +1,12 @@
 #include "kv/telemetry/diagnosis/finding.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <tuple>
 
 #include "kv/model/text.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -30,7 +30,7 @@ void AddDistinct(const std::string& text, std::vector<std::string>& list) {
   if (!text.empty() && std::ranges::find(list, text) == list.end()) list.push_back(text);
 }
 
-std::string SubjectOf(const Finding& finding) { return fmt::to_string(fmt::join(finding.members, " and ")); }
+std::string SubjectOf(const Finding& finding) { return JoinText(finding.members, " and "); }
 
 // The value of `part` if the group agrees on it; otherwise each value, labelled with the members that have
 // it.
@@ -44,9 +44,9 @@ std::string MergePart(const Findings& group, std::string Finding::* part, const 
     for (const Finding& finding : group) {
       if (finding.*part == value) AddDistinct(SubjectOf(finding), subjects);
     }
-    value = label(value, fmt::to_string(fmt::join(subjects, ",")));
+    value = label(value, JoinText(subjects, ","));
   }
-  return fmt::to_string(fmt::join(values, separator));
+  return JoinText(values, separator);
 }
 
 Finding MergeGroup(const Findings& group) {
@@ -60,8 +60,8 @@ Finding MergeGroup(const Findings& group) {
     AddDistinct(finding.member_advice, member_advice);
   }
   merged.cause =
-      subjects.empty() ? merged.summary : fmt::format("{}: {}", merged.summary, fmt::join(subjects, ", "));
-  merged.member_advice = fmt::to_string(fmt::join(member_advice, " "));
+      subjects.empty() ? merged.summary : fmt::format("{}: {}", merged.summary, JoinText(subjects, ", "));
+  merged.member_advice = JoinText(member_advice, " ");
   merged.evidence =
       MergePart(group, &Finding::evidence, " ", [](const std::string& evidence, const std::string& names) {
         return names.empty() ? evidence : fmt::format("[{}] {}", names, evidence);

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "kv/telemetry/diagnosis/checks.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -80,7 +80,7 @@ void CheckReplaceable(const Reports& all, const Commands& commands, Findings& ou
   if (!problems.empty()) {
     out.push_back({.check = "replacement-blocked",
                    .cause = "A member that loses its data may be unable to replace itself",
-                   .evidence = fmt::to_string(fmt::join(problems, " ")),
+                   .evidence = JoinText(problems, " "),
                    .advice =
                        "Correct that now, and restart the members whose flags you change, one at a time. "
                        "All need the same token and join secret, and each a name of its own.",
@@ -112,7 +112,7 @@ void CheckDeclaredSize(const Reports& all, const Commands& commands, Findings& o
   if (!finding.members.empty() || (size == 0 && !finding.evidence.empty())) {
     finding.cause = "Not all members run with --self-managed";
     if (finding.evidence.empty())
-      finding.evidence = fmt::format("Without it: {}.", fmt::join(finding.members, ", "));
+      finding.evidence = fmt::format("Without it: {}.", JoinText(finding.members, ", "));
     finding.advice =
         "Give the flag to all members, or to none. Until then, a lost member may not be replaced.";
     finding.command = commands.EndpointStatus();
@@ -205,7 +205,7 @@ bool CheckSplitHistory(const Reports& all, const Commands& commands, Findings& o
     sides +=
         fmt::format(" {} (revision {}, {} keys, {}) differs from {}.", DisplayName(member),
                     member.status().header().revision(), member.details().keys(),
-                    member.status().leader() != 0 ? "accepts writes" : "no leader", fmt::join(others, ", "));
+                    member.status().leader() != 0 ? "accepts writes" : "no leader", JoinText(others, ", "));
     involved.insert(DisplayName(member));
     involved.merge(others);
   }

@@ -1,7 +1,6 @@
 #include "kv/telemetry/diagnosis/rules.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -9,6 +8,7 @@
 
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -42,10 +42,10 @@ void CheckVersions(const Reports& all, const Commands& commands, Findings& out) 
   if (by_version.size() < 2) return;
   std::vector<std::string> groups;
   for (const auto& [version, names] : by_version)
-    groups.push_back(fmt::format("{}: {}", fmt::join(names, ", "), version));
+    groups.push_back(fmt::format("{}: {}", JoinText(names, ", "), version));
   out.push_back({.check = "mixed-versions",
                  .cause = "The members run different versions",
-                 .evidence = fmt::format("{}.", fmt::join(groups, "; ")),
+                 .evidence = fmt::format("{}.", JoinText(groups, "; ")),
                  .advice = "Upgrade the remaining members, one at a time.",
                  .command = commands.Ctl("endpoint status --cluster --versions -w table")});
 }

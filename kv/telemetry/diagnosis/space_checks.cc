@@ -1,6 +1,5 @@
 // Full disks, quotas and the NOSPACE alarm.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <limits>
@@ -10,6 +9,7 @@
 #include "kv/model/prefix_quota.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -167,9 +167,8 @@ Finding RaisedAlarm(const Reports& all, const std::string& type) {
     if (HasStatusError(all, fmt::format("memberID:{} alarm:{}", member.member().id(), type)))
       finding.members.push_back(DisplayName(member));
   }
-  finding.evidence = finding.members.empty()
-                         ? "Raised for the cluster."
-                         : fmt::format("Raised for {}.", fmt::join(finding.members, ", "));
+  finding.evidence = finding.members.empty() ? "Raised for the cluster."
+                                             : fmt::format("Raised for {}.", JoinText(finding.members, ", "));
   return finding;
 }
 

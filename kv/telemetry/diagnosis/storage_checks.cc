@@ -1,7 +1,6 @@
 // Corruption, repairs, disk latency, scheduled backups and the archive.
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -9,6 +8,7 @@
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -188,7 +188,7 @@ void CheckArchiveFlags(const Reports& all, Findings& out) {
   if (urls.size() < 2) return;
   out.push_back({.check = "archive-mismatch",
                  .cause = "The members have different --archive settings",
-                 .evidence = fmt::format("{}.", fmt::join(settings, ", ")),
+                 .evidence = fmt::format("{}.", JoinText(settings, ", ")),
                  .advice = "Only the leader writes the archive. Give every member the same --archive."});
 }
 

@@ -1,12 +1,12 @@
 // A cluster that follows etcd.
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <optional>
 #include <utility>
 
 #include "kv/telemetry/diagnosis/checks.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -78,7 +78,7 @@ void CheckTakeover(const MemberReport& member, const Commands& commands, Finding
                  .cause = name + " lets clients without a certificate read and write etcd",
                  .summary = "Members let clients without a certificate read and write etcd",
                  .evidence = fmt::format("It uses --follow-etcd-cert for anybody who reaches {}.",
-                                         fmt::join(open, ", ")),
+                                         JoinText(open, ", ")),
                  .advice = "Use https:// client URLs, and etcd's --trusted-ca-file.",
                  .command = commands.Ctl("migrate status")});
 }

@@ -2,13 +2,13 @@
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <vector>
 
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -32,7 +32,7 @@ void CheckCertificates(const MemberReport& member, const Commands& commands, Fin
                  .cause = name + " cannot reload its TLS files",
                  .summary = "Members cannot reload their TLS files",
                  .evidence = fmt::format("The previous {} credentials are still in use.",
-                                         fmt::join(member.details().failing_tls_reloads(), " and ")),
+                                         JoinText(member.details().failing_tls_reloads(), " and ")),
                  .advice = "Correct the files before its next restart. Its log names the error.",
                  .command = commands.Log(member)});
 }
@@ -49,7 +49,7 @@ void CheckListeners(const MemberReport& member, Findings& out) {
                  .members = {name},
                  .cause = name + " accepts network connections without TLS",
                  .summary = "Members accept network connections without TLS",
-                 .evidence = fmt::format("It listens for {}.", fmt::join(listeners, ", ")),
+                 .evidence = fmt::format("It listens for {}.", JoinText(listeners, ", ")),
                  .advice = "Create certificates and use https:// URLs, or listen on loopback only.",
                  .command = "cairnctl cert init --help"});
 }

@@ -1,7 +1,6 @@
 // Overload, and the clients and prefixes behind other findings.
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -9,6 +8,7 @@
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/usage/load_meter.h"
 #include "kv/telemetry/usage/size_table.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -37,7 +37,7 @@ std::string NameOrigins(std::string_view label, const cairn::v1::LoadReport& loa
   add("connection", load.connections());
   add("user", load.users());
   add("prefix", load.prefixes());
-  return parts.empty() ? "" : fmt::format(" {}: {}.", label, fmt::join(parts, ", "));
+  return parts.empty() ? "" : fmt::format(" {}: {}.", label, JoinText(parts, ", "));
 }
 
 std::string HeaviestOrigins(const cairn::v1::LoadReport& load) {
@@ -117,9 +117,9 @@ std::string LargestPrefixEvidence(const Reports& all) {
   for (const cairn::v1::PrefixSize& size : sizes.largest())
     parts.push_back(fmt::format("{} ({} %)", ShellWord(size.prefix()), 100 * usage::BytesOf(size) / total));
   if (!sizes.unfinished())
-    return fmt::format(" Largest prefixes, with their history: {}.", fmt::join(parts, ", "));
+    return fmt::format(" Largest prefixes, with their history: {}.", JoinText(parts, ", "));
   return fmt::format(" Largest prefixes in the {} MiB scanned so far: {}; `cairnctl du` scans all.",
-                     total >> 20, fmt::join(parts, ", "));
+                     total >> 20, JoinText(parts, ", "));
 }
 
 cairn::v1::LoadReport ClusterLoad(const Reports& all) {

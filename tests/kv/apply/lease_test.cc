@@ -1,6 +1,6 @@
 // Leases in the replicated state: what entries do to them, and to the keys attached to them.
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -10,6 +10,7 @@
 
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
+#include "raft/base/join_text.h"
 #include "tests/kv/apply/member_under_test.h"
 
 namespace cairn::kv::test {
@@ -22,7 +23,7 @@ class Leases : public testing::Test {
     const auto found = member_.reader().FindLease(LeaseId{id}, Reader::LeaseKeys::kAll, {});
     if (!found.ok()) return std::string(found.status().message());
     if (!found->has_value()) return "none";
-    return fmt::format("[{}]", fmt::join((*found)->keys, " "));
+    return fmt::format("[{}]", JoinText((*found)->keys, " "));
   }
   std::int64_t Remaining(std::int64_t id) {
     const auto found = member_.reader().FindLease(LeaseId{id}, Reader::LeaseKeys::kNone, {});

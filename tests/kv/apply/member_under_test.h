@@ -1,7 +1,6 @@
 #pragma once
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -18,6 +17,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
 
@@ -215,7 +215,7 @@ inline std::string LeasesOf(MemberUnderTest& member) {
     const auto found = member.reader().FindLease(id, Reader::LeaseKeys::kAll, {});
     if (!lease || !found.ok() || !found->has_value()) return "inconsistent";
     out += fmt::format("{}{}: {} s until {}, {} left, [{}]", out.empty() ? "" : "; ", id, lease->ttl_seconds,
-                       lease->deadline, (*found)->remaining_ttl, fmt::join((*found)->keys, " "));
+                       lease->deadline, (*found)->remaining_ttl, JoinText((*found)->keys, " "));
   }
   return out;
 }

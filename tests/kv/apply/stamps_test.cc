@@ -6,6 +6,7 @@
 #include "kv/store/stamps/resolve_time.h"
 #include "kv/store/stamps/stamp_clock.h"
 #include "kv/store/stamps/stamp_rows.h"
+#include "raft/base/join_text.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 
@@ -38,7 +39,7 @@ class Stamps : public testing::Test {
                             ? "?"
                             : std::to_string(run.stamp.time.value() / 1000 + kNoReading));
     }
-    return fmt::format("{}", fmt::join(times, " "));
+    return JoinText(times, " ");
   }
 
   std::string Resolved(const Moment& moment) {

@@ -1,6 +1,6 @@
 #include "kv/lease/expiry.h"
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -9,6 +9,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
+#include "raft/base/join_text.h"
 #include "tests/kv/scripted_group.h"
 
 namespace cairn::kv::test {
@@ -28,9 +29,9 @@ class Expiry : public testing::Test {
     EXPECT_EQ(command->kind, CommandKind::kLeaseExpire);
     v1::ExpireLeases body;
     EXPECT_TRUE(body.ParseFromArray(command->body.data(), static_cast<int>(command->body.size())));
-    std::string leases = fmt::format("[{}]", fmt::join(body.ids(), " "));
+    std::string leases = fmt::format("[{}]", JoinText(body.ids(), " "));
     if (body.sessions().empty()) return leases;
-    return fmt::format("{} and sessions [{}]", leases, fmt::join(body.sessions(), " "));
+    return fmt::format("{} and sessions [{}]", leases, JoinText(body.sessions(), " "));
   }
 
   // Completes the proposal; if it is applied, its leases are removed.
@@ -167,7 +168,7 @@ class ExpiryOrderTest : public testing::Test {
                  {.ttl_seconds = 1, .deadline = ClusterTime{1000 - id}});
   }
   std::vector<LeaseId> Due() { return order_.Next(table_, ClusterTime{1000}); }
-  std::string Listed() { return fmt::format("{}", fmt::join(Due(), " ")); }
+  std::string Listed() { return JoinText(Due(), " "); }
 
   LeaseTable table_;
   ExpiryOrder order_{2};

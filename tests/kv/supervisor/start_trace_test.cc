@@ -3,7 +3,6 @@
 
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -16,6 +15,7 @@
 
 #include "kv/supervisor/joiner.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "tests/kv/supervisor/supervisors.h"
 #include "tests/raft/core/trace_file.h"
@@ -233,7 +233,7 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
                        rejected != nullptr                      ? "rejected"
                        : std::holds_alternative<Serving>(state) ? "serving"
                                                                 : "starting",
-                       fmt::join(peers, ", "), process.lineage.MayElect(own) ? "" : ", cannot lead") +
+                       JoinText(peers, ", "), process.lineage.MayElect(own) ? "" : ", cannot lead") +
            (rejected != nullptr ? ": " + rejected->evidence : "");
   }
 
@@ -266,7 +266,7 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
       for (const auto& stranger : details.strangers()) findings.insert("a stranger at " + stranger.url());
       if (!details.address_problem().empty()) findings.insert(details.address_problem());
     }
-    return fmt::format("findings: [{}]\n", fmt::join(findings, "; "));
+    return fmt::format("findings: [{}]\n", JoinText(findings, "; "));
   }
 
   std::vector<std::string> words_;  // Of the current command.

@@ -1,11 +1,11 @@
 #include "tests/raft/core/test_cluster.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "raft/base/assert.h"
+#include "raft/base/join_text.h"
 #include "raft/core/core_state.h"
 #include "raft/core/quorum.h"
 
@@ -204,8 +204,8 @@ std::string TestCluster::Describe() {
     text += fmt::format(
         "{}: role={} term={} leader={} last={}/{} commit={} applied={} voters={} outgoing={} learners={}\n",
         id, static_cast<int>(status.role), status.term, status.leader.value_or(NodeId{}), status.last.index,
-        status.last.term, status.commit, status.applied, fmt::join(status.config.voters, ","),
-        fmt::join(status.config.outgoing, ","), fmt::join(status.config.learners, ","));
+        status.last.term, status.commit, status.applied, JoinText(status.config.voters, ","),
+        JoinText(status.config.outgoing, ","), JoinText(status.config.learners, ","));
   }
   return text;
 }

@@ -1,11 +1,11 @@
 #include "tests/raft/core/trace_describe.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <span>
 #include <variant>
 
+#include "raft/base/join_text.h"
 #include "raft/core/core_state.h"
 
 namespace cairn::raft {
@@ -57,11 +57,11 @@ constexpr const char* kPeerStates[] = {"probe", "replicate", "snapshot"};
 std::string Describe(const EntryId& id) { return fmt::format("{}@{}", id.index, id.term); }
 
 std::string Describe(const MemberConfig& config) {
-  std::string text = fmt::format("voters {}", fmt::join(config.voters, ","));
-  if (config.joint()) text += fmt::format(", outgoing {}", fmt::join(config.outgoing, ","));
-  if (!config.learners.empty()) text += fmt::format(", learners {}", fmt::join(config.learners, ","));
+  std::string text = fmt::format("voters {}", JoinText(config.voters, ","));
+  if (config.joint()) text += fmt::format(", outgoing {}", JoinText(config.outgoing, ","));
+  if (!config.learners.empty()) text += fmt::format(", learners {}", JoinText(config.learners, ","));
   if (!config.learners_next.empty()) {
-    text += fmt::format(", learners next {}", fmt::join(config.learners_next, ","));
+    text += fmt::format(", learners next {}", JoinText(config.learners_next, ","));
   }
   return text;
 }

@@ -1,5 +1,5 @@
 #include <absl/strings/numbers.h>
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <fstream>
@@ -11,6 +11,7 @@
 #include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/process.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
@@ -26,7 +27,7 @@ absl::Status MeasureCheckPerf(BenchTarget target, const TrialContext& context) {
   jepsen::Process check(
       {.command = {context.options.etcdctl, "check", "perf", "--load=xl"},
        .log = data.path() + "/etcdctl.log",
-       .environment = {fmt::format("ETCDCTL_ENDPOINTS={}", fmt::join(addresses, ",")), "ETCDCTL_API=3"}});
+       .environment = {fmt::format("ETCDCTL_ENDPOINTS={}", JoinText(addresses, ",")), "ETCDCTL_API=3"}});
   CAIRN_RETURN_IF_ERROR(check.Start());
   const jepsen::ExitStatus end = check.Wait(std::chrono::minutes(5));  // It fails below its own threshold.
   std::ifstream output(check.log());

@@ -1,4 +1,4 @@
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
@@ -9,6 +9,7 @@
 #include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/process.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
@@ -31,7 +32,7 @@ std::vector<std::string> FloodCommand(const LoadOptions& load, const Servers& se
   for (const kv::client::Endpoint& endpoint : servers.endpoints()) targets.push_back(endpoint.target);
   return {"/proc/self/exe",
           load.operation,
-          fmt::format("--endpoints={}", fmt::join(targets, ",")),
+          fmt::format("--endpoints={}", JoinText(targets, ",")),
           fmt::format("--clients={}", load.clients),
           fmt::format("--channels={}", load.channels),
           fmt::format("--key-size={}", load.key_size),

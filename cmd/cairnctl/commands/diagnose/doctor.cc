@@ -1,7 +1,6 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -19,6 +18,7 @@
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -147,7 +147,7 @@ kv::diagnosis::ConnectionFlags CommandLineFlags(const CommandContext& context, c
     (name == "endpoints" ? given.endpoints : others.emplace_back()) =
         fmt::format("--{}={}", name, kv::ShellWord(value));
   }
-  given.others = fmt::to_string(fmt::join(others, " "));
+  given.others = JoinText(others, " ");
   const std::filesystem::path ca_file = context.options().tls.options.ca_file;
   std::error_code error;
   const std::filesystem::path directory = std::filesystem::absolute(ca_file, error).parent_path();

@@ -1,7 +1,6 @@
 #include "cmd/cairnctl/commands/history/undo_checks.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -13,6 +12,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/telemetry/diagnosis/reports.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -40,7 +40,7 @@ std::string WarningAboutOtherWriters(KeyTimeline& cluster, const KeySelection& k
   if (changes == 0) return "";
   return fmt::format(
       "Warning: undoing this would also undo changes that others made meanwhile ({}), to keys such as {}\n",
-      changes, fmt::join(named, " "));
+      changes, JoinText(named, " "));
 }
 
 struct UndoneUsage {

@@ -2,7 +2,6 @@
 #include <absl/status/statusor.h>
 #include <absl/strings/numbers.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <chrono>
 #include <cstdint>
@@ -15,6 +14,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "kv/model/member.h"
 #include "kv/model/text.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -40,7 +40,7 @@ std::string JoinedMemberNames(const google::protobuf::RepeatedPtrField<pb::Membe
     const std::string name = member.name().empty() ? fmt::format("{:x}", member.id()) : member.name();
     names.push_back(json ? kv::JsonString(name) : kv::EscapeUnprintable(name));
   }
-  return fmt::to_string(fmt::join(names, json ? "," : ", "));
+  return JoinText(names, json ? "," : ", ");
 }
 
 std::string SizeText(const v1::ResizeResponse& state, bool json) {

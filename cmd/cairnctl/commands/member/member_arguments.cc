@@ -2,11 +2,11 @@
 
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/commands/member/replace_planner.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -28,12 +28,14 @@ absl::StatusOr<std::uint64_t> FindMember(const pb::MemberListResponse& members, 
   }
   if (named.size() == 1) return named.front();
   if (named.size() > 1) {
-    return BadArguments(fmt::format("several members are named {}: give one of the IDs {:x}", Quoted(text),
-                                    fmt::join(named, ", ")));
+    std::vector<std::string> ids;
+    for (const std::uint64_t each : named) ids.push_back(fmt::format("{:x}", each));
+    return BadArguments(fmt::format("several members are named {}: give one of the IDs {}", Quoted(text),
+                                    JoinText(ids, ", ")));
   }
   if (id.ok()) return id;
   return BadArguments(
-      fmt::format("no member has the name or ID {}; the members are {}", Quoted(text), fmt::join(all, ", ")));
+      fmt::format("no member has the name or ID {}; the members are {}", Quoted(text), JoinText(all, ", ")));
 }
 
 absl::StatusOr<std::uint64_t> ResolveMember(CommandContext& context, const std::string& text) {

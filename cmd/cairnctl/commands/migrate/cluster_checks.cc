@@ -1,7 +1,6 @@
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -13,6 +12,7 @@
 #include "kv/etcd/compare/choice.h"
 #include "kv/etcd/compare/rows.h"
 #include "kv/recovery/objects/s3/http_client.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -86,7 +86,7 @@ void CheckEtcdVersions(Readiness& report) {
       {.check = "version",
        .severity = MigrationFinding::Severity::kNote,
        .way = "swap",
-       .cause = fmt::format("the members run etcd {}", fmt::join(versions, " and ")),
+       .cause = fmt::format("the members run etcd {}", JoinText(versions, " and ")),
        .advice = "If cairnd asks for --previous-etcd-version, give each member its own."});
 }
 
@@ -206,7 +206,7 @@ void CheckEtcdClients(const kv::AuthOptions& auth, Readiness& report) {
       .cause = "auth is enabled, and cairn needs a valid login for lease renewals and the member list",
       .advice = fmt::format("Patroni before 4.1.1 does not log in for these, and demotes its primary. "
                             "Upgrade such clients, or give {} to every cairnd, and after -- to this command.",
-                            fmt::join(missing, " and "))};
+                            JoinText(missing, " and "))};
   const auto patroni = FindOldPatroni(report.comparison.groups.front().front()->connection);
   if (!patroni.ok()) {
     finding.skipped = true;

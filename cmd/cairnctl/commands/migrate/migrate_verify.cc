@@ -1,6 +1,5 @@
 #include <absl/status/statusor.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -23,6 +22,7 @@
 #include "kv/etcd/compare/members.h"
 #include "kv/model/progress.h"
 #include "kv/model/range.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -247,7 +247,7 @@ class ClusterComparer {
     if (left.version() != right.version()) fields.emplace_back("version");
     if (left.lease() != right.lease()) fields.emplace_back("lease");
     if (!fields.empty())
-      return AddDifference(fmt::format("key {} differs in {}", Quoted(left.key()), fmt::join(fields, ", ")));
+      return AddDifference(fmt::format("key {} differs in {}", Quoted(left.key()), JoinText(fields, ", ")));
     if (left.lease() != 0) leases_.insert(left.lease());
   }
 
@@ -417,7 +417,7 @@ absl::Status RunMigrateVerify(CommandContext& context, const Arguments& argument
                                      result.roles));
   }
   CAIRN_RETURN_IF_ERROR(
-      context.Write(fmt::format("{}\nDifferences at revision {}: {}\n", fmt::join(result.examples, "\n"),
+      context.Write(fmt::format("{}\nDifferences at revision {}: {}\n", JoinText(result.examples, "\n"),
                                 result.revision, result.differences)));
   return ExitWith(kDamaged);
 }

@@ -9,6 +9,7 @@
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/recovery/archive/uploader.h"
 #include "kv/recovery/archive/verify.h"
+#include "raft/base/join_text.h"
 #include "tests/kv/recovery/archive/archived_member.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
 
@@ -21,7 +22,7 @@ inline std::string KeysAndLeases(test::MemberUnderTest& store) {
   for (const LeaseId id : ids) {
     const auto lease =
         store.reader().FindLease(id, Reader::LeaseKeys::kAll, {})->value_or(Reader::LeaseStatus());
-    text += fmt::format("; lease {} of {} s [{}]", id, lease.granted_ttl, fmt::join(lease.keys, " "));
+    text += fmt::format("; lease {} of {} s [{}]", id, lease.granted_ttl, JoinText(lease.keys, " "));
   }
   return text;
 }
