@@ -47,7 +47,7 @@ cairn_library(cairn_store
           store/schema/version_rows.cc
           store/stamps/read_stamps.cc store/stamps/resolve_time.cc store/stamps/stamp_clock.cc store/stamps/stamp_rows.cc
   DEPS cairn_core cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica ${CAIRN_CRYPT} ${CAIRN_ROCKSDB}
-       absl::any_invocable absl::btree absl::flat_hash_map absl::strings absl::synchronization nlohmann_json::nlohmann_json
+       absl::any_invocable absl::btree absl::flat_hash_map absl::strings absl::synchronization cairn_json
        OpenSSL::Crypto
   PCH grpc)
 

@@ -3,6 +3,8 @@ add_subdirectory(core)
 add_subdirectory(log)
 add_subdirectory(transport)
 
+cairn_library(cairn_json SOURCES json/json.cc DEPS nlohmann_json::nlohmann_json)
+
 cairn_library(cairn_replica
   SOURCES lineage/lineage.cc
           replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc

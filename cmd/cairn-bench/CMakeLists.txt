@@ -20,7 +20,7 @@ cairn_library(cairn_bench_parts
           ${page_files}
           lean/lean_connection.cc lean/lean_loop.cc lean/lean_requests.cc
   DEPS cairn_client cairn_html_page cairn_jepsen_cluster cairn_version absl::synchronization CLI11::CLI11
-       nlohmann_json::nlohmann_json
+       cairn_json
        cairn_kv_model OpenSSL::SSL ${CAIRN_NGHTTP2}
   PCH grpc)
 target_include_directories(cairn_bench_parts SYSTEM PUBLIC ${CAIRN_NGHTTP2_INCLUDE})

@@ -15,6 +15,7 @@
 #include "jepsen/history/foreign/jepsen_calls.h"
 #include "jepsen/history/printable.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::torture {
 namespace {
@@ -55,11 +56,11 @@ std::string ToJson(const jepsen::HistoryVerdict& verdict) {
     witness["reason"] = verdict.explanation;
     witness["operations"] = nlohmann::ordered_json::array();
     for (const jepsen::Operation& operation : verdict.operations) {
-      witness["operations"].push_back(nlohmann::ordered_json::parse(jepsen::ToJson(operation)));
+      witness["operations"].push_back(ParseJson<nlohmann::ordered_json>(jepsen::ToJson(operation)));
     }
     witness["blame"] = verdict.blame;
   }
-  return jepsen::Printable(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
+  return jepsen::Printable(DumpJson(json));
 }
 
 std::string ToText(const jepsen::HistoryVerdict& verdict) {

@@ -17,6 +17,7 @@
 #include "jepsen/checker/records.h"
 #include "jepsen/checker/transactions/register_transactions.h"
 #include "jepsen/checker/watch.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -83,7 +84,7 @@ HistoryVerdict CheckContractHistory(const History& history) {
       const nlohmann::json& value = operation.fields.at("value");
       if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
       analysis.Add({.rule = operation.fields.at("contract").get<std::string>(),
-                    .reason = fmt::format("got {}, expected one of {}", value.dump(), allowed.dump()),
+                    .reason = fmt::format("got {}, expected one of {}", DumpJson(value), DumpJson(allowed)),
                     .operations = {i}});
     }
     return analysis;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -15,9 +16,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr int kFormat = 1;
-
-// Invalid UTF-8 becomes U+FFFD, so that a corrupt response is recorded instead of aborting the run.
-std::string AsLine(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 std::string_view Name(CallOutcome outcome) {
   switch (outcome) {
@@ -32,7 +30,7 @@ std::string_view Name(CallOutcome outcome) {
 }
 
 absl::StatusOr<Json> ParseObject(std::string_view line) {
-  Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+  Json json = ParseJson(line);
   if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   return json;
 }
@@ -50,7 +48,7 @@ absl::StatusOr<std::optional<Integer>> TakeInteger(Json& json, const char* name)
                         : value.is_number_integer() && std::in_range<Integer>(value.get<std::int64_t>());
   if (!fits) {
     return absl::InvalidArgumentError(
-        fmt::format("\"{}\" is {}, not an integer in its range", name, AsLine(value)));
+        fmt::format("\"{}\" is {}, not an integer in its range", name, DumpJson(value)));
   }
   return std::optional<Integer>(value.get<Integer>());
 }
@@ -101,19 +99,19 @@ std::string ToJson(const Header& header) {
   json["nodes"] = header.nodes;
   json["seed"] = header.seed;
   if (!header.known_bugs.empty()) json["known_mistakes"] = header.known_bugs;
-  return json.dump();
+  return DumpJson(json);
 }
 
 std::string ToJson(const Operation& operation) {
   // Formatted by hand to put the common fields first, for readability.
   std::string line = fmt::format(R"({{"process":{},"f":{},"start":{},"end":{},"outcome":"{}")",
-                                 operation.process, AsLine(operation.f), operation.start,
+                                 operation.process, DumpJson(Json(operation.f)), operation.start,
                                  operation.end.has_value() ? fmt::to_string(*operation.end) : "null",
                                  Name(operation.outcome));
-  if (!operation.error.empty()) line += fmt::format(R"(,"error":{})", AsLine(operation.error));
+  if (!operation.error.empty()) line += fmt::format(R"(,"error":{})", DumpJson(Json(operation.error)));
   if (operation.node.has_value()) line += fmt::format(R"(,"node":{})", *operation.node);
   if (operation.revision.has_value()) line += fmt::format(R"(,"revision":{})", *operation.revision);
-  if (!operation.fields.empty()) line += "," + AsLine(operation.fields).substr(1);
+  if (!operation.fields.empty()) line += "," + DumpJson(operation.fields).substr(1);
   if (operation.fields.empty()) line += "}";
   return line;
 }

@@ -17,7 +17,7 @@ function(cairn_page_files header namespace)
   add_custom_target(${target} DEPENDS ${out})
 endfunction()
 
-cairn_library(cairn_html_page SOURCES html_page.cc DEPS cairn_base nlohmann_json::nlohmann_json OpenSSL::Crypto)
+cairn_library(cairn_html_page SOURCES html_page.cc DEPS cairn_base cairn_json OpenSSL::Crypto)
 
 set(page_files ${CMAKE_BINARY_DIR}/generated/jepsen/report/page_files.h)
 cairn_page_files(jepsen/report/page_files.h cairn::jepsen::report

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "raft/base/assert.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen::report {
 namespace {
@@ -39,7 +40,7 @@ std::string EscapeHtml(std::string_view text) {
 // Escapes '<' so that the JSON cannot close its <script>. It occurs only in strings, where \u003c is equal.
 std::string JsonForScript(const nlohmann::ordered_json& data) {
   std::string embedded;
-  for (const char letter : data.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) {
+  for (const char letter : DumpJson(data)) {
     if (letter == '<') {
       embedded += "\\u003c";
     } else {

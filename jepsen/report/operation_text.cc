@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "jepsen/report/format.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen::report {
 namespace {
@@ -16,9 +17,7 @@ constexpr std::size_t kMaxValueBytes = 60;
 
 std::string Value(const Json& value) {
   if (value.is_null()) return "nothing";
-  return Truncate(value.is_string() ? value.get<std::string>()
-                                    : value.dump(-1, ' ', false, Json::error_handler_t::replace),
-                  kMaxValueBytes);
+  return Truncate(value.is_string() ? value.get<std::string>() : DumpJson(value), kMaxValueBytes);
 }
 
 // Formats a transaction's steps and results: "append x 3, read y [1,2]".

@@ -14,6 +14,7 @@
 #include "jepsen/history/line_reader.h"
 #include "jepsen/report/format.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen::report {
 namespace {
@@ -47,13 +48,13 @@ struct Part {
 absl::StatusOr<std::vector<Part>> ParseParts(const Json& json) {
   std::vector<Part> parts;
   for (const Json& record : ArrayOf(json, "operations")) {
-    CAIRN_ASSIGN_OR_RETURN(Operation operation, ParseOperation(record.dump()));
+    CAIRN_ASSIGN_OR_RETURN(Operation operation, ParseOperation(DumpJson(record)));
     parts.push_back({.operation = std::move(operation)});
   }
   for (const Json& index : ArrayOf(json, "blame")) {
     if (!index.is_number_unsigned() || index.get<std::size_t>() >= parts.size()) {
       return absl::InvalidArgumentError(
-          fmt::format("\"blame\" names {}, and there are {} operations", index.dump(), parts.size()));
+          fmt::format("\"blame\" names {}, and there are {} operations", DumpJson(index), parts.size()));
     }
     parts[index.get<std::size_t>()].blamed = true;
   }
@@ -149,7 +150,7 @@ absl::StatusOr<VerdictFile> ParseVerdictFile(const Json& json) {
 }
 
 absl::StatusOr<Fault> ParseFault(std::string_view line) {
-  const Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+  const Json json = ParseJson(line);
   if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Fault fault;
   fault.name = TextOf(json, "fault");
@@ -177,8 +178,7 @@ absl::StatusOr<VerdictFile> ReadVerdictFile(const std::filesystem::path& folder)
     return verdict_file;
   }
   CAIRN_RETURN_IF_ERROR(text.status());
-  absl::StatusOr<VerdictFile> verdict_file =
-      ParseVerdictFile(Json::parse(*text, nullptr, /*allow_exceptions=*/false));
+  absl::StatusOr<VerdictFile> verdict_file = ParseVerdictFile(ParseJson(*text));
   if (!verdict_file.ok()) return Annotate(verdict_file.status(), path.string());
   return verdict_file;
 }

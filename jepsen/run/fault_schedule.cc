@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 
@@ -25,7 +26,7 @@ void FaultLog::Write(std::string_view fault, const FaultRecord& record, Nanoseco
   line["detail"] =
       record.outcome.empty() ? record.detail : fmt::format("{} ({})", record.detail, record.outcome);
   if (!record.outcome.empty()) ++outcomes_[record.outcome];
-  file_ << line.dump() << std::endl;  // Flushed, in case the run is killed.
+  file_ << DumpJson(line) << std::endl;  // Flushed, in case the run is killed.
   ++count_;
 }
 

@@ -14,6 +14,7 @@
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -132,7 +133,7 @@ absl::StatusOr<std::vector<ArchiveCheck::Span>> ArchiveCheck::ReadSpans() const 
   CAIRN_ASSIGN_OR_RETURN(const std::string output,
                          Cairnctl(cluster_).Run(WithArchive({"archive", "status", "-w", "json"})));
   try {
-    const nlohmann::json histories = nlohmann::json::parse(output).at("histories");
+    const nlohmann::json histories = ParseJson(output).at("histories");
     if (histories.size() != 1)
       return absl::InternalError(fmt::format("one cluster wrote {} histories", histories.size()));
     std::vector<Span> spans;
@@ -140,7 +141,7 @@ absl::StatusOr<std::vector<ArchiveCheck::Span>> ArchiveCheck::ReadSpans() const 
       spans.push_back({.first = span.at("first_revision"), .last = span.at("last_revision")});
     return spans;
   } catch (const nlohmann::json::exception& error) {
-    return absl::InternalError(fmt::format("cannot read the archive's status: {}", error.what()));
+    return absl::InternalError(fmt::format("cannot read the archive's status {}: {}", output, error.what()));
   }
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 
@@ -44,7 +45,7 @@ nlohmann::ordered_json WitnessOf(const HistoryVerdict& verdict) {
   if (verdict.operations.empty()) return nullptr;
   nlohmann::ordered_json operations = nlohmann::ordered_json::array();
   for (const Operation& operation : verdict.operations) {
-    operations.push_back(nlohmann::ordered_json::parse(ToJson(operation)));
+    operations.push_back(ParseJson<nlohmann::ordered_json>(ToJson(operation)));
   }
   return {{"reason", verdict.explanation}, {"operations", std::move(operations)}, {"blame", verdict.blame}};
 }
@@ -86,7 +87,7 @@ absl::Status RunChecks::Write(const std::string& path, nlohmann::ordered_json me
     metadata["checks"].push_back(std::move(entry));
   }
   std::ofstream file(path);
-  file << metadata.dump(1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
+  file << DumpJson(metadata, {.indent = 1}) << '\n';
   file.close();
   return file ? absl::OkStatus() : absl::UnavailableError("cannot write " + path);
 }

@@ -10,6 +10,7 @@
 #include "jepsen/workload/txn.h"
 #include "jepsen/workload/workloads.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -29,7 +30,7 @@ struct Op {
 // "3,5,7" as [3, 5, 7].
 json ListOf(const std::string& value) {
   // A malformed value becomes -1, which the checker reports as an unknown element.
-  json list = json::parse("[" + value + "]", nullptr, /*allow_exceptions=*/false);
+  json list = ParseJson("[" + value + "]");
   return list.is_array() ? list : json::array({-1});
 }
 

@@ -67,7 +67,7 @@ cairn_library(cairn_api
           admin/status_page.cc
           server.cc
   DEPS cairn_api_http cairn_api_http2 cairn_apply cairn_diagnosis cairn_maintenance cairn_proto_admin cairn_proto_server
-       cairn_proto_session cairn_replica cairn_store cairn_telemetry cairn_transport nlohmann_json::nlohmann_json
+       cairn_proto_session cairn_replica cairn_store cairn_telemetry cairn_transport cairn_json
        prometheus-cpp::core
   PCH grpc)
 target_sources(cairn_api PRIVATE ${page_source})

@@ -19,6 +19,7 @@
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::auth {
 
@@ -246,7 +247,7 @@ std::optional<std::string> UserClaim(const json& claims) {
 }
 
 std::string DumpClaims(const json& claims) {
-  return claims.dump(-1, ' ', false, json::error_handler_t::ignore);
+  return DumpJson(claims, {.invalid_utf8 = json::error_handler_t::ignore});
 }
 
 }  // namespace
@@ -260,7 +261,7 @@ absl::StatusOr<std::string> JwtSigner::Sign(const Principal& principal,
                                             std::chrono::sys_seconds expiry) const {
   if (!key_.can_sign()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
   json claims = {{"revision", principal.login_revision}, {"exp", expiry.time_since_epoch().count()}};
-  if (json::parse(DumpClaims(principal.user), nullptr, false) == principal.user) {
+  if (ParseJson(DumpClaims(principal.user)) == principal.user) {
     claims["username"] = principal.user;
   } else {
     claims[kEncodedUserClaim] = absl::WebSafeBase64Escape(principal.user);
@@ -283,13 +284,13 @@ std::optional<JwtSigner::Claims> JwtSigner::Verify(std::string_view token) const
   if (!header || !claims || !signature) return std::nullopt;
   // The configured method decides, and no JSON is parsed before the signature is known to be good.
   if (!key_.Verify(token.substr(0, last), *signature)) return std::nullopt;
-  const json fields = json::parse(*header, nullptr, false);
+  const json fields = ParseJson(*header);
   if (!fields.is_object() || fields.value("alg", json()) != std::string(key_.method())) return std::nullopt;
   return ParseClaims(*claims);
 }
 
 std::optional<JwtSigner::Claims> JwtSigner::ParseClaims(std::string_view text) {
-  const json claims = json::parse(text, nullptr, false);
+  const json claims = ParseJson(text);
   if (!claims.is_object()) return std::nullopt;
   std::optional<std::string> user = UserClaim(claims);
   const auto revision = claims.find("revision");

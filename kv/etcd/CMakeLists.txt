@@ -5,7 +5,7 @@ cairn_library(cairn_etcd_format
           swap/agreement.cc swap/compared_data.cc swap/comparison.cc swap/etcd_log.cc swap/etcd_members.cc swap/etcd_release.cc
           swap/layout.cc swap/replay.cc
   DEPS cairn_apply cairn_backup cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry absl::strings
-       nlohmann_json::nlohmann_json
+       cairn_json
   PCH grpc)
 
 cairn_library(cairn_compare

@@ -19,5 +19,5 @@ cairn_library(cairn_archive
           archive/restore.cc archive/rows.cc archive/segment_reader.cc archive/target.cc archive/uploader.cc archive/verify.cc
   DEPS cairn_backup cairn_proto_server absl::cleanup
   PCH grpc)
-target_link_libraries(cairn_archive PRIVATE CURL::libcurl OpenSSL::Crypto PkgConfig::sodium nlohmann_json::nlohmann_json
+target_link_libraries(cairn_archive PRIVATE CURL::libcurl OpenSSL::Crypto PkgConfig::sodium cairn_json
                       pugixml::pugixml)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairn-bench/report/text_report.h"
+#include "raft/json/json.h"
 
 namespace cairn::bench {
 namespace {
@@ -93,8 +94,6 @@ Json JsonReport(const Measurement& measurement) {
   return json;
 }
 
-std::string JsonLine(const nlohmann::ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + '\n';
-}
+std::string JsonLine(const nlohmann::ordered_json& json) { return DumpJson(json) + '\n'; }
 
 }  // namespace cairn::bench

@@ -14,6 +14,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/kubernetes_value.h"
 #include "raft/base/utf8.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -111,7 +112,7 @@ bool IsJsonContainer(std::string_view text) {
   const std::size_t first = text.find_first_not_of(kJsonSpace);
   if (first == std::string_view::npos || (text[first] != '{' && text[first] != '[')) return false;
   // The library takes a NUL for the end of its input.
-  return text.find('\0') == std::string_view::npos && nlohmann::json::accept(text);
+  return text.find('\0') == std::string_view::npos && IsValidJson(text);
 }
 
 // A whole string, or else one character. REQUIRES: `rest` is the end of valid JSON.

@@ -6,6 +6,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "cmd/cairnctl/output/printer.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -41,13 +42,13 @@ std::string VersionsJson(const std::optional<CairnVersions>& versions) {
 
 // Scripts pass these IDs to `member remove`; jq would round them as numbers.
 std::string MembersWithHexIds(const pb::MemberListResponse& response) {
-  auto json = nlohmann::ordered_json::parse(GoJson(response));
+  auto json = ParseJson<nlohmann::ordered_json>(GoJson(response));
   json["header"]["cluster_id"] = fmt::format("{:x}", response.header().cluster_id());
   json["header"]["member_id"] = fmt::format("{:x}", response.header().member_id());
   std::size_t index = 0;
   for (const pb::Member& member : response.members())
     json["members"][index++]["ID"] = fmt::format("{:x}", member.id());
-  return json.dump() + "\n";
+  return DumpJson(json) + "\n";
 }
 
 class JsonPrinter : public Printer {

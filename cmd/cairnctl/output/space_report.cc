@@ -9,6 +9,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/telemetry/diagnosis/reports.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 
@@ -78,7 +79,7 @@ std::string QuotaFields(const PrefixQuotaList& quotas) {
   std::string text;
   for (const auto& quota : QuotaJson(quotas)) {
     for (const auto& field : quota.items())
-      text += fmt::format("\"{}\" : {}\n", field.key(), field.value().dump());
+      text += fmt::format("\"{}\" : {}\n", field.key(), DumpJson(field.value()));
     text += "\n";
   }
   return text;

@@ -17,6 +17,7 @@
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/linearizability/model_search.h"
 #include "jepsen/model/simulated_store.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -128,7 +129,7 @@ HistoryVerdict CheckRegisterTransactions(const History& history) {
       verdict.reason = "no order of the transactions explains what they read";
       verdict.explanation =
           fmt::format("process {} {}: no earlier or concurrent operations explain this result", stuck.process,
-                      stuck.fields.at("ops").dump());
+                      DumpJson(stuck.fields.at("ops")));
       verdict.operations = {stuck};
       verdict.blame = {0};
       break;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "jepsen/history/foreign/edn.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -21,7 +22,7 @@ std::string Edn(const Json& json) {
                          std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
     return numeral ? text : EdnQuoted(text);
   }
-  if (!json.is_structured()) return json.dump();
+  if (!json.is_structured()) return DumpJson(json);
   std::string items;
   for (const auto& [name, value] : json.items()) {
     if (!items.empty()) items += " ";

@@ -17,6 +17,7 @@
 #include "kv/model/text.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -60,12 +61,11 @@ void AuditLog::Append(const Record& record) {
                {"result", record.result.ok() ? "ok" : failure}};
   if (!record.result.ok()) json["error"] = MessageOf(record.result);
   if (!record.key.empty()) json["key"] = EscapeInvalidUtf8(record.key.substr(0, kMaxAuditedKeyBytes));
-  if (Json request = Json::parse(record.request, nullptr, false); !request.is_discarded())
+  if (Json request = ParseJson<Json>(record.request); !request.is_discarded())
     json["request"] = std::move(request);
-  const bool queued =
-      writer_.Run([this, line = json.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n"] {
-        if (::write(OpenForAppend(path_).get(), line.data(), line.size()) != std::ssize(line)) ++dropped_;
-      });
+  const bool queued = writer_.Run([this, line = DumpJson(json, {.ascii = true}) + "\n"] {
+    if (::write(OpenForAppend(path_).get(), line.data(), line.size()) != std::ssize(line)) ++dropped_;
+  });
   if (!queued) ++dropped_;
 }
 

@@ -14,6 +14,7 @@
 #include "kv/api/protocol/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -32,7 +33,7 @@ const std::vector<std::string>& ReadyzChecks() {
 }
 
 HttpResponse JsonResponse(const nlohmann::ordered_json& json) {
-  return {.status = 200, .content_type = "application/json", .body = json.dump(), .headers = {}};
+  return {.status = 200, .content_type = "application/json", .body = DumpJson(json), .headers = {}};
 }
 
 bool Contains(const std::vector<std::string>& names, const std::string& name) {

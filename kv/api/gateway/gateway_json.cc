@@ -20,6 +20,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -72,12 +73,12 @@ bool Prune(Json& json, const pb::Descriptor& message, int depth) {
 }  // namespace
 
 absl::StatusOr<std::string> WithoutUnknownFields(std::string_view json, const pb::Descriptor& message) {
-  Json parsed = Json::parse(json, nullptr, /*allow_exceptions=*/false);
+  Json parsed = ParseJson(json);
   if (parsed.is_discarded()) return absl::InvalidArgumentError("not a JSON object");
   if (!Prune(parsed, message, 0)) {
     return absl::InvalidArgumentError("the JSON object is not a " + std::string(message.full_name()));
   }
-  return parsed.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return DumpJson(parsed);
 }
 
 namespace {
@@ -165,9 +166,7 @@ constexpr int kMaxNestedObjects = 63;
 constexpr std::size_t kMaxNesting = 128;
 
 // Error messages quote client input, which may be invalid UTF-8.
-std::string Dump(const nlohmann::ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
-}
+std::string Dump(const nlohmann::ordered_json& json) { return DumpJson(json); }
 
 }  // namespace
 

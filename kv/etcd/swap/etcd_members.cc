@@ -8,13 +8,12 @@
 
 #include "kv/store/crc32c.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::etcd::swap {
 namespace {
 
 using Json = nlohmann::json;
-
-Json ParseJson(std::string_view text) { return Json::parse(text, nullptr, /*allow_exceptions=*/false); }
 
 // Null if there is none.
 const Json& JsonField(const Json& object, const char* name) {

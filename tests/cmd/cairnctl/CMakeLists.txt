@@ -20,9 +20,9 @@ cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands
 cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config cairn_kv_model)
 cairnctl_fuzzer(commands/record_reader_fuzzer.cc
   PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
-  DEPS cairn_kv_model cairn_proto_etcd nlohmann_json::nlohmann_json)
+  DEPS cairn_kv_model cairn_proto_etcd cairn_json)
 cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc output/pretty_value.cc
-  DEPS cairn_proto_etcd nlohmann_json::nlohmann_json)
+  DEPS cairn_proto_etcd cairn_json)
 
 # Needs Debian's etcdctl, and its etcd for the first; without them it is skipped with a note. The first shows that cairnctl is like etcdctl,
 # the second that the two of them see no difference in cairnd either.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "jepsen/report/page_files.h"
+#include "raft/json/json.h"
 
 namespace cairn::jepsen::report {
 namespace {
@@ -31,7 +32,7 @@ TEST(HtmlPage, EmbeddedDataRoundTrips) {
   constexpr std::string_view kBegin = R"(<script type="application/json" id="data">)";
   const std::size_t begin = page.find(kBegin) + kBegin.size();
   const std::string embedded = page.substr(begin, page.find("</script>", begin) - begin);
-  EXPECT_EQ(nlohmann::ordered_json::parse(embedded), data);
+  EXPECT_EQ(ParseJson<nlohmann::ordered_json>(embedded), data);
 }
 
 TEST(HtmlPage, LoadsNoExternalResources) {

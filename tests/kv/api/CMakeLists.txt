@@ -23,7 +23,7 @@ cairn_test(kv_api_test
           ../../raft/transport/recorder.cc
           peer/offline_server_test.cc
   DEPS cairn_raw_client cairn_memory_store cairn_api cairn_etcd_format cairn_transport cairn_client cairn_maintenance cairn_apply
-       cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_test_stubs nlohmann_json::nlohmann_json
+       cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_test_stubs cairn_json
   PCH client)
 
 add_library(cairn_grpc_client_tsan OBJECT EXCLUDE_FROM_ALL ../../sanitize/grpc_client_tsan.cc)

@@ -2,6 +2,6 @@ cairn_test(kv_diagnosis_test SOURCES diagnosis/history_test.cc diagnosis/rules_t
 cairn_test(kv_trace_test
   SOURCES log/event_logger_test.cc log/log_test.cc
           trace/tracer_test.cc
-  DEPS cairn_telemetry nlohmann_json::nlohmann_json
+  DEPS cairn_telemetry cairn_json
   PCH grpc)
 cairn_fuzzer(traceparent_fuzzer SOURCES trace/traceparent_fuzzer.cc DEPS cairn_telemetry PCH grpc)

@@ -20,6 +20,7 @@
 #include "kv/telemetry/diagnosis/rules.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -97,7 +98,7 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
          {"command", finding.command()}});
   }
   if (!cluster.quotas().empty()) json["quotas"] = QuotaJson(cluster.quotas());
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return DumpJson(json) + "\n";
 }
 
 constexpr Usage kDoctorUsage = {

@@ -12,6 +12,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/response_check.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -82,7 +83,7 @@ std::string SlowRequestsJson(const std::vector<SlowAtEndpoint>& all) {
                     {"trace_id", request.trace_id()}});
     for (const auto& [name, micros] : slow.Durations()) list.back()[fmt::format("{}_micros", name)] = micros;
   }
-  return list.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return DumpJson(list) + "\n";
 }
 
 absl::StatusOr<v1::SlowRequestsResponse> FetchSlowRequests(kv::client::Client& client, std::size_t endpoint,

@@ -13,6 +13,7 @@
 #include "kv/etcd/compare/rows.h"
 #include "kv/recovery/objects/s3/http_client.h"
 #include "raft/base/join_text.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -115,7 +116,7 @@ absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::etcd::
 
 // Whether this is the value of a Patroni member's key, from a version before 4.1.1.
 bool IsOldPatroni(const std::string& value) {
-  const auto member = nlohmann::json::parse(value, nullptr, /*allow_exceptions=*/false);
+  const auto member = ParseJson(value);
   if (!member.contains("api_url") || !member.contains("version") || !member["version"].is_string())
     return false;
   std::vector<int> version;

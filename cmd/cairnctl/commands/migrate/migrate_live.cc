@@ -17,6 +17,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/response_check.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -99,7 +100,7 @@ std::string MigrationJson(const v1::MigrationStatus& status) {
       {"attempt", status.attempt()},
       {"failure", status.failure()},
       {"warnings", std::vector<std::string>(status.warnings().begin(), status.warnings().end())}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return DumpJson(json) + "\n";
 }
 
 using v1::MigrationStatus;

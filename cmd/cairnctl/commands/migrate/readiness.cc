@@ -10,6 +10,7 @@
 #include "kv/etcd/compare/rows.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -177,7 +178,7 @@ std::string Readiness::Json() const {
                                 {"cause", finding.cause},
                                 {"advice", finding.advice}});
   }
-  return json.dump(-1, ' ', false, Object::error_handler_t::replace) + "\n";
+  return DumpJson(json) + "\n";
 }
 
 }  // namespace cairn::ctl

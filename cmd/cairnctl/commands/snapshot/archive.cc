@@ -14,6 +14,7 @@
 #include "kv/recovery/archive/catalog.h"
 #include "kv/recovery/archive/verify.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -94,7 +95,7 @@ std::string ArchiveJson(const ArchiveReport& report) {
   for (const auto& history : report.histories)
     json["histories"].push_back(ArchivedHistoryJson(history, report.now));
   for (const absl::Status& problem : report.problems) json["problems"].push_back(MessageOf(problem));
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return DumpJson(json) + "\n";
 }
 
 using kv::recovery::archive::VerifyDepth;

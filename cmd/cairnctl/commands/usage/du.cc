@@ -11,6 +11,7 @@
 #include "kv/model/text.h"
 #include "kv/telemetry/usage/size_table.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -63,7 +64,7 @@ std::string DuJson(const v1::SizeReport& report, const v1::PrefixSizesResponse& 
   for (const v1::PrefixSize& size : report.largest())
     json["prefixes"].emplace_back(figures(size))["name"] = kv::EscapeInvalidUtf8(size.prefix());
   if (last_page.has_store()) json["store"] = StoreSpaceJson(last_page.store());
-  return json.dump(-1, ' ', /*ensure_ascii=*/true) + "\n";
+  return DumpJson(json, {.ascii = true}) + "\n";
 }
 
 std::string DuProgress(const v1::PrefixSize& total, const v1::ScanPosition& next) {

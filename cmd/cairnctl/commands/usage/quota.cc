@@ -18,6 +18,7 @@
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -97,7 +98,7 @@ absl::Status PrintQuotas(CommandContext& context, const v1::ListQuotasResponse& 
   if (format == "table") return context.Write(DrawTable(QuotaRows(response.quotas())));
   if (format == "fields") return context.Write(QuotaFields(response.quotas()));
   if (!format.starts_with("json")) return context.Write(simple);
-  return context.Write(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}.dump() + "\n");
+  return context.Write(DumpJson(nlohmann::ordered_json{{"quotas", QuotaJson(response.quotas())}}) + "\n");
 }
 
 struct QuotaSetFlags {
@@ -165,7 +166,7 @@ absl::Status RunQuotaRemove(CommandContext& context, const Arguments& arguments)
   const std::string prefix = kv::PrefixText(request.prefix());
   if (context.options().format == "protobuf") return context.Write(response.SerializeAsString());
   if (context.options().format.starts_with("json"))
-    return context.Write(nlohmann::ordered_json{{"removed", prefix}}.dump() + "\n");
+    return context.Write(DumpJson(nlohmann::ordered_json{{"removed", prefix}}) + "\n");
   return context.Write(fmt::format("Quota of {} removed\n", prefix));
 }
 

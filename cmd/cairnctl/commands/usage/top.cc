@@ -18,6 +18,7 @@
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/usage/load_meter.h"
 #include "raft/base/status.h"
+#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
@@ -107,7 +108,7 @@ std::string TopJson(const v1::DiagnoseResponse& cluster, int limit) {
     for (int i = 0; i < std::min(limit, list.rows.size()); ++i)
       rows.push_back(TopObject(list.rows[i], list.rows[i].name()));
   }
-  return json.dump(-1, ' ', /*ensure_ascii=*/true) + "\n";
+  return DumpJson(json, {.ascii = true}) + "\n";
 }
 
 constexpr Usage kTopUsage = {

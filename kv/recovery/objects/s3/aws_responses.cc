@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "kv/config/settings_text.h"
+#include "raft/json/json.h"
 
 namespace cairn::kv::recovery::s3 {
 namespace {
@@ -151,7 +152,7 @@ absl::StatusOr<AwsCredentials> ParseWebIdentityCredentials(std::string_view xml)
 }
 
 absl::StatusOr<AwsCredentials> ParseContainerCredentials(std::string_view json) {
-  const nlohmann::json document = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json document = ParseJson(json);
   const auto field = [&](const char* name) {
     return document.contains(name) && document[name].is_string() ? document[name].get<std::string>() : "";
   };

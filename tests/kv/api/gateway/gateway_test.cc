@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "raft/json/json.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/raw_client.h"
@@ -135,7 +136,7 @@ TEST_F(GatewayTest, ServesMemberListAndStatus) {
   EXPECT_NE(status.find(R"("raftTerm":")"), std::string::npos) << status;
   ASSERT_TRUE(Put("k", "v").ok());
   const std::string hash = Post("/v3/maintenance/hash", "{}");  // 32 bits: a number.
-  EXPECT_TRUE(nlohmann::json::parse(hash.substr(4)).at("hash").is_number()) << hash;
+  EXPECT_TRUE(ParseJson(hash.substr(4)).at("hash").is_number()) << hash;
 }
 
 TEST_F(GatewayTest, LocksAndUnlocks) {
@@ -230,7 +231,7 @@ TEST_F(GatewayTest, LargeResponsesArriveWhole) {
   const std::string value(300'000, 'v');
   for (const std::string key : {"a", "b", "c"}) ASSERT_TRUE(Put(key, value).ok());
   const std::string response = HttpPost(port(), "/v3/kv/range", R"({"key":"YQ==","range_end":"ZA=="})");
-  const auto json = nlohmann::json::parse(BodyOf(response));
+  const auto json = ParseJson(BodyOf(response));
   ASSERT_EQ(json.at("kvs").size(), 3U);
   EXPECT_EQ(json.at("kvs").at(2).at("value").get<std::string>().size(), value.size() / 3 * 4);
 }

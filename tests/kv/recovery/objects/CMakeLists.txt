@@ -4,4 +4,4 @@ cairn_test(kv_objects_test
   DEPS cairn_archive
   PCH grpc)
 cairn_reads_source_tree(encrypted_store_test.cc)
-cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive nlohmann_json::nlohmann_json PCH grpc)
+cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive cairn_json PCH grpc)

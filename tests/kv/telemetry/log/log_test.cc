@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "raft/json/json.h"
+
 namespace cairn::kv {
 namespace {
 
@@ -20,7 +22,7 @@ TEST(Log, AValueCannotBeginALineOfItsOwn) {
 
 TEST(Log, JsonIsJsonWhateverTheMessage) {
   const std::string nasty = "quote \" backslash \\ newline \n tab \t control \x01";
-  const auto parsed = nlohmann::json::parse("{" + FieldsAsJson(nasty, {{"key", nasty}}) + "}");
+  const auto parsed = ParseJson("{" + FieldsAsJson(nasty, {{"key", nasty}}) + "}");
 
   EXPECT_EQ(parsed["msg"], nasty);
   EXPECT_EQ(parsed["key"], nasty);
@@ -36,7 +38,7 @@ TEST(Log, TextHasNoControlCharacters) {
 TEST(Log, JsonIsValidForAnyTwoBytes) {
   for (int pair = 0; pair < 0x10000; pair += 7) {
     const std::string bytes = {static_cast<char>(pair >> 8), static_cast<char>(pair)};
-    ASSERT_TRUE(nlohmann::json::accept("{" + FieldsAsJson(bytes, {{"key", bytes}}) + "}")) << pair;
+    ASSERT_TRUE(IsValidJson("{" + FieldsAsJson(bytes, {{"key", bytes}}) + "}")) << pair;
   }
 }
 
