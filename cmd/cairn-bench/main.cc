@@ -49,7 +49,7 @@ int Main(int argc, char** argv) {
     if (subcommand.name == name) return subcommand.run(argc - 1, argv + 1);
   }
   if (name == "--version") {
-    fmt::print("cairn-bench {} ({})\n", CAIRN_VERSION, CAIRN_COMMIT);
+    fmt::print("cairn-bench {} ({})\n", CAIRN_VERSION, cairn::BuildCommit());
     return kOk;
   }
   const bool help_requested = name == "--help" || name == "-h" || name == "help";

@@ -43,7 +43,7 @@ int Main(int argc, char** argv) {
     if (verb.name == name) return verb.run(argc - 1, argv + 1);
   }
   if (name == "--version") {
-    fmt::print("cairn-torture {} ({})\n", CAIRN_VERSION, CAIRN_COMMIT);
+    fmt::print("cairn-torture {} ({})\n", CAIRN_VERSION, cairn::BuildCommit());
     return kPassed;
   }
   const bool asked = name == "--help" || name == "-h" || name == "help";

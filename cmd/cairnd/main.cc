@@ -89,7 +89,7 @@ void CaptureProtobufLog() {
 
 void LogStart(const Settings& settings, const FlagValues& flags) {
   LogInfo("cairnd starts",
-          {{"version", CAIRN_VERSION}, {"commit", CAIRN_COMMIT}, {"pid", fmt::to_string(getpid())}});
+          {{"version", CAIRN_VERSION}, {"commit", cairn::BuildCommit()}, {"pid", fmt::to_string(getpid())}});
   for (const std::string& notice : flags.notices()) LogInfo(notice);
   for (const std::string& warning : flags.warnings()) LogWarning(warning);
   for (const std::string& warning : settings.warnings) LogWarning(warning);
@@ -156,7 +156,7 @@ std::string EtcdVersionText() {
   if (architecture == "x86_64") architecture = "amd64";
   if (architecture == "aarch64") architecture = "arm64";
   return fmt::format("etcd Version: {}.0\nGit SHA: {}\nGo Version: none (cairn {})\nGo OS/Arch: linux/{}\n",
-                     kEtcdApiVersion, CAIRN_COMMIT, CAIRN_VERSION, architecture);
+                     kEtcdApiVersion, cairn::BuildCommit(), CAIRN_VERSION, architecture);
 }
 
 // Once its flags are parsed, etcd exits with 1 on any error, and with 0 after its removal from the cluster.
@@ -170,7 +170,8 @@ int Main(bool as_etcd, const std::vector<std::string>& arguments, const std::opt
     return kExitOk;
   }
   if (flags->Switch("version")) {
-    fmt::print("{}", as_etcd ? EtcdVersionText() : "cairnd " CAIRN_VERSION " (commit " CAIRN_COMMIT ")\n");
+    fmt::print("{}", as_etcd ? EtcdVersionText()
+                             : fmt::format("cairnd {} (commit {})\n", CAIRN_VERSION, cairn::BuildCommit()));
     return kExitOk;
   }
   if (!as_etcd) return Start(*flags, ProgramName::kCairn, lost);

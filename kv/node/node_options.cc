@@ -88,7 +88,7 @@ ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
   options.keepalive_timeout = settings.keepalive_timeout;
   options.max_calls_per_connection = settings.max_concurrent_streams;
   options.build_version = CAIRN_VERSION;
-  options.build_commit = CAIRN_COMMIT;
+  options.build_commit = BuildCommit();
   options.wall_clock = RevisionClock::Read;
   options.max_request_bytes = settings.max_request_bytes;
   options.max_txn_ops = settings.max_txn_ops;

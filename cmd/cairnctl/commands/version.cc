@@ -25,7 +25,7 @@ absl::Status RunVersion(CommandContext& context, const Arguments& /*arguments*/)
 }  // namespace
 
 std::string VersionText() {
-  return fmt::format("cairnctl version: {}\nGit commit: {}\nAPI version: {}\n", CAIRN_VERSION, CAIRN_COMMIT,
+  return fmt::format("cairnctl version: {}\nGit commit: {}\nAPI version: {}\n", CAIRN_VERSION, BuildCommit(),
                      kv::kEtcdApiVersion);
 }
 
