@@ -116,12 +116,6 @@ function(cairn_binary name)
   cairn_sanitized_(${name})
 endfunction()
 
-# cairn_reads_source_tree(a_test.cc ...): files that read golden files or traces find them below CAIRN_SOURCE_DIR. Only they
-# are told, so that nothing else depends on where the clone is.
-function(cairn_reads_source_tree)
-  set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS CAIRN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-endfunction()
-
 # cairn_bench(NAME SOURCES ... [DEPS ...]): Google Benchmark; built by the target cairn_benchmarks, run by hand.
 function(cairn_bench name)
   cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})

@@ -6,10 +6,16 @@
 include(CheckLinkerFlag)
 include(GoogleTest)
 
+file(CONFIGURE OUTPUT source_root.cc @ONLY CONTENT [[
+#include "tests/source_root.h"
+std::string cairn::SourceRoot() { return R"path(@PROJECT_SOURCE_DIR@)path"; }
+]])
+cairn_library(cairn_source_root SOURCES ${CMAKE_CURRENT_BINARY_DIR}/source_root.cc PCH none)
+
 # Only tests use the faster linker, so the released programs do not depend on which one is installed. Link-time optimisation,
 # sanitizers and cross-compilers keep the linker of their toolchain.
 add_library(cairn_test_main INTERFACE)
-target_link_libraries(cairn_test_main INTERFACE cairn_flags GTest::gtest_main)
+target_link_libraries(cairn_test_main INTERFACE cairn_flags cairn_source_root GTest::gtest_main)
 if(NOT (CMAKE_INTERPROCEDURAL_OPTIMIZATION OR CAIRN_SANITIZE OR CAIRN_FUZZERS OR CMAKE_CROSSCOMPILING OR CMAKE_LINKER_TYPE))
   find_program(CAIRN_MOLD ld.mold)  # Unlike the check, a search that failed is repeated at the next configuration.
   if(CAIRN_MOLD)

@@ -14,11 +14,10 @@ cairn_library(cairn_sim
   DEPS cairn_memory_store cairn_apply cairn_store cairn_maintenance cairn_replica cairn_core cairn_log cairn_sim_disk
        cairn_proto_etcd cairn_proto_server cairn_base
   PCH grpc)
-cairn_binary(cairn-sim SOURCES main.cc DEPS cairn_sim CLI11::CLI11 PCH grpc)
+cairn_binary(cairn-sim SOURCES main.cc DEPS cairn_sim cairn_source_root CLI11::CLI11 PCH grpc)
 if(NOT CAIRN_SANITIZE)  # A sanitizer has a heap of its own.
   target_sources(cairn-sim PRIVATE heap.cc)
 endif()
-cairn_reads_source_tree(main.cc)
 cairn_test(cairn_sim_test SOURCES cluster_test.cc health_test.cc idle_clock_test.cc managed/managed_cluster_test.cc repair_test.cc
           supervised/operator_test.cc
   DEPS cairn_sim PCH grpc TIMEOUT 600)

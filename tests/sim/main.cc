@@ -21,6 +21,7 @@
 #include "raft/base/join_text.h"
 #include "raft/base/probe.h"
 #include "tests/sim/scenario.h"
+#include "tests/source_root.h"
 
 namespace cairn::sim {
 namespace {
@@ -147,7 +148,7 @@ std::set<std::string> KnownProbes() {
   std::set<std::string> names;
   for (const char* const folder : {"/raft", "/kv"}) {
     std::error_code error;
-    std::filesystem::recursive_directory_iterator files(CAIRN_SOURCE_DIR + std::string(folder), error);
+    std::filesystem::recursive_directory_iterator files(cairn::SourceRoot() + std::string(folder), error);
     for (; !error && files != std::filesystem::recursive_directory_iterator(); files.increment(error)) {
       if (files->path().extension() != ".cc" && files->path().extension() != ".h") continue;
       std::ifstream file(files->path());

@@ -18,6 +18,7 @@
 #include "kv/model/range.h"
 #include "kv/model/wire.h"
 #include "raft/base/rng.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv {
 namespace {
@@ -200,7 +201,7 @@ TEST(Command, HeadersAreThoseOfTheGoldenFile) {
     }
     headers += '\n';
   }
-  const std::string path = fmt::format("{}/tests/kv/model/golden/commands.txt", CAIRN_SOURCE_DIR);
+  const std::string path = fmt::format("{}/tests/kv/model/golden/commands.txt", SourceRoot());
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
     std::ofstream(path) << headers;
   }

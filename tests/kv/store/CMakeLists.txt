@@ -15,6 +15,5 @@ cairn_test(kv_store_test
           response/spill_files_test.cc
   DEPS cairn_memory_store
   PCH grpc)
-cairn_reads_source_tree(schema/schema_test.cc)
 
 add_subdirectory(stress)

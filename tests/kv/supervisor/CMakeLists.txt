@@ -3,4 +3,3 @@ cairn_test(kv_supervisor_test
           ../../raft/core/trace_file.cc
   DEPS cairn_maintenance
   PCH grpc)
-cairn_reads_source_tree(start_trace_test.cc)

@@ -19,13 +19,14 @@
 #include "raft/base/status.h"
 #include "tests/kv/supervisor/supervisors.h"
 #include "tests/raft/core/trace_file.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv::supervisor {
 namespace {
 
 std::set<std::string> StartTraceFiles() {
   std::set<std::string> paths;
-  for (const auto& file : std::filesystem::directory_iterator(CAIRN_SOURCE_DIR "/tests/kv/supervisor/traces"))
+  for (const auto& file : std::filesystem::directory_iterator(SourceRoot() + "/tests/kv/supervisor/traces"))
     paths.insert(file.path().string());
   return paths;
 }
@@ -295,7 +296,7 @@ INSTANTIATE_TEST_SUITE_P(Rows, StartTrace, testing::ValuesIn(StartTraceFiles()),
                          [](const auto& each) { return std::filesystem::path(each.param).stem().string(); });
 
 TEST(StartTraces, CoverEachRowOfTheManualsTable) {
-  const std::string page = TextOfFile(CAIRN_SOURCE_DIR "/docs/operating/crashes.md");
+  const std::string page = TextOfFile(SourceRoot() + "/docs/operating/crashes.md");
   std::set<int> rows;
   for (int row = 1; page.find(fmt::format("\n| {} |", row)) != std::string::npos; ++row) rows.insert(row);
   std::set<int> traced;

@@ -8,4 +8,3 @@ cairn_test(raft_core_trace_test
   SOURCES trace_client_commands.cc trace_cluster.cc trace_cluster_commands.cc trace_describe.cc trace_disk_commands.cc
           trace_file.cc trace_network_commands.cc trace_test.cc
   DEPS raft_core_test_cluster)
-cairn_reads_source_tree(trace_test.cc)

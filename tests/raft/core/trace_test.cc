@@ -17,6 +17,7 @@
 
 #include "tests/raft/core/trace_cluster.h"
 #include "tests/raft/core/trace_file.h"
+#include "tests/source_root.h"
 
 namespace cairn::raft {
 namespace {
@@ -25,7 +26,7 @@ bool rewrite = false;
 
 std::vector<std::string> TraceFiles() {
   std::vector<std::string> files;
-  for (const auto& file : std::filesystem::directory_iterator(CAIRN_SOURCE_DIR "/tests/traces")) {
+  for (const auto& file : std::filesystem::directory_iterator(SourceRoot() + "/tests/traces")) {
     if (file.path().extension() == ".trace") files.push_back(file.path().string());
   }
   std::sort(files.begin(), files.end());
@@ -94,7 +95,7 @@ std::set<int> NumbersIn(const std::string& text) {
 // Those without a trace have a reason in tests/traces/SCENARIOS.md, or a test elsewhere that names them.
 std::set<int> NamedInSources() {
   std::set<int> named;
-  for (const auto& file : std::filesystem::recursive_directory_iterator(CAIRN_SOURCE_DIR "/tests")) {
+  for (const auto& file : std::filesystem::recursive_directory_iterator(SourceRoot() + "/tests")) {
     if (file.path().extension() == ".cc") named.merge(NumbersIn(ReadFile(file.path().string())));
   }
   return named;
@@ -108,7 +109,7 @@ TEST(TraceCoverage, EveryScenarioIsCitedOrListedAsUncited) {
   std::set<int> cited;
   for (const std::string& file : TraceFiles()) cited.merge(NumbersIn(ReadFile(file)));
   // The last section lists the uncited scenarios.
-  const std::string scenarios = ReadFile(CAIRN_SOURCE_DIR "/tests/traces/SCENARIOS.md");
+  const std::string scenarios = ReadFile(SourceRoot() + "/tests/traces/SCENARIOS.md");
   const std::size_t excuses = scenarios.find("## Scenarios that no test cites");
   ASSERT_NE(excuses, std::string::npos);
   const std::set<int> excused = NumbersIn(scenarios.substr(excuses));

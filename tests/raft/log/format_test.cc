@@ -16,6 +16,7 @@
 #include "tests/hex_dump.h"
 #include "tests/raft/log/log_script.h"
 #include "tests/sim/sim_disk.h"
+#include "tests/source_root.h"
 
 namespace cairn::raft {
 namespace {
@@ -40,7 +41,7 @@ std::string Undump(const std::string& text, std::size_t size) {
 constexpr LogOptions kGolden{.segment_bytes = 8192, .spare_segments = 0, .salt = Salt{0x0807060504030201}};
 
 std::string GoldenPath(std::string_view name) {
-  return fmt::format("{}/tests/raft/log/golden/{}", CAIRN_SOURCE_DIR, name);
+  return fmt::format("{}/tests/raft/log/golden/{}", SourceRoot(), name);
 }
 
 std::string ReadText(const std::string& path) {

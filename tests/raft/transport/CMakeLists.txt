@@ -7,8 +7,6 @@ cairn_test(raft_transport_test
   DEPS cairn_api_http2 cairn_transport
   PCH grpc)
 
-cairn_reads_source_tree(golden_test.cc)
-
 # The peer that broken_stream_test kills.
 cairn_binary(raft_transport_peer
   SOURCES peer_process.cc recorder.cc

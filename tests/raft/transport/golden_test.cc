@@ -11,6 +11,7 @@
 #include "raft/transport/codec.h"
 #include "raft/transport/snapshot/snapshot_codec.h"
 #include "tests/raft/transport/random_frame.h"
+#include "tests/source_root.h"
 
 // What members of one cluster send each other while they are upgraded one after the other: bytes that an
 // older version wrote are understood, and ours are still the same.
@@ -43,7 +44,7 @@ std::string Bytes(std::string_view hex) {
 using Golden = std::map<std::string, std::string>;
 
 std::string PathOfGolden() {
-  return fmt::format("{}/tests/raft/transport/golden/messages.hex", CAIRN_SOURCE_DIR);
+  return fmt::format("{}/tests/raft/transport/golden/messages.hex", SourceRoot());
 }
 
 Golden ReadGolden() {

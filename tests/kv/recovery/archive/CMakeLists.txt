@@ -3,4 +3,3 @@ cairn_test(kv_archive_test
   DEPS cairn_memory_store cairn_apply cairn_archive
   PCH grpc)
 cairn_fuzzer(archive_fuzzer SOURCES archive_fuzzer.cc DEPS cairn_archive PCH grpc)
-cairn_reads_source_tree(format_test.cc)

@@ -5,6 +5,7 @@
 
 #include "tests/hex_dump.h"
 #include "tests/kv/recovery/archive/parse_anything.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
@@ -34,7 +35,7 @@ pb::Segment SampleSegment() {
 }
 
 TEST(ArchiveFormat, MatchesTheGoldenFile) {
-  const std::string path = CAIRN_SOURCE_DIR "/tests/kv/recovery/archive/golden/objects.txt";
+  const std::string path = SourceRoot() + "/tests/kv/recovery/archive/golden/objects.txt";
   const pb::Manifest manifest = SampleManifest();
   const std::string dump = fmt::format(
       "{}\n{}{}\n{}{}\n", ManifestName(manifest, 3), cairn::testing::Dump(EncodeFrame(manifest)),

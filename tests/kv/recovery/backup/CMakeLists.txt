@@ -3,4 +3,3 @@ cairn_test(kv_backup_test
   DEPS cairn_memory_store cairn_apply cairn_backup cairn_replica
   PCH grpc)
 cairn_fuzzer(backup_name_fuzzer SOURCES backup_name_fuzzer.cc DEPS cairn_base absl::time PCH grpc)
-cairn_reads_source_tree(backup_test.cc)

@@ -13,6 +13,7 @@
 #include "raft/base/status.h"
 #include "tests/hex_dump.h"
 #include "tests/kv/recovery/backup/backup_in_memory.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv::test {
 namespace {
@@ -30,7 +31,7 @@ absl::Status ReadAll(std::string bytes, recovery::BackupDigest digest = recovery
 }
 
 TEST(Backup, MatchesTheGoldenFile) {
-  const std::string path = CAIRN_SOURCE_DIR "/tests/kv/recovery/backup/golden/backup.hex";
+  const std::string path = SourceRoot() + "/tests/kv/recovery/backup/golden/backup.hex";
   const std::string dump = Dump(Small());
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
     std::ofstream(path, std::ios::binary) << dump;

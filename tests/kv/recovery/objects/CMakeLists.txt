@@ -3,5 +3,4 @@ cairn_test(kv_objects_test
           s3/aws_config_test.cc
   DEPS cairn_archive
   PCH grpc)
-cairn_reads_source_tree(encrypted_store_test.cc)
 cairn_binary(objects_shell SOURCES objects_shell.cc DEPS cairn_archive cairn_json PCH grpc)

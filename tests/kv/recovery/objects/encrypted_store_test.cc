@@ -6,6 +6,7 @@
 
 #include "kv/recovery/objects/open_store.h"
 #include "tests/kv/recovery/objects/memory_objects.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv::recovery {
 namespace {
@@ -67,7 +68,7 @@ TEST(EncryptedObjects, NamesAWrongMissingOrUnexpectedKey) {
 }
 
 TEST(EncryptedObjects, ReadsTheGoldenFile) {
-  const std::string golden = CAIRN_SOURCE_DIR "/tests/kv/recovery/objects/golden";
+  const std::string golden = SourceRoot() + "/tests/kv/recovery/objects/golden";
   const auto store = OpenObjectStore({.url = golden, .key_file = golden + "/key.txt"}).value();
   EXPECT_EQ(store->Get("encrypted.bin", 1 << 20).value(), std::string(65536, 'g').append("olden"));
 }

@@ -16,6 +16,7 @@
 #include "kv/store/schema/session_rows.h"
 #include "kv/store/schema/version_rows.h"
 #include "tests/kv/store/shorthand.h"
+#include "tests/source_root.h"
 
 namespace cairn::kv {
 namespace {
@@ -191,7 +192,7 @@ std::string GoldenRows() {
 }
 
 TEST(Schema, RowsAreThoseOfTheGoldenFile) {
-  const std::string path = fmt::format("{}/tests/kv/store/golden/rows.txt", CAIRN_SOURCE_DIR);
+  const std::string path = fmt::format("{}/tests/kv/store/golden/rows.txt", SourceRoot());
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
     std::ofstream(path) << GoldenRows();
   }
