@@ -4,7 +4,7 @@ option(CAIRN_TESTS "Build the tests" ON)
 option(CAIRN_FUZZERS "Build the libFuzzer targets (needs clang)" OFF)
 option(CAIRN_SABOTAGE "Compile in the bugs that tests/sabotage switches on; nothing of such a build can be installed" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers for everything we compile: '', 'address,undefined' or 'thread'")
-set(CAIRN_UNITY_SOURCES 24 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
+set(CAIRN_UNITY_SOURCES 48 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
 set(CAIRN_PROFILE "" CACHE STRING "Profile-guided optimisation, twice in one build folder: 'generate', then 'use' (GCC)")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -41,8 +41,8 @@ target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(cairn_flags INTERFACE -fpch-preprocess)
-  # Each garbage collection of GCC walks the whole precompiled header. This delays the first until twice this many KiB are in use.
-  target_compile_options(cairn_flags INTERFACE --param=ggc-min-heapsize=655360)
+  # Each garbage collection of GCC walks the whole precompiled header. This delays them until 1.3 GB are in use.
+  target_compile_options(cairn_flags INTERFACE --param=ggc-min-heapsize=1048576 --param=ggc-min-expand=25)
   # GCC 12 reports overlapping copies inside its own std::string at -O2 (GCC bug 105651).
   target_compile_options(cairn_flags INTERFACE -Wno-restrict)
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")

@@ -1,15 +1,14 @@
 # The few kinds of targets there are. Components list their files; flags and precompiled headers are here.
 #
-# Three precompiled headers: `light` (the standard library, Abseil, fmt), `grpc` (light plus gRPC and etcd's messages) and `client`
-# (grpc plus the stubs of our API); tests have each with GoogleTest in it. A target takes `light` unless it says PCH grpc or
-# PCH client. raft/core cannot include gRPC by accident: its include path is common, but it links nothing of it, and
-# tests/tidy checks what it includes.
+# Two precompiled headers: `light` (the standard library, Abseil, fmt) and `grpc` (light plus gRPC and etcd's messages); tests
+# have each with GoogleTest in it. A target takes `light` unless it says PCH grpc. raft/core cannot include gRPC by accident:
+# its include path is common, but it links nothing of it, and tests/tidy checks what it includes.
 
 include(CairnUnity)
 
 # A test spends its time in what it tests. Under a sanitizer even -O1 makes it take three times as long to compile.
 if(NOT DEFINED CAIRN_TEST_OPTIMISATION)
-  set(CAIRN_TEST_OPTIMISATION $<IF:$<CONFIG:Release>,-Og,-O0>)
+  set(CAIRN_TEST_OPTIMISATION $<IF:$<CONFIG:Release>,-Og,-O0> $<$<CONFIG:Release>:-g0>)
 endif()
 if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_TEST_OPTIMISATION -O1)  # There every call and every access to memory is dear: tests took minutes.
@@ -18,7 +17,7 @@ endif()
 # Inside another project there are none: its flags may differ from target to target.
 set(precompiled "")
 if(PROJECT_IS_TOP_LEVEL)
-  set(precompiled light grpc client)
+  set(precompiled light grpc)
   add_custom_target(cairn_precompiled_headers)
 endif()
 function(cairn_pch_host name header)
@@ -38,7 +37,6 @@ function(cairn_pch_host name header)
 endfunction()
 set(CAIRN_PCH_LIBRARIES_light absl::status fmt::fmt)
 set(CAIRN_PCH_LIBRARIES_grpc gRPC::grpc++ protobuf::libprotobuf ${CAIRN_PCH_LIBRARIES_light})
-set(CAIRN_PCH_LIBRARIES_client ${CAIRN_PCH_LIBRARIES_grpc})
 foreach(pch IN LISTS precompiled)
   set(hosts cairn_pch_${pch})
   cairn_pch_host(cairn_pch_${pch} pch_${pch}.h ${CAIRN_PCH_LIBRARIES_${pch}})
@@ -51,8 +49,7 @@ foreach(pch IN LISTS precompiled)
   if(NOT pch STREQUAL "light")
     foreach(host IN LISTS hosts)
       target_include_directories(${host} SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
-      add_dependencies(${host} cairn_proto_etcd_sources cairn_proto_etcd_stubs_sources cairn_proto_members_sources
-                       cairn_proto_session_sources)
+      add_dependencies(${host} cairn_proto_etcd_sources)
     endforeach()
   endif()
 endforeach()
@@ -83,7 +80,7 @@ function(cairn_sanitized_ name)
   endif()
 endfunction()
 
-# cairn_library(NAME SOURCES a.cc ... [DEPS targets...] [PCH light|grpc|client|none])
+# cairn_library(NAME SOURCES a.cc ... [DEPS targets...] [PCH light|grpc|none])
 function(cairn_library name)
   cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})

@@ -1,7 +1,7 @@
 # The programs of the unit tests, and their registration with ctest.
 #
-# Each cairn_test is a program that can be built and run alone. Linking all of them takes minutes and gigabytes, so the default
-# target links the same objects into a few joined programs instead (tests/CMakeLists.txt).
+# Each cairn_test is a program that can be built and run alone. Each would compile GoogleTest's templates and link the libraries
+# again, so the default target builds their sources as a few joined programs instead (tests/CMakeLists.txt).
 
 include(CheckLinkerFlag)
 include(GoogleTest)
@@ -38,54 +38,54 @@ endfunction()
 # cairn_test_program(NAME SOURCES ... [DEPS ...] [PCH ...]): a program of GoogleTest that ctest does not know.
 function(cairn_test_program name)
   cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})
-  add_library(${name}_objects OBJECT EXCLUDE_FROM_ALL ${ARG_SOURCES})
-  cairn_common_(${name}_objects "${ARG_PCH}" _test)
-  target_link_libraries(${name}_objects PRIVATE ${ARG_DEPS} GTest::gtest GTest::gmock)
-  target_compile_options(${name}_objects PRIVATE ${CAIRN_TEST_OPTIMISATION})
-  add_executable(${name})
-  # DEPS may name an object library, whose objects go only to a target that names it directly.
-  target_link_libraries(${name} PRIVATE ${name}_objects ${ARG_DEPS} cairn_test_main)
+  add_executable(${name} ${ARG_SOURCES})
+  cairn_common_(${name} "${ARG_PCH}" _test)
+  target_link_libraries(${name} PRIVATE ${ARG_DEPS} cairn_test_main GTest::gmock)
+  target_compile_options(${name} PRIVATE ${CAIRN_TEST_OPTIMISATION})
   cairn_sanitized_(${name})
 endfunction()
+
+add_custom_target(cairn_unit_tests)  # The programs that `./dev test --unit` runs: each unit test is in one of them.
 
 # cairn_test(NAME SOURCES ... [DEPS ...] [PCH ...] [TIMEOUT s])
 # `./dev test --only NAME` finds its tests by their label in only/ of the build folder. The default run takes them from the
 # joined program that names it, or else from this one.
 file(WRITE ${PROJECT_BINARY_DIR}/only/CTestTestfile.cmake "")
 function(cairn_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "" ${ARGN})
-  cairn_test_program(${name} ${ARG_UNPARSED_ARGUMENTS})
+  cmake_parse_arguments(ARG "" "PCH;TIMEOUT" "SOURCES;DEPS" ${ARGN})
+  cairn_test_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} PCH ${ARG_PCH})
   cairn_discover_(${name} * ${name} "${ARG_TIMEOUT}")
   get_directory_property(registrations TEST_INCLUDE_FILES)
   list(POP_BACK registrations own)
   file(APPEND ${PROJECT_BINARY_DIR}/only/CTestTestfile.cmake "include([==[${own}]==])\n")
-  if(name IN_LIST CAIRN_JOINED_TESTS)
-    set_property(TARGET ${name} PROPERTY EXCLUDE_FROM_ALL ON)
+  set(joined ${CAIRN_JOINED_${name}})
+  if(joined)
+    target_sources(${joined} PRIVATE ${ARG_SOURCES})
+    target_link_libraries(${joined} PRIVATE ${ARG_DEPS})
+    # The lint reads the compile commands, and needs each source only once.
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON EXPORT_COMPILE_COMMANDS OFF)
     set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${registrations})
+  else()
+    add_dependencies(cairn_unit_tests ${name})
   endif()
 endfunction()
 
-# cairn_joined_tests(NAME PARTS a_test ... [TIMEOUT s] [MORE_SEEDS pattern ...]): precedes the cairn_test of each part.
-# The tests that match a pattern get the label `seeds`, which the default run leaves out.
+# cairn_joined_tests(NAME PARTS a_test ... [PCH ...] [TIMEOUT s]): precedes the cairn_test of each part.
+# The tests with MoreSeeds in their name get the label `seeds`, which the default run leaves out.
 function(cairn_joined_tests name)
-  if(CAIRN_SANITIZE)
-    return()  # A part may replace functions of a library for the sanitizer, which must not affect the other parts.
-  endif()
-  cmake_parse_arguments(ARG "" "TIMEOUT" "PARTS;MORE_SEEDS" ${ARGN})
-  set(CAIRN_JOINED_TESTS ${CAIRN_JOINED_TESTS} ${ARG_PARTS} PARENT_SCOPE)
-  add_executable(${name})
-  set(labels ${name} ${ARG_PARTS})
-  list(TRANSFORM ARG_PARTS APPEND _objects)
-  target_link_libraries(${name} PRIVATE ${ARG_PARTS} cairn_test_main)
-  list(JOIN ARG_MORE_SEEDS : seeds)
-  cairn_discover_(${name} *-${seeds} ${name} "${ARG_TIMEOUT}")
+  cmake_parse_arguments(ARG "" "PCH;TIMEOUT" "PARTS" ${ARGN})
+  foreach(part IN LISTS ARG_PARTS)
+    set(CAIRN_JOINED_${part} ${name} PARENT_SCOPE)
+  endforeach()
+  cairn_test_program(${name} PCH ${ARG_PCH})
+  add_dependencies(cairn_unit_tests ${name})
+  cairn_discover_(${name} *-*MoreSeeds* ${name} "${ARG_TIMEOUT}")
   # `ctest -L PART` selects the whole program. gtest_discover_tests() can set only one label.
+  set(labels ${name} ${ARG_PARTS})
   set(labelling ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
   file(WRITE ${labelling} "if(${name}_TESTS)\n  set_tests_properties(\${${name}_TESTS} PROPERTIES LABELS \"${labels}\")\nendif()\n")
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labelling})
-  if(seeds)
-    cairn_discover_(${name} ${seeds} seeds "${ARG_TIMEOUT}")
-  endif()
+  cairn_discover_(${name} *MoreSeeds* seeds "${ARG_TIMEOUT}")
 endfunction()
 
 # cairn_on_demand(GROUP TARGET...): moves targets from the default target to one of these two.

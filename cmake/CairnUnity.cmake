@@ -56,6 +56,7 @@ function(cairn_regroup_ target)
       list(APPEND sources ${source})
     endif()
   endforeach()
+  list(REMOVE_DUPLICATES sources)
   # As few groups as may be, of equal size. An edited source leaves a gap in its group, so that the others stay as they are.
   list(LENGTH sources count)
   if(count EQUAL 0)

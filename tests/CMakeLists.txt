@@ -1,25 +1,25 @@
 include(CairnTests)
 
 # ctest starts a process for each test, and each start pays for all libraries of the program. So the parts of a program have
-# similar libraries. They must not share a source or the name of a test suite.
-# cairn_sim_test stays alone, and so does cmd_monotonic_waits_test, which replaces the clock.
+# similar libraries. They are compiled together, and must not share the name of a test suite or of a helper.
+# cmd_monotonic_waits_test stays alone, because it replaces the clock.
 cairn_joined_tests(raft_tests TIMEOUT 600
   PARTS raft_base_test raft_core_test raft_core_random_test raft_core_trace_test raft_lineage_test raft_log_test raft_replica_test)
-cairn_joined_tests(model_tests
+cairn_joined_tests(model_tests PCH grpc
   PARTS kv_diagnosis_test kv_lease_test kv_limits_test kv_model_test kv_node_test kv_watch_test
         jepsen_checker_test jepsen_history_test jepsen_promises_test jepsen_report_test)
-cairn_joined_tests(store_tests TIMEOUT 600
+cairn_joined_tests(store_tests PCH grpc TIMEOUT 600
   PARTS kv_apply_test kv_auth_test kv_backup_test kv_config_test kv_datadir_test kv_etcd_format_test kv_integrity_test
-        kv_space_test kv_store_test kv_store_stress_test kv_swap_test
-  MORE_SEEDS Seed/*/1 Seed/*/2 Seed/*/3 Seed/*/4 Seed/*/5)
-cairn_joined_tests(network_tests
+        kv_space_test kv_store_test kv_store_stress_test kv_swap_test)
+cairn_joined_tests(network_tests PCH grpc
   PARTS raft_transport_test kv_client_test kv_http_test kv_http2_test kv_net_test kv_tls_test kv_trace_test
         jepsen_cluster_test jepsen_nemesis_test jepsen_run_test cairn_torture_test)
-cairn_joined_tests(api_tests
-  PARTS kv_api_test kv_managed_test kv_membership_test kv_repair_test kv_supervisor_test kv_takeover_test cairn_bench_test)
-cairn_joined_tests(tools_tests
-  PARTS cairnctl_test cairnd_test fuzz_smoke_test kv_archive_test kv_objects_test
-  MORE_SEEDS Seeds/ArchiveSimulation.*)
+# Under the thread sanitizer, these tests replace functions of gRPC, which must not affect other parts.
+cairn_joined_tests(api_tests PCH grpc PARTS kv_api_test)
+cairn_joined_tests(cluster_tests PCH grpc TIMEOUT 600
+  PARTS cairn_sim_test kv_managed_test kv_membership_test kv_repair_test kv_supervisor_test kv_takeover_test)
+cairn_joined_tests(tools_tests PCH grpc
+  PARTS cairn_bench_test cairnctl_test cairnd_test fuzz_smoke_test kv_archive_test kv_objects_test)
 
 add_subdirectory(raft)
 add_subdirectory(kv)

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::testing {
+namespace cairn {
 
 // Bytes in hexadecimal, 16 a line, for golden files; lines of zeroes are left out.
-inline std::string Dump(std::string_view bytes) {
+inline std::string HexDump(std::string_view bytes) {
   std::string text;
   for (std::size_t at = 0; at < bytes.size(); at += 16) {
     const std::string_view line = bytes.substr(at, 16);
@@ -21,4 +21,4 @@ inline std::string Dump(std::string_view bytes) {
   return text;
 }
 
-}  // namespace cairn::testing
+}  // namespace cairn

@@ -6,4 +6,4 @@ cairn_library(cairn_jepsen_nemesis
           operator/broken_host.cc operator/commands.cc operator/copies.cc operator/mounts.cc operator/moved_member.cc
           operator/operator_fault.cc
   DEPS cairn_jepsen_cluster
-  PCH client)
+  PCH grpc)

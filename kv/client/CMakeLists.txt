@@ -6,7 +6,7 @@ cairn_library(cairn_client
           connect_diagnosis.cc hosts_file.cc keep_alive_schedule.cc kv.cc lease.cc lock.cc login.cc maintenance.cc pipeline.cc queue_place.cc retry.cc rotation.cc
           session.cc snapshot.cc tls.cc wait.cc watch.cc watch_cursor.cc write_session.cc
   DEPS cairn_base cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session cairn_tls_dial cairn_checked_channel absl::strings
-  PCH client)
+  PCH grpc)
 
 if(TARGET nlohmann_json::nlohmann_json)
   add_subdirectory(recipes)

@@ -11,11 +11,11 @@ cairn_library(cairn_etcd_format
 cairn_library(cairn_compare
   SOURCES compare/choice.cc compare/comparison.cc compare/members.cc compare/rows.cc
   DEPS cairn_store cairn_client cairn_kv_model
-  PCH client)
+  PCH grpc)
 
 cairn_library(cairn_takeover
   SOURCES takeover/auth_mirror.cc takeover/change_feed.cc takeover/cutover.cc takeover/fence.cc takeover/forwarded_calls.cc
           takeover/forwarder.cc takeover/lease_mirror.cc takeover/local_cluster.cc takeover/member_check.cc takeover/source.cc
           takeover/source_snapshot.cc takeover/source_watch.cc takeover/takeover.cc
   DEPS cairn_api cairn_client cairn_compare cairn_telemetry cairn_etcd_format cairn_proto_admin
-  PCH client)
+  PCH grpc)

@@ -238,7 +238,7 @@ class TableTest(unittest.TestCase):
     def test_every_test_file_is_run_or_compiled(self):
         known = [(ROOT / "dev").read_text(), *(word for test in self.tests for word in test.get("command", []))]
         for unit in json.loads((self.BUILD / "compile_commands.json").read_text()):
-            is_group = re.search(r"_objects_\d+\.cc$", unit["file"])
+            is_group = re.search(r"_tests?_\d+\.cc$", unit["file"])
             known.append(pathlib.Path(unit["file"]).read_text() if is_group else unit["file"])
         text = "\n".join(known)
         files = [str(path.relative_to(ROOT)) for path in ROOT.glob("tests/**/*_test.*") if path.suffix in (".cc", ".py", ".sh")]

@@ -15,6 +15,7 @@ cairn_library(cairn_sim
        cairn_proto_etcd cairn_proto_server cairn_base
   PCH grpc)
 cairn_binary(cairn-sim SOURCES main.cc DEPS cairn_sim cairn_source_root CLI11::CLI11 PCH grpc)
+cairn_cold(-O1 cairn_sim cairn-sim)
 if(NOT CAIRN_SANITIZE)  # A sanitizer has a heap of its own.
   target_sources(cairn-sim PRIVATE heap.cc)
 endif()
@@ -27,5 +28,5 @@ add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test
 add_test(NAME cairn_sim_fresh_seeds COMMAND cairn-sim --hours 0.04 --minutes 3)
 set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS sim)
 set_property(TEST cairn_sim_fresh_seeds APPEND PROPERTY LABELS long)
-add_test(NAME cairn_sim_damages COMMAND cairn_sim_test --gtest_filter=RepairTest.SeededDamagesHeal)
+add_test(NAME cairn_sim_damages COMMAND cluster_tests --gtest_filter=RepairTest.SeededDamagesHeal)
 set_tests_properties(cairn_sim_damages PROPERTIES TIMEOUT 1200 LABELS "sim;long" ENVIRONMENT CAIRN_DAMAGES=10000)

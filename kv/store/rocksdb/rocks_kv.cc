@@ -434,7 +434,7 @@ absl::StatusOr<std::unique_ptr<OrderedKv>> Open(const std::string& directory, co
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   OpenedDb opened = nullptr;
   const rocksdb::Status status =
-      open(DatabaseOptions(options, hooks), directory, descriptors, &handles, &opened);
+      open(RocksDbOptions(options, hooks), directory, descriptors, &handles, &opened);
   CAIRN_RETURN_IF_ERROR(ToStatus(status, fmt::format("opening {}", directory)));
   std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   return std::make_unique<RocksKv>(std::move(db), std::move(handles), hooks, options);

@@ -180,7 +180,7 @@ rocksdb::Env& RocksEnv() {
 
 void SetRocksEnvForTests(rocksdb::Env* env) { env_for_tests.store(env); }
 
-rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks) {
+rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks& hooks) {
   rocksdb::DBOptions result;
   result.env = &RocksEnv();
   result.create_if_missing = true;

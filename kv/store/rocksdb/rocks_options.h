@@ -30,7 +30,7 @@ rocksdb::Env& RocksEnv();
 // outlives the stores that are opened with it.
 void SetRocksEnvForTests(rocksdb::Env* env);
 
-rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks);
+rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks& hooks);
 
 // `cache` is the block cache shared by all column families.
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,

@@ -9,7 +9,7 @@ cairn_test(cairn_bench_test
           lean/lean_loop_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairn_bench_parts
-  PCH client)
+  PCH grpc)
 
 add_test(NAME cairn_bench.page COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/report/page_test.sh $<TARGET_FILE:cairn-bench>)
 set_tests_properties(cairn_bench.page PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 60 LABELS cmd)

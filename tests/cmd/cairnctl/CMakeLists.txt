@@ -6,7 +6,7 @@ cairn_test(cairnctl_test
           commands/kv/txn_grammar_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
-  PCH client)
+  PCH grpc)
 
 # Each parser alone, without the client behind it. PARTS are sources of cmd/cairnctl.
 function(cairnctl_fuzzer source)

@@ -24,10 +24,11 @@ cairn_test(kv_api_test
           peer/offline_server_test.cc
   DEPS cairn_raw_client cairn_memory_store cairn_api cairn_etcd_format cairn_transport cairn_client cairn_maintenance cairn_apply
        cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_test_stubs cairn_json
-  PCH client)
+  PCH grpc)
 
 add_library(cairn_grpc_client_tsan OBJECT EXCLUDE_FROM_ALL ../../sanitize/grpc_client_tsan.cc)
 target_link_libraries(cairn_grpc_client_tsan PRIVATE cairn_flags gRPC::grpc++)
 if(CAIRN_SANITIZE MATCHES "thread")
   target_link_libraries(kv_api_test PRIVATE cairn_grpc_client_tsan)
+  target_link_libraries(api_tests PRIVATE cairn_grpc_client_tsan)
 endif()

@@ -67,8 +67,8 @@ class SharedLogGroup final : public raft::Group {
   std::vector<Payload>& log_;
 };
 
-struct Member {
-  Member(std::uint64_t number, std::vector<Payload>& log) : id(number), detector(id), group(id, log) {
+struct ComparedMember {
+  ComparedMember(std::uint64_t number, std::vector<Payload>& log) : id(number), detector(id), group(id, log) {
     DatabaseOptions options;
     options.detector = &detector;
     database = *KvDatabase::OpenInMemory(store_directory, options, AllMembers());
@@ -103,12 +103,12 @@ class StateComparisonTest : public testing::Test {
   // All that are not away act for some seconds, and apply what is in the log.
   void Run(seconds time) {
     for (const auto end = now_ + time; now_ < end; now_ += milliseconds(100)) {
-      for (Member* member : members()) member->comparison.Step(now_);
+      for (ComparedMember* member : members()) member->comparison.Step(now_);
       CatchUp();
     }
   }
   void CatchUp() {
-    for (Member* member : members()) {
+    for (ComparedMember* member : members()) {
       const std::size_t applied = member->database->state_machine().recovered().last.index.value();
       for (std::size_t i = applied; i < log_.size(); ++i) member->Apply(log_[i]);
     }
@@ -120,8 +120,8 @@ class StateComparisonTest : public testing::Test {
     log_.push_back(PutCommand("k", "right"));
     CatchUp();
   }
-  std::vector<Member*> members() {
-    std::vector<Member*> present;
+  std::vector<ComparedMember*> members() {
+    std::vector<ComparedMember*> present;
     for (std::size_t i = 0; i < kMembers; ++i) {
       if (away_ != i) present.push_back(members_[i].get());
     }
@@ -137,9 +137,9 @@ class StateComparisonTest : public testing::Test {
   [[nodiscard]] const Alarms& alarms() const { return *members_[0]->database->alarms(); }
 
   std::vector<Payload> log_;
-  std::array<std::unique_ptr<Member>, kMembers> members_ = {std::make_unique<Member>(1, log_),
-                                                            std::make_unique<Member>(2, log_),
-                                                            std::make_unique<Member>(3, log_)};
+  std::array<std::unique_ptr<ComparedMember>, kMembers> members_ = {
+      std::make_unique<ComparedMember>(1, log_), std::make_unique<ComparedMember>(2, log_),
+      std::make_unique<ComparedMember>(3, log_)};
   std::optional<std::size_t> away_;
   StateComparison::Clock::time_point now_{};
 };

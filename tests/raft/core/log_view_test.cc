@@ -7,7 +7,7 @@
 namespace cairn::raft {
 namespace {
 
-Entry MakeEntry(std::uint64_t index, std::uint64_t term, std::size_t bytes = 0) {
+Entry ViewEntry(std::uint64_t index, std::uint64_t term, std::size_t bytes = 0) {
   Entry entry;
   entry.id = {.term = Term{term}, .index = Index{index}};
   entry.payload = Payload::FromString(std::string(bytes, 'x'));
@@ -17,7 +17,7 @@ Entry MakeEntry(std::uint64_t index, std::uint64_t term, std::size_t bytes = 0) 
 // Terms of entries 1, 2, ...
 LogView MakeLog(std::initializer_list<std::uint64_t> terms, std::uint64_t commit = 0) {
   std::vector<Entry> entries;
-  for (const std::uint64_t term : terms) entries.push_back(MakeEntry(entries.size() + 1, term, 10));
+  for (const std::uint64_t term : terms) entries.push_back(ViewEntry(entries.size() + 1, term, 10));
   return LogView({}, {}, std::move(entries), Index{commit});
 }
 
@@ -51,12 +51,12 @@ TEST(LogView, FindsTheLastEntryOfATermByBisection) {
 TEST(LogView, WritesEachEntryOnceAndAgainAfterTruncation) {
   LogView log = MakeLog({1, 1});
   EXPECT_TRUE(log.TakeUnwritten().empty());  // Restored from the disk.
-  log.Append(MakeEntry(3, 1));
-  log.Append(MakeEntry(4, 1));
+  log.Append(ViewEntry(3, 1));
+  log.Append(ViewEntry(4, 1));
   EXPECT_EQ(log.TakeUnwritten().size(), 2u);
   EXPECT_TRUE(log.TakeUnwritten().empty());
   log.Truncate(Index{2});
-  log.Append(MakeEntry(2, 5));
+  log.Append(ViewEntry(2, 5));
   ASSERT_EQ(log.TakeUnwritten().size(), 1u);
   EXPECT_EQ(log.last(), (EntryId{.term = Term{5}, .index = Index{2}}));
 }
@@ -64,7 +64,7 @@ TEST(LogView, WritesEachEntryOnceAndAgainAfterTruncation) {
 TEST(LogView, CompactionKeepsIndexesTermsAndTime) {
   std::vector<Entry> entries;
   for (const std::uint64_t term : {1, 1, 1, 2, 2, 2, 3}) {
-    entries.push_back(MakeEntry(entries.size() + 1, term));
+    entries.push_back(ViewEntry(entries.size() + 1, term));
     entries.back().time = ClusterTime{entries.size() * 10};
   }
   LogView log({}, {}, std::move(entries), Index{7});
@@ -78,7 +78,7 @@ TEST(LogView, CompactionKeepsIndexesTermsAndTime) {
       EXPECT_EQ(log.At(Index{to + 1}).id.index, Index{to + 1});
     }
   }
-  Entry next = MakeEntry(8, 3);
+  Entry next = ViewEntry(8, 3);
   next.time = ClusterTime{70};
   log.Append(next);
   EXPECT_EQ(log.At(Index{8}).id.term, Term{3});
@@ -100,12 +100,12 @@ TEST(LogViewDeathTest, RejectsToTruncateCommittedEntries) {
 
 TEST(LogViewDeathTest, RejectsGapsFallingTermsAndFallingTime) {
   LogView log = MakeLog({2});
-  EXPECT_DEATH(log.Append(MakeEntry(3, 2)), "index=3 last=1");
-  EXPECT_DEATH(log.Append(MakeEntry(2, 1)), "term=1 last=2");
-  Entry late = MakeEntry(2, 2);
+  EXPECT_DEATH(log.Append(ViewEntry(3, 2)), "index=3 last=1");
+  EXPECT_DEATH(log.Append(ViewEntry(2, 1)), "term=1 last=2");
+  Entry late = ViewEntry(2, 2);
   late.time = ClusterTime{50};
   log.Append(late);
-  EXPECT_DEATH(log.Append(MakeEntry(3, 2)), "time=0 last=50");
+  EXPECT_DEATH(log.Append(ViewEntry(3, 2)), "time=0 last=50");
 }
 
 TEST(LogViewDeathTest, CommitNeverGoesBack) {

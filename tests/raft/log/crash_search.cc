@@ -22,16 +22,16 @@ namespace {
 
 constexpr LogOptions kOptions{.segment_bytes = kScriptSegmentBytes, .spare_segments = 1, .salt = kSmall.salt};
 
-struct Outcome {
+struct ScriptOutcome {
   std::string name;
   bool power_lost = true;  // Otherwise the process alone was killed.
   Survival survival;
 };
 
-std::vector<Outcome> Outcomes() {
+std::vector<ScriptOutcome> Outcomes() {
   using Writes = Survival::Writes;
   using Names = Survival::Names;
-  std::vector<Outcome> outcomes = {
+  std::vector<ScriptOutcome> outcomes = {
       {"process killed", false, {}},
       {"all lost", true, {.writes = Writes::kNone, .names = Names::kNone}},
       {"all kept", true, {.writes = Writes::kAll, .names = Names::kAll}},
@@ -51,7 +51,7 @@ std::vector<Outcome> Outcomes() {
   return outcomes;
 }
 
-void InjectCrash(SimDisk& disk, const Outcome& outcome) {
+void InjectCrash(SimDisk& disk, const ScriptOutcome& outcome) {
   if (outcome.power_lost) {
     disk.LosePower(outcome.survival);
   } else {
@@ -106,7 +106,7 @@ std::string CrashAtEveryOperation() {
     SimDisk crashed;
     crashed.CrashAt(crash);
     const ScriptRun first = RunScript(crashed, {}, script);
-    for (const Outcome& outcome : Outcomes()) {
+    for (const ScriptOutcome& outcome : Outcomes()) {
       const std::string place = fmt::format("crash at operation {}, {}: ", crash, outcome.name);
       const std::unique_ptr<SimDisk> disk = crashed.Clone();
       InjectCrash(*disk, outcome);
@@ -127,12 +127,13 @@ std::string CrashAtEveryOperation() {
 namespace {
 
 // `struck` is what the end of a first life left; a second one is ended at each of its operations.
-std::string CrashAgain(const SimDisk& struck, const ScriptRun& first, std::span<const Outcome> outcomes) {
+std::string CrashAgain(const SimDisk& struck, const ScriptRun& first,
+                       std::span<const ScriptOutcome> outcomes) {
   // The legal state is settled by a recovery on a copy; the crashing one may not decide otherwise.
   const absl::StatusOr<LogModel> settled = RecoverLegal(*struck.Clone(), first);
   if (!settled.ok()) return settled.status().ToString();
   for (std::uint64_t crash = 0; crash < 24; ++crash) {
-    for (const Outcome& outcome : outcomes) {
+    for (const ScriptOutcome& outcome : outcomes) {
       const std::string place = fmt::format("then at {}, {}: ", crash, outcome.name);
       const std::unique_ptr<SimDisk> disk = struck.Clone();
       disk->CrashAt(disk->operations().size() + crash);
@@ -159,8 +160,8 @@ std::string CrashAgain(const SimDisk& struck, const ScriptRun& first, std::span<
 std::string CrashInRecoveryAfterAKill() {
   const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
-  const std::vector<Outcome> outcomes = Outcomes();
-  const std::vector<Outcome> names_or_writes_lost = {outcomes[1], outcomes[3], outcomes[4]};
+  const std::vector<ScriptOutcome> outcomes = Outcomes();
+  const std::vector<ScriptOutcome> names_or_writes_lost = {outcomes[1], outcomes[3], outcomes[4]};
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk killed;
     killed.CrashAt(crash);
@@ -175,12 +176,12 @@ std::string CrashInRecoveryAfterAKill() {
 std::string CrashInRecoveryAfterAnyCrash() {
   const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
-  const std::vector<Outcome> outcomes = Outcomes();
+  const std::vector<ScriptOutcome> outcomes = Outcomes();
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk crashed;
     crashed.CrashAt(crash);
     const ScriptRun first = RunScript(crashed, {}, script);
-    const Outcome& other = outcomes[crash % outcomes.size()];
+    const ScriptOutcome& other = outcomes[crash % outcomes.size()];
     InjectCrash(crashed, other);
     const std::string found =
         CrashAgain(crashed, first, std::span(outcomes).subspan(crash % (outcomes.size() - 1), 2));
@@ -233,7 +234,7 @@ std::string FailAtEveryOperation() {
       if (status.ok()) life.acknowledged = life.in_flight;
     }
     if (life.status.ok()) return fmt::format("the error at operation {} was swallowed", failing);
-    for (const Outcome& outcome : Outcomes()) {
+    for (const ScriptOutcome& outcome : Outcomes()) {
       const std::unique_ptr<SimDisk> disk = failed.Clone();
       InjectCrash(*disk, outcome);
       const std::string place = fmt::format("error at operation {}, {}: ", failing, outcome.name);

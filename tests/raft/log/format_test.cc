@@ -21,8 +21,6 @@
 namespace cairn::raft {
 namespace {
 
-using cairn::testing::Dump;
-
 std::string Undump(const std::string& text, std::size_t size) {
   std::string bytes(size, '\0');
   std::size_t begin = 0;
@@ -88,10 +86,10 @@ TEST(LogFormat, GoldenFileIsWrittenAndRead) {
   const std::string name = SegmentName(Generation{2});
   const std::string path = GoldenPath("segment.hex");
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
-    std::ofstream(path, std::ios::binary) << Dump(disk.Contents(name));
+    std::ofstream(path, std::ios::binary) << HexDump(disk.Contents(name));
   }
   const std::string golden = ReadText(path);
-  ASSERT_EQ(Dump(disk.Contents(name)), golden)
+  ASSERT_EQ(HexDump(disk.Contents(name)), golden)
       << "The format changed. If that is meant, raise kFormatVersion, read the old one, and rewrite the "
          "golden file "
          "with CAIRN_REWRITE_GOLDEN=1.";

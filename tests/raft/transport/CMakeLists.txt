@@ -12,4 +12,6 @@ cairn_binary(raft_transport_peer
   SOURCES peer_process.cc recorder.cc
   DEPS cairn_api_http2 cairn_transport GTest::gtest
   PCH grpc)
+cairn_cold(-Og raft_transport_peer)
 add_dependencies(raft_transport_test raft_transport_peer)
+add_dependencies(network_tests raft_transport_peer)

@@ -37,10 +37,10 @@ pb::Segment SampleSegment() {
 TEST(ArchiveFormat, MatchesTheGoldenFile) {
   const std::string path = SourceRoot() + "/tests/kv/recovery/archive/golden/objects.txt";
   const pb::Manifest manifest = SampleManifest();
-  const std::string dump = fmt::format(
-      "{}\n{}{}\n{}{}\n", ManifestName(manifest, 3), cairn::testing::Dump(EncodeFrame(manifest)),
-      SegmentRange{.run = 11, .first = 7, .last = 7}.Name(1),
-      cairn::testing::Dump(EncodeFrame(SampleSegment())), BaseName(1, manifest.spans(0).bases(0)));
+  const std::string dump =
+      fmt::format("{}\n{}{}\n{}{}\n", ManifestName(manifest, 3), HexDump(EncodeFrame(manifest)),
+                  SegmentRange{.run = 11, .first = 7, .last = 7}.Name(1),
+                  HexDump(EncodeFrame(SampleSegment())), BaseName(1, manifest.spans(0).bases(0)));
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
     std::ofstream(path) << dump;
   }

@@ -18,8 +18,6 @@
 namespace cairn::kv::test {
 namespace {
 
-using cairn::testing::Dump;
-
 std::string Small() {
   return Make(std::make_unique<FakeImage>(
       FakeImage::Content{{"000007.sst", "the keys"}, {"000009.sst", ""}, {"CURRENT", "MANIFEST-000008\n"}}));
@@ -32,7 +30,7 @@ absl::Status ReadAll(std::string bytes, recovery::BackupDigest digest = recovery
 
 TEST(Backup, MatchesTheGoldenFile) {
   const std::string path = SourceRoot() + "/tests/kv/recovery/backup/golden/backup.hex";
-  const std::string dump = Dump(Small());
+  const std::string dump = HexDump(Small());
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
     std::ofstream(path, std::ios::binary) << dump;
   }

@@ -80,7 +80,7 @@ class LongCompaction : public ::testing::Test {
 
   void SetUp() override {
     const auto cache = rocksdb::NewLRUCache(1 << 20);
-    rocksdb::Options options(DatabaseOptions({}, hooks_),
+    rocksdb::Options options(RocksDbOptions({}, hooks_),
                              FamilyOptions(Family::kRevisions, {}, hooks_, cache));
     options.listeners.push_back(blocker_);
     OpenedDb opened = nullptr;

@@ -17,7 +17,7 @@ namespace {
 TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
   const TempDirectory directory;
   const RocksHooks hooks;
-  const rocksdb::Options options(DatabaseOptions({}, hooks),
+  const rocksdb::Options options(RocksDbOptions({}, hooks),
                                  FamilyOptions(Family::kRevisions, {}, hooks, rocksdb::NewLRUCache(1 << 20)));
   OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());

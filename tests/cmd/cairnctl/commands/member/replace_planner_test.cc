@@ -55,7 +55,7 @@ class FakeMembers {
   pb::MemberListResponse list;
 };
 
-#define EXPECT_HAS(text, part) EXPECT_NE((text).find(part), std::string::npos) << (text)
+#define EXPECT_SAYS(text, part) EXPECT_NE((text).find(part), std::string::npos) << (text)
 
 TEST(ReplacePlanner, DerivesEachStepFromTheMembership) {
   // By id and by name; each step comes from a new object, as after kill -9.
@@ -113,13 +113,13 @@ TEST(ReplacePlanner, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
 
 TEST(ReplacePlanner, AHealthyMemberKeepsItsUrl) {
   const FakeMembers members;
-  EXPECT_HAS(members.Rejection("c3", kOldUrl, /*healthy=*/true), "stop it first");
+  EXPECT_SAYS(members.Rejection("c3", kOldUrl, /*healthy=*/true), "stop it first");
 }
 
 TEST(ReplacePlanner, ANameIsAmbiguousIfTheUrlIsReused) {
   const FakeMembers members;
   const std::string rejection = members.Rejection("c", kOldUrl);
-  EXPECT_HAS(rejection, "cairnctl member replace c3 http://old:2380");
+  EXPECT_SAYS(rejection, "cairnctl member replace c3 http://old:2380");
   const auto plan = members.Next("c", kOldUrl, /*healthy=*/true);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->step, ReplaceStep::kDone);
@@ -127,17 +127,17 @@ TEST(ReplacePlanner, ANameIsAmbiguousIfTheUrlIsReused) {
 
 TEST(ReplacePlanner, RejectsImpossibleReplacements) {
   FakeMembers members;
-  EXPECT_HAS(members.Rejection("x", kNewUrl), "there is no member x, and none at http://new:2380");
-  EXPECT_HAS(members.Rejection("c3", "http://b:2380"), "belongs to b (b2), which votes already");
+  EXPECT_SAYS(members.Rejection("x", kNewUrl), "there is no member x, and none at http://new:2380");
+  EXPECT_SAYS(members.Rejection("c3", "http://b:2380"), "belongs to b (b2), which votes already");
 
   members.AddLearner(0xd4, "d", kNewUrl);
-  EXPECT_HAS(members.Rejection("d", "http://other:2380"), "d (d4) is a learner");
-  EXPECT_HAS(members.Rejection("d4", kNewUrl), "d (d4) is a learner");
+  EXPECT_SAYS(members.Rejection("d", "http://other:2380"), "d (d4) is a learner");
+  EXPECT_SAYS(members.Rejection("d4", kNewUrl), "d (d4) is a learner");
   // It may be a slip of the pen, so the learner does not get a vote unasked.
-  EXPECT_HAS(members.Rejection("x", kNewUrl), "`cairnctl member promote d4`");
+  EXPECT_SAYS(members.Rejection("x", kNewUrl), "`cairnctl member promote d4`");
 
   members.Add(0xe5, "c", "http://e:2380");
-  EXPECT_HAS(members.Rejection("c", kNewUrl), "name the member to replace by its id");
+  EXPECT_SAYS(members.Rejection("c", kNewUrl), "name the member to replace by its id");
   EXPECT_TRUE(members.Next("c3", kNewUrl).ok());
 }
 
