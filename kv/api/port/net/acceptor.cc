@@ -5,13 +5,12 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
 #include <array>
+#include <boost/system/system_error.hpp>
 #include <cerrno>
 #include <string>
 
@@ -58,14 +57,6 @@ constexpr std::chrono::milliseconds kOutOfDescriptorsPause{100};
 
 absl::Status SystemError(const std::string& what, int error) {
   return absl::UnavailableError(what + ": " + ErrnoText(error));
-}
-
-// Returns false and sets errno on failure.
-[[nodiscard]] bool Watch(int epoll, int fd) {
-  epoll_event event{};
-  event.events = EPOLLIN;
-  event.data.fd = fd;
-  return ::epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
 std::uint16_t BoundPort(int fd) {
@@ -146,31 +137,26 @@ bool IsSameSocket(const ListenAddress& a, const ListenAddress& b) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) {
+absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) try {
   auto acceptor = std::unique_ptr<Acceptor>(new Acceptor(std::move(options)));
-  acceptor->epoll_ = UniqueFd(::epoll_create1(EPOLL_CLOEXEC));
-  if (!acceptor->epoll_.valid()) return SystemError("epoll_create1", errno);
-  acceptor->stop_event_ = UniqueFd(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  if (!acceptor->stop_event_.valid()) return SystemError("eventfd", errno);
   for (const ListenAddress& address : acceptor->options_.listen) {
     CAIRN_RETURN_IF_ERROR(acceptor->AddListener(address));
   }
-  CAIRN_RETURN_IF_ERROR(acceptor->StartHandshakeThreads());
+  acceptor->StartHandshakeThreads();
   return acceptor;
+} catch (const boost::system::system_error& error) {
+  return SystemError("cannot create an event loop", error.code().value());
 }
 
-absl::Status Acceptor::StartHandshakeThreads() {
-  if (std::ranges::all_of(options_.listen, [](const ListenAddress& each) { return each.tls == nullptr; })) {
-    return absl::OkStatus();
-  }
+void Acceptor::StartHandshakeThreads() {
+  if (std::ranges::all_of(options_.listen, [](const ListenAddress& each) { return each.tls == nullptr; }))
+    return;
   const HandshakeThread::Options options{
       .max_half_open = std::max<std::size_t>(1, options_.max_half_open / options_.tls_threads),
       .half_open_timeout = options_.half_open_deadline};
   while (handshakes_.size() < options_.tls_threads) {
-    CAIRN_ASSIGN_OR_RETURN(handshakes_.emplace_back(),
-                           HandshakeThread::Start(options, std::bind_front(&Acceptor::Deliver, this)));
+    handshakes_.push_back(HandshakeThread::Start(options, std::bind_front(&Acceptor::Deliver, this)));
   }
-  return absl::OkStatus();
 }
 
 absl::Status Acceptor::AddListener(const ListenAddress& address) {
@@ -182,7 +168,9 @@ absl::Status Acceptor::AddListener(const ListenAddress& address) {
     CAIRN_ASSIGN_OR_RETURN(UniqueFd socket, address.path.empty()
                                                 ? ListenOnTcp(address)
                                                 : ListenOnUnixSocket(address.path, kBacklog));
-    listener = listeners_.insert(listener, Listener{.socket = std::move(socket)});
+    auto watch = std::make_unique<DescriptorWatch>(loop_, socket.get());
+    if (!watch->valid()) return SystemError("cannot wait for connections", errno);
+    listener = listeners_.insert(listener, Listener{.socket = std::move(socket), .watch = std::move(watch)});
   }
   (*listener).*slot = &address;
   ports_.push_back(address.path.empty() ? BoundPort(listener->fd()) : std::uint16_t{0});
@@ -195,22 +183,15 @@ void Acceptor::Start(Receiver http2, Receiver http1) {
   CAIRN_ASSERT(!thread_.started(), "started twice");
   http2_ = std::move(http2);
   http1_ = std::move(http1);
-  const bool watched = Watch(epoll_.get(), stop_event_.get());
-  CAIRN_ASSERT(watched, "epoll_ctl(add): {}", ErrnoText(errno));
-  SetListening(true);
+  for (const Listener& listener : listeners_) Listen(listener);
   StartThread();
 }
 
 void Acceptor::StartThread() {
-  thread_ = Thread("cairn-accept", [this] { Run(); });
-}
-
-void Acceptor::JoinThread() {
-  const int result = ::eventfd_write(stop_event_.get(), 1);
-  CAIRN_ASSERT(result == 0, "eventfd: {}", ErrnoText(errno));
-  thread_.Stop();
-  eventfd_t ignored = 0;
-  ::eventfd_read(stop_event_.get(), &ignored);
+  thread_ = Thread("cairn-accept", [this](const std::stop_token& stop) {
+    const std::stop_callback wake(stop, [this] { loop_.Post([] {}); });
+    while (!stop.stop_requested()) loop_.RunOne();
+  });
 }
 
 // The entries stay, because half-open connections refer to them.
@@ -218,14 +199,15 @@ void Acceptor::CloseListeners() {
   for (Listener& listener : listeners_) {
     if (listener.socket.valid() && !listener.address().path.empty())
       ::unlink(listener.address().path.c_str());
+    listener.watch.reset();
     listener.socket.reset();
   }
 }
 
 void Acceptor::StopListening() {
   if (!thread_.started()) return;
-  JoinThread();
-  for (const Listener& listener : listeners_) AcceptAll(listener);  // Closing would reset its backlog.
+  thread_.Stop();
+  for (const Listener& listener : listeners_) AcceptBacklog(listener);  // Closing would reset its backlog.
   CloseListeners();
   StartThread();
 }
@@ -235,62 +217,28 @@ bool Acceptor::HasUndeliveredConnections() const {
 }
 
 void Acceptor::Stop() {
-  if (thread_.started()) JoinThread();
+  thread_.Stop();
   CloseListeners();
   half_open_.clear();
-  by_fd_.clear();
   half_open_count_.store(0, std::memory_order_relaxed);
   const absl::MutexLock lock(&deliver_mu_);
   stopped_ = true;
 }
 
-void Acceptor::SetListening(bool on) {
-  if (listening_ == on) return;
-  listening_ = on;
-  for (const Listener& listener : listeners_) {
-    if (!on) {
-      ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd(), nullptr);
-    } else if (!Watch(epoll_.get(), listener.fd()) && errno != EEXIST) {
-      listening_ = false;  // Retried later; registered listeners stay registered.
-      resume_at_ = Clock::now() + kOutOfDescriptorsPause;
-    }
-  }
+void Acceptor::Listen(const Listener& listener) {
+  if (!listener.socket.valid()) return;
+  listener.watch->AwaitReadable([this, &listener] {
+    if (!listener.socket.valid()) return;
+    if (AcceptBacklog(listener)) return Listen(listener);
+    // The connection stays in the backlog, so waiting for it would spin.
+    loop_.After(kOutOfDescriptorsPause, [this, &listener] { Listen(listener); });
+  });
 }
 
-int Acceptor::WaitMilliseconds(Clock::time_point now) const {
-  Clock::time_point until = Clock::time_point::max();
-  if (!half_open_.empty()) until = half_open_.front().deadline;
-  if (!listening_) until = std::min(until, resume_at_);
-  if (until == Clock::time_point::max()) return -1;
-  const auto wait = std::chrono::ceil<std::chrono::milliseconds>(until - now).count();
-  return static_cast<int>(std::clamp<std::int64_t>(wait, 0, 60'000));
-}
-
-void Acceptor::Run() {
-  std::array<epoll_event, 64> events{};
-  for (;;) {
-    const int count =
-        ::epoll_wait(epoll_.get(), events.data(), events.size(), WaitMilliseconds(Clock::now()));
-    CAIRN_ASSERT(count >= 0 || errno == EINTR, "epoll_wait: {}", ErrnoText(errno));
-    for (int i = 0; i < count; ++i) {
-      const int fd = events[static_cast<std::size_t>(i)].data.fd;
-      if (fd == stop_event_.get()) return;
-      if (by_fd_.contains(fd)) {
-        ReadFirstBytes(fd);
-      } else if (const auto listener = std::ranges::find(listeners_, fd, &Listener::fd);
-                 listener != listeners_.end()) {
-        AcceptAll(*listener);
-      }
-      // Otherwise an earlier event of this round closed it.
-    }
-    const auto now = Clock::now();
-    DropExpired(now);
-    if (!listening_ && now >= resume_at_) SetListening(true);
-  }
-}
-
-void Acceptor::AcceptAll(const Listener& listener) {
-  for (;;) {
+// Stops after as many connections as the kernel queues, so that a flood leaves time for the loop's other
+// jobs.
+bool Acceptor::AcceptBacklog(const Listener& listener) {
+  for (int accepted = 0; accepted <= kBacklog; ++accepted) {
     UniqueFd socket(::accept4(listener.fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (socket.valid() && socket.get() >= options_.max_descriptor) {
       if (options_.on_exhausted) options_.on_exhausted(ErrnoText(EMFILE));
@@ -306,12 +254,11 @@ void Acceptor::AcceptAll(const Listener& listener) {
     if (errno == EINTR || errno == ECONNABORTED) continue;
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       if (options_.on_exhausted) options_.on_exhausted(ErrnoText(errno));
-      // The connection stays in the backlog, so epoll would spin. Pause until descriptors may be free again.
-      SetListening(false);
-      resume_at_ = Clock::now() + kOutOfDescriptorsPause;
+      return false;
     }
-    return;
+    break;
   }
+  return true;
 }
 
 void Acceptor::BeginHandshake(const ListenAddress& address, UniqueFd socket) {
@@ -322,39 +269,46 @@ void Acceptor::Admit(const Listener& listener, UniqueFd socket) {
   if (listener.address().path.empty()) SetTcpOptions(socket.get());
   if (listener.plain == nullptr) return BeginHandshake(*listener.tls, std::move(socket));
   if (half_open_.size() >= options_.max_half_open) Take(half_open_.begin());
-  const int fd = socket.get();
-  if (!Watch(epoll_.get(), fd)) return;  // Closes only this connection.
-  half_open_.push_back({.listener = &listener,
-                        .socket = std::move(socket),
-                        .bytes = {},
-                        .deadline = Clock::now() + options_.half_open_deadline});
-  by_fd_[fd] = std::prev(half_open_.end());
+  half_open_.emplace(++next_id_, HalfOpen{.listener = &listener,
+                                          .socket = std::move(socket),
+                                          .bytes = {},
+                                          .deadline = Clock::now() + options_.half_open_deadline});
   half_open_count_.store(half_open_.size(), std::memory_order_relaxed);
-  ReadFirstBytes(fd);  // Usually they are there already, and epoll is not needed.
+  ReadFirstBytes(next_id_);  // Usually they are there already.
 }
 
-void Acceptor::ReadFirstBytes(int fd) {
-  const auto connection = by_fd_.at(fd);
+void Acceptor::AwaitFirstBytes(HalfOpenById::iterator connection) {
+  std::unique_ptr<DescriptorWatch>& watch = connection->second.watch;
+  if (watch == nullptr) watch = std::make_unique<DescriptorWatch>(loop_, connection->second.socket.get());
+  if (!watch->valid()) {
+    Take(connection);
+    return;
+  }
+  watch->AwaitReadable([this, id = connection->first] { ReadFirstBytes(id); });
+  ScheduleExpiry();
+}
+
+void Acceptor::ReadFirstBytes(std::uint64_t id) {
+  const auto connection = half_open_.find(id);
+  if (connection == half_open_.end()) return;  // Closed during the wait.
+  std::string& bytes = connection->second.bytes;
+  const int fd = connection->second.socket.get();
   std::array<char, kReadBytes> buffer;
-  const ListenAddress* const secure = connection->bytes.empty() ? connection->listener->tls : nullptr;
+  const ListenAddress* const secure = bytes.empty() ? connection->second.listener->tls : nullptr;
   // Peeks, because the handshake reads from the socket itself.
   ssize_t got = ::recv(fd, buffer.data(), buffer.size(), secure != nullptr ? MSG_PEEK : 0);
   if (secure != nullptr && got > 0) {
-    if (buffer[0] == kTlsHandshakeRecord) {
-      ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
-      return BeginHandshake(*secure, Take(connection).socket);
-    }
+    if (buffer[0] == kTlsHandshakeRecord) return BeginHandshake(*secure, Take(connection).socket);
     got = ::recv(fd, buffer.data(), buffer.size(), 0);
   }
-  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return AwaitFirstBytes(connection);
   if (got <= 0) {
     Take(connection);
     return;
   }
-  connection->bytes.append(buffer.data(), static_cast<std::size_t>(got));
-  const DetectedProtocol protocol = ClassifyFirstBytes(connection->bytes);
-  if (protocol == DetectedProtocol::kNeedMore) return;
-  ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
+  bytes.append(buffer.data(), static_cast<std::size_t>(got));
+  const DetectedProtocol protocol = ClassifyFirstBytes(bytes);
+  if (protocol == DetectedProtocol::kNeedMore) return AwaitFirstBytes(connection);
   HalfOpen ready = Take(connection);
   Deliver(
       *ready.listener->plain, protocol,
@@ -371,9 +325,9 @@ void Acceptor::Deliver(const ListenAddress& listener, DetectedProtocol protocol,
   if (protocol == DetectedProtocol::kHttp1 && listener.serves_http) http1_(std::move(connection));
 }
 
-Acceptor::HalfOpen Acceptor::Take(std::list<HalfOpen>::iterator connection) {
-  HalfOpen taken = std::move(*connection);
-  by_fd_.erase(taken.socket.get());
+Acceptor::HalfOpen Acceptor::Take(HalfOpenById::iterator connection) {
+  HalfOpen taken = std::move(connection->second);
+  taken.watch.reset();  // Before another thread can close the descriptor.
   half_open_.erase(connection);
   half_open_count_.store(half_open_.size(), std::memory_order_relaxed);
   return taken;
@@ -383,8 +337,14 @@ void Acceptor::DropOlderHalf() {
   for (std::size_t left = half_open_.size() / 2; left > 0; --left) Take(half_open_.begin());
 }
 
-void Acceptor::DropExpired(Clock::time_point now) {
-  while (!half_open_.empty() && half_open_.front().deadline <= now) Take(half_open_.begin());
+void Acceptor::ScheduleExpiry() {
+  if (half_open_.empty() || std::exchange(expiry_scheduled_, true)) return;
+  loop_.After(half_open_.begin()->second.deadline - Clock::now(), [this] {
+    while (!half_open_.empty() && half_open_.begin()->second.deadline <= Clock::now())
+      Take(half_open_.begin());
+    expiry_scheduled_ = false;
+    ScheduleExpiry();
+  });
 }
 
 }  // namespace cairn::kv::api

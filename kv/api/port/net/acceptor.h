@@ -10,12 +10,12 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
-#include <list>
+#include <map>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
+#include "kv/api/port/net/event_loop.h"
 #include "kv/api/port/net/handshake_thread.h"
 #include "kv/api/port/net/listen_address.h"
 #include "kv/api/port/net/socket.h"
@@ -75,6 +75,7 @@ class Acceptor {
     [[nodiscard]] int fd() const { return socket.get(); }
 
     UniqueFd socket;
+    std::unique_ptr<DescriptorWatch> watch;
     const ListenAddress* plain = nullptr;
     const ListenAddress* tls = nullptr;
   };
@@ -83,40 +84,38 @@ class Acceptor {
     UniqueFd socket;
     std::string bytes;
     Clock::time_point deadline;
+    std::unique_ptr<DescriptorWatch> watch = nullptr;  // Only if the first bytes are late.
   };
+  using HalfOpenById = std::map<std::uint64_t, HalfOpen>;
 
   explicit Acceptor(Options options) : options_(std::move(options)) {}
   absl::Status AddListener(const ListenAddress& address);
   void StartThread();
-  void JoinThread();
   void CloseListeners();
-  void Run();
-  void AcceptAll(const Listener& listener);
-  absl::Status StartHandshakeThreads();
+  void Listen(const Listener& listener);
+  bool AcceptBacklog(const Listener& listener);  // False if descriptors or memory ran out.
+  void StartHandshakeThreads();
   void Admit(const Listener& listener, UniqueFd socket);
   void BeginHandshake(const ListenAddress& address, UniqueFd socket);
   void Deliver(const ListenAddress& listener, DetectedProtocol protocol, AcceptedConnection connection);
-  void ReadFirstBytes(int fd);
-  HalfOpen Take(std::list<HalfOpen>::iterator connection);  // Dropping the result closes it.
+  void ReadFirstBytes(std::uint64_t id);
+  void AwaitFirstBytes(HalfOpenById::iterator connection);
+  HalfOpen Take(HalfOpenById::iterator connection);  // Dropping the result closes it.
   void DropOlderHalf();
-  void DropExpired(Clock::time_point now);
-  void SetListening(bool on);
-  [[nodiscard]] int WaitMilliseconds(Clock::time_point now) const;
+  void ScheduleExpiry();
 
   const Options options_;
+  EventLoop loop_;
   std::vector<Listener> listeners_;
   std::vector<std::uint16_t> ports_;
-  UniqueFd epoll_;
-  UniqueFd stop_event_;
   Receiver http2_;
   Receiver http1_;
   Thread thread_;
 
   // Used on the acceptor's thread only. In order of arrival, and thus of deadlines.
-  std::list<HalfOpen> half_open_;
-  std::unordered_map<int, std::list<HalfOpen>::iterator> by_fd_;
-  Clock::time_point resume_at_{};  // When to accept again after running out of descriptors.
-  bool listening_ = false;
+  HalfOpenById half_open_;
+  std::uint64_t next_id_ = 0;
+  bool expiry_scheduled_ = false;
   std::atomic<std::size_t> half_open_count_{0};
 
   absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.

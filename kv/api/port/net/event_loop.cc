@@ -1,6 +1,7 @@
 #include "kv/api/port/net/event_loop.h"
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/basic_stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <utility>
@@ -88,6 +89,37 @@ bool EventLoop::RunReady() {
     if (io_->poll_one() == 0) return false;
   }
   return true;
+}
+
+struct DescriptorWatch::Registration {
+  explicit Registration(EventLoop& events) : loop(events), watched(events.io()) {}
+
+  void Await(boost::asio::posix::descriptor_base::wait_type type, EventLoop::Job ready) {
+    watched.async_wait(type, [&events = loop, ready = std::move(ready)](
+                                 const boost::system::error_code&) mutable { events.Execute(ready); });
+  }
+
+  EventLoop& loop;
+  boost::asio::posix::basic_stream_descriptor<boost::asio::io_context::executor_type> watched;
+};
+
+DescriptorWatch::DescriptorWatch(EventLoop& loop, int descriptor)
+    : registration_(std::make_unique<Registration>(loop)) {
+  boost::system::error_code reported_by_valid;
+  registration_->watched.assign(descriptor, reported_by_valid);
+}
+
+// release() completes the waits, and keeps Asio from closing the descriptor.
+DescriptorWatch::~DescriptorWatch() { registration_->watched.release(); }
+
+bool DescriptorWatch::valid() const { return registration_->watched.is_open(); }
+
+void DescriptorWatch::AwaitReadable(EventLoop::Job ready) {
+  registration_->Await(boost::asio::posix::descriptor_base::wait_read, std::move(ready));
+}
+
+void DescriptorWatch::AwaitWritable(EventLoop::Job ready) {
+  registration_->Await(boost::asio::posix::descriptor_base::wait_write, std::move(ready));
 }
 
 }  // namespace cairn::kv::api

@@ -67,4 +67,22 @@ class EventLoop {
   const std::unique_ptr<boost::asio::io_context> io_;  // Last: its pending jobs may own sockets.
 };
 
+// Registers a descriptor with a loop. The descriptor and the loop must outlive the watch.
+class DescriptorWatch {
+ public:
+  DescriptorWatch(EventLoop& loop, int descriptor);
+  ~DescriptorWatch();
+
+  [[nodiscard]] bool valid() const;  // False if the kernel had no room for the registration.
+
+  // Each runs `ready` exactly once, from the loop, also after a hang-up or the destruction of this watch.
+  void AwaitReadable(EventLoop::Job ready);
+  void AwaitWritable(EventLoop::Job ready);
+
+ private:
+  struct Registration;
+
+  const std::unique_ptr<Registration> registration_;
+};
+
 }  // namespace cairn::kv::api

@@ -2,9 +2,8 @@
 
 #include <absl/synchronization/mutex.h>
 #include <openssl/err.h>
+#include <poll.h>
 #include <pthread.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -21,14 +20,13 @@
 #include <tuple>
 #include <vector>
 
+#include "kv/api/port/net/event_loop.h"
 #include "kv/api/port/net/first_bytes.h"
 #include "kv/api/port/net/listen_address.h"
 #include "kv/api/port/net/socket.h"
 #include "kv/tls/address_lookup.h"
 #include "kv/tls/names.h"
 #include "kv/tls/source.h"
-#include "raft/base/assert.h"
-#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
 
@@ -52,16 +50,19 @@ class TlsHandshake {
                           AcceptedConnection connection) = 0;
   };
 
-  // `deadline` is for the handshake and the first bytes. `host` and `listener` outlive this.
-  TlsHandshake(Host& host, const ListenAddress& listener, UniqueFd socket, Clock::time_point deadline);
+  // `deadline` is for the handshake and the first bytes. The references outlive this.
+  TlsHandshake(Host& host, EventLoop& loop, const ListenAddress& listener, UniqueFd socket,
+               Clock::time_point deadline);
   TlsHandshake(const TlsHandshake&) = delete;
   TlsHandshake& operator=(const TlsHandshake&) = delete;
 
-  void OnReady(std::uint32_t events);  // From level-triggered epoll.
-  void Tick(Clock::time_point now);    // Timeouts and finished lookups.
+  // Runs `ready` when OnReady() can continue. Returns false instead during a lookup, which Tick() continues.
+  [[nodiscard]] bool Await(EventLoop::Job ready);
+  void OnReady();
+  void Tick(Clock::time_point now);  // Timeouts and finished lookups.
 
   [[nodiscard]] int descriptor() const { return socket_ != nullptr ? socket_->descriptor() : client_.get(); }
-  [[nodiscard]] std::uint32_t interest() const;
+  [[nodiscard]] bool ClientHasClosed() const;  // Also if its input is unread.
   // Whether the costly first step of the handshake is still ahead.
   [[nodiscard]] bool unstarted() const;
   [[nodiscard]] bool done() const { return state_ == State::kDone; }
@@ -87,7 +88,8 @@ class TlsHandshake {
   tls::HandshakeState handshake_{.serves_http = listener_.serves_http,
                                  .prefers_http2 = listener_.prefers_http2};
   tls::Owned<SSL> session_;
-  std::unique_ptr<Socket> socket_;                 // Takes over client_ and session_ after the handshake.
+  std::unique_ptr<Socket> socket_;  // Takes over client_ and session_ after the handshake.
+  std::optional<DescriptorWatch> watch_;
   std::vector<std::shared_future<bool>> lookups_;  // One match suffices.
   State state_ = State::kHandshake;
   Clock::time_point deadline_;
@@ -98,7 +100,7 @@ class TlsHandshake {
 // For a client to close its side after we have closed ours.
 constexpr std::chrono::seconds kLingerTimeout{5};
 
-TlsHandshake::TlsHandshake(Host& host, const ListenAddress& listener, UniqueFd socket,
+TlsHandshake::TlsHandshake(Host& host, EventLoop& loop, const ListenAddress& listener, UniqueFd socket,
                            Clock::time_point deadline)
     : host_(host),
       listener_(listener),
@@ -106,7 +108,8 @@ TlsHandshake::TlsHandshake(Host& host, const ListenAddress& listener, UniqueFd s
       credentials_(listener.tls->current()),
       session_(credentials_->NewServerSession(handshake_)),
       deadline_(deadline) {
-  if (session_ == nullptr || SSL_set_fd(session_.get(), client_.get()) != 1) {
+  if (session_ == nullptr || SSL_set_fd(session_.get(), client_.get()) != 1 ||
+      !watch_.emplace(loop, client_.get()).valid()) {
     state_ = State::kDone;
     return;
   }
@@ -128,15 +131,25 @@ bool TlsHandshake::unstarted() const {
   return state_ == State::kHandshake && BIO_number_written(SSL_get_wbio(session_.get())) == 0;
 }
 
-std::uint32_t TlsHandshake::interest() const {
-  if (state_ == State::kLookup) return 0;
-  return state_ == State::kHandshake && read_needs_write_ ? EPOLLOUT : EPOLLIN;
+bool TlsHandshake::ClientHasClosed() const {
+  pollfd socket{.fd = descriptor(), .events = 0, .revents = 0};
+  if (unstarted()) socket.events = POLLRDHUP;  // After the handshake, a client may half-close.
+  return ::poll(&socket, 1, 0) > 0;
 }
 
-void TlsHandshake::OnReady(std::uint32_t events) {
+bool TlsHandshake::Await(EventLoop::Job ready) {
+  if (state_ == State::kLookup) return false;
+  if (state_ == State::kHandshake && read_needs_write_) {
+    watch_->AwaitWritable(std::move(ready));
+  } else {
+    watch_->AwaitReadable(std::move(ready));
+  }
+  return true;
+}
+
+void TlsHandshake::OnReady() {
   if (state_ == State::kHandshake) return Handshake();
   if (state_ == State::kLinger) return Discard();
-  if ((events & (EPOLLERR | EPOLLHUP)) != 0) state_ = State::kDone;
   if (state_ == State::kDetect) Detect();
 }
 
@@ -209,6 +222,7 @@ void TlsHandshake::Detect() {
   if (protocol == DetectedProtocol::kUnknown || socket_->failed()) return Linger();
   state_ = State::kDone;
   if (Clock::now() >= deadline_) return;
+  watch_.reset();  // Before another thread can close the descriptor.
   host_.HandOver(listener_, protocol, {.socket = std::move(socket_), .first_bytes = std::move(first_bytes_)});
 }
 
@@ -243,56 +257,50 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
  public:
   using Clock = TlsHandshake::Clock;
 
-  HandshakeLoop(const Options& options, Deliver deliver) : options_(options), deliver_(std::move(deliver)) {}
-  ~HandshakeLoop() override { thread_.Stop(); }
-
-  bool StartThread() {
-    std::optional<std::uint32_t> registered;
-    if (!wake_.valid() || !SetInterest(wake_.get(), kWakeTag, EPOLLIN, registered)) return false;
+  HandshakeLoop(const Options& options, Deliver deliver) : options_(options), deliver_(std::move(deliver)) {
     thread_ = Thread("cairn-handshake", [this](const std::stop_token& stop) { Run(stop); });
-    return true;
   }
+  ~HandshakeLoop() override { thread_.Stop(); }
 
   void Add(const ListenAddress& listener, UniqueFd socket) override {
     const absl::MutexLock lock(&mu_);
     if (added_.size() >= options_.max_half_open) return;
     ++connections_;
     added_.emplace_back(&listener, std::move(socket));
-    ::eventfd_write(wake_.get(), 1);
+    if (added_.size() == 1) loop_.Post([this] { TakeAdded(); });
   }
 
   [[nodiscard]] bool has_connections() const override { return connections_ > 0; }
 
  private:
-  static constexpr std::uint64_t kWakeTag = 0;
   static constexpr std::size_t kMaxLookups = 32;
   static constexpr std::chrono::milliseconds kTick{100};
   static constexpr std::chrono::milliseconds kTickWhileWaiting{2};  // For lookups.
 
   struct Entry {
     std::unique_ptr<TlsHandshake> connection;
-    std::optional<std::uint32_t> events;  // As registered.
+    bool waiting = false;
   };
   using Entries = std::map<std::uint64_t, Entry>;
   using Added = std::vector<std::pair<const ListenAddress*, UniqueFd>>;
   using LookupKey = std::tuple<std::uintptr_t, std::vector<std::string>, std::string>;
 
   void Run(const std::stop_token& stop) {
-    const std::stop_callback wake(stop, [this] { ::eventfd_write(wake_.get(), 1); });
+    const std::stop_callback wake(stop, [this] { loop_.Post([] {}); });
     sigset_t signals;  // A handshake writes without MSG_NOSIGNAL.
     sigemptyset(&signals);
     sigaddset(&signals, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
-    std::array<epoll_event, 128> events{};
     Clock::time_point ticked = Clock::now();
+    Clock::time_point swept = ticked;
     while (!stop.stop_requested()) {
       const std::chrono::milliseconds tick = lookups_.empty() ? kTick : kTickWhileWaiting;
-      const int until_tick = entries_.empty() && lookups_.empty() ? -1 : static_cast<int>(tick.count());
-      const int timeout = queued_.empty() ? until_tick : 0;
-      const int count = ::epoll_wait(epoll_.get(), events.data(), events.size(), timeout);
-      CAIRN_ASSERT(count >= 0 || errno == EINTR, "epoll_wait: {}", ErrnoText(errno));
-      for (int i = 0; i < count; ++i) Handle(events[static_cast<std::size_t>(i)]);
+      if (entries_.empty() && lookups_.empty()) {
+        loop_.RunOne();
+      } else if (queued_.empty()) {
+        loop_.RunOneUntil(Clock::now() + tick);
+      }
       StartNewestHandshake();
       const Clock::time_point now = Clock::now();
       if (now - ticked < tick) continue;
@@ -304,36 +312,46 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
         entry->second.connection->Tick(now);
         Update(entry++);
       }
+      if (now - swept < kTick) continue;
+      swept = now;
+      EraseAbandoned();
     }
     entries_.clear();
   }
 
-  void Handle(const epoll_event& event) {
-    const std::uint64_t tag = event.data.u64;
-    if (tag == kWakeTag) return TakeAdded();
-    const auto entry = entries_.find(tag);
-    if (entry == entries_.end()) return;  // An earlier event of this round closed it.
-    TlsHandshake& connection = *entry->second.connection;
-    if (!connection.unstarted()) {
-      connection.OnReady(event.events);
-    } else if (!queued_.insert(entry->first).second) {
-      return Erase(entry);  // The client gave up while it was queued.
+  // Asio cannot wait for a hang-up alone, so connections in the queue or in a lookup are polled for one.
+  void EraseAbandoned() {
+    for (auto next = entries_.begin(); next != entries_.end();) {
+      const auto entry = next++;
+      if (!entry->second.waiting && entry->second.connection->ClientHasClosed()) Erase(entry);
     }
+  }
+
+  void Handle(std::uint64_t id) {
+    const auto entry = entries_.find(id);
+    if (entry == entries_.end()) return;  // Closed during the wait.
+    entry->second.waiting = false;
+    if (entry->second.connection->unstarted()) {
+      queued_.insert(id);
+      return;
+    }
+    entry->second.connection->OnReady();
     Update(entry);
   }
 
   // One in each round, so that handshakes in progress finish first. Under overload the newest client is the
   // one most likely to be still waiting when its handshake ends.
   void StartNewestHandshake() {
+    if (!queued_.empty()) loop_.RunReady();
     if (queued_.empty()) return;
     const auto entry = entries_.find(queued_.extract(std::prev(queued_.end())).value());
-    entry->second.connection->OnReady(EPOLLIN);
+    // With nobody waiting, the handshake of a client that has closed still runs, to report why it fails.
+    if (!queued_.empty() && entry->second.connection->ClientHasClosed()) return Erase(entry);
+    entry->second.connection->OnReady();
     Update(entry);
   }
 
   void TakeAdded() {
-    eventfd_t ignored = 0;
-    ::eventfd_read(wake_.get(), &ignored);
     Added added;
     {
       const absl::MutexLock lock(&mu_);
@@ -342,38 +360,26 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
     for (auto& [listener, socket] : added) {
       if (entries_.size() >= options_.max_half_open) Erase(entries_.begin());  // The oldest.
       const auto entry = entries_.try_emplace(next_id_++).first;
-      entry->second.connection = std::make_unique<TlsHandshake>(
-          static_cast<Host&>(*this), *listener, std::move(socket), Clock::now() + options_.half_open_timeout);
+      entry->second.connection =
+          std::make_unique<TlsHandshake>(static_cast<Host&>(*this), loop_, *listener, std::move(socket),
+                                         Clock::now() + options_.half_open_timeout);
       Update(entry);
     }
   }
 
   // After every call of a connection; may erase it.
   void Update(Entries::iterator position) {
-    auto& [id, entry] = *position;
-    const TlsHandshake& connection = *entry.connection;
-    if (!connection.unstarted()) queued_.erase(id);
-    const std::uint32_t from_client =
-        queued_.contains(id) ? std::uint32_t{EPOLLRDHUP} : connection.interest();
-    if (connection.done() || !SetInterest(connection.descriptor(), id, from_client, entry.events))
-      Erase(position);
+    const std::uint64_t id = position->first;
+    Entry& entry = position->second;
+    if (entry.connection->done()) return Erase(position);
+    if (!entry.waiting && !queued_.contains(id))
+      entry.waiting = entry.connection->Await([this, id] { Handle(id); });
   }
 
   void Erase(Entries::iterator position) {
     queued_.erase(position->first);
     entries_.erase(position);
     --connections_;
-  }
-
-  bool SetInterest(int fd, std::uint64_t tag, std::uint32_t events,
-                   std::optional<std::uint32_t>& registered) {
-    if (registered == events) return true;
-    epoll_event event{};
-    // A hang-up is reported without being asked for, and would spin this loop during a lookup.
-    event.events = events != 0 ? events : std::uint32_t{EPOLLONESHOT};
-    event.data.u64 = tag;
-    const int operation = std::exchange(registered, events) ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
-    return ::epoll_ctl(epoll_.get(), operation, fd, &event) == 0;
   }
 
   // Connections of one peer share a lookup, so that a silent name server does not use up the limit.
@@ -388,15 +394,13 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
 
   void HandOver(const ListenAddress& listener, DetectedProtocol protocol,
                 AcceptedConnection connection) override {
-    ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection.socket->descriptor(), nullptr);
     deliver_(listener, protocol, std::move(connection));
   }
 
   const Options options_;
   const Deliver deliver_;
   std::atomic<std::size_t> connections_{0};  // In added_ and entries_.
-  UniqueFd epoll_{::epoll_create1(EPOLL_CLOEXEC)};
-  UniqueFd wake_{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
+  EventLoop loop_;
   Thread thread_;
 
   absl::Mutex mu_;
@@ -412,12 +416,8 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<HandshakeThread>> HandshakeThread::Start(const Options& options,
-                                                                        Deliver deliver) {
-  auto loop = std::make_unique<HandshakeLoop>(options, std::move(deliver));
-  if (!loop->StartThread())
-    return absl::ResourceExhaustedError("cannot start the thread for TLS handshakes: " + ErrnoText(errno));
-  return loop;
+std::unique_ptr<HandshakeThread> HandshakeThread::Start(const Options& options, Deliver deliver) {
+  return std::make_unique<HandshakeLoop>(options, std::move(deliver));
 }
 
 }  // namespace cairn::kv::api

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <absl/status/statusor.h>
-
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -25,7 +23,7 @@ class HandshakeThread {
   using Deliver =
       std::function<void(const ListenAddress& listener, DetectedProtocol protocol, AcceptedConnection)>;
 
-  static absl::StatusOr<std::unique_ptr<HandshakeThread>> Start(const Options& options, Deliver deliver);
+  static std::unique_ptr<HandshakeThread> Start(const Options& options, Deliver deliver);
   virtual ~HandshakeThread() = default;  // Closes the connections not yet delivered.
 
   // Thread-safe. `listener` outlives this object.

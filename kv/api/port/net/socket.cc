@@ -8,8 +8,6 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/basic_stream_descriptor.hpp>
 #include <cerrno>
 #include <string_view>
 #include <utility>
@@ -164,20 +162,6 @@ bool TlsStream::IsStillTrusted(const std::string& address) {
   return trusted.ok();
 }
 
-struct Socket::Registration {
-  explicit Registration(EventLoop& events) : loop(events), watched(events.io()) {}
-  ~Registration() { watched.release(); }  // Completes the waits; the Socket owns the descriptor.
-
-  void Await(boost::asio::posix::descriptor_base::wait_type type, EventLoop::Job ready) {
-    watched.async_wait(type, [&events = loop, ready = std::move(ready)](
-                                 const boost::system::error_code&) mutable { events.Execute(ready); });
-  }
-
-  EventLoop& loop;
-  boost::asio::posix::basic_stream_descriptor<boost::asio::io_context::executor_type> watched;
-  std::optional<EventLoop::Check> trust_check;
-};
-
 Socket::Socket(UniqueFd descriptor) : Socket(std::move(descriptor), nullptr) {}
 
 Socket::Socket(UniqueFd descriptor, std::unique_ptr<TlsStream> tls)
@@ -190,26 +174,22 @@ Socket::~Socket() { Close(); }
 bool Socket::Attach(EventLoop& loop) {
   CAIRN_ASSERT(loop_ == nullptr, "attached twice");
   loop_ = &loop;
-  registration_ = std::make_unique<Registration>(loop);
-  if (has_tls()) registration_->trust_check = loop.AddCheck([this] { RecheckTrust(); });
-  boost::system::error_code error;
-  registration_->watched.assign(descriptor_.get(), error);
-  if (error) Close();
+  if (has_tls()) trust_check_ = loop.AddCheck([this] { RecheckTrust(); });
+  if (!watch_.emplace(loop, descriptor_.get()).valid()) Close();
   return !failed_;
 }
 
 void Socket::AwaitReadable(EventLoop::Job ready) {
   if (failed_ || has_buffered_input()) return loop_->Post(std::move(ready));
-  registration_->Await(boost::asio::posix::descriptor_base::wait_read, std::move(ready));
+  watch_->AwaitReadable(std::move(ready));
 }
 
 void Socket::AwaitFlushed(EventLoop::Job ready) {
   if (!blocked()) return loop_->Post(std::move(ready));
-  registration_->Await(boost::asio::posix::descriptor_base::wait_write,
-                       [this, ready = std::move(ready)]() mutable {
-                         Flush();
-                         blocked() ? AwaitFlushed(std::move(ready)) : ready();
-                       });
+  watch_->AwaitWritable([this, ready = std::move(ready)]() mutable {
+    Flush();
+    blocked() ? AwaitFlushed(std::move(ready)) : ready();
+  });
 }
 
 ReadResult Socket::Read(std::span<char> buffer) {
@@ -286,8 +266,9 @@ void Socket::RecheckTrust() {
 void Socket::Close() {
   failed_ = true;
   unsent_.clear();
-  if (registration_ != nullptr && registration_->trust_check) loop_->RemoveCheck(*registration_->trust_check);
-  registration_.reset();
+  if (trust_check_) loop_->RemoveCheck(*trust_check_);
+  trust_check_.reset();
+  watch_.reset();
   descriptor_.reset();
   share_.reset();
 }

@@ -67,8 +67,6 @@ class Socket {
   [[nodiscard]] std::optional<std::string> CommonName() const;           // Of a verified certificate.
 
  private:
-  struct Registration;
-
   std::string_view SendSome(std::string_view bytes);  // Returns the rest.
   void Flush();
   void Fail();
@@ -78,7 +76,8 @@ class Socket {
   std::string address_;
   SharedLimit::Share share_;
   EventLoop* loop_ = nullptr;
-  std::unique_ptr<Registration> registration_;
+  std::optional<DescriptorWatch> watch_;
+  std::optional<EventLoop::Check> trust_check_;
   std::string unsent_;
   std::size_t transferred_ = 0;                              // Read, or passed to the kernel.
   std::pair<std::size_t, std::size_t> polled_{SIZE_MAX, 0};  // transferred_ and UndeliveredBytes().

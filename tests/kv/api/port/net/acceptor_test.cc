@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "raft/base/status.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/raw_client.h"
 
 namespace cairn::kv::api {
@@ -100,6 +101,8 @@ TEST_F(AcceptorTest, ClosesHalfOpenConnectionsAtTheirDeadline) {
   halting.Send("PRI * HT");
   EXPECT_TRUE(silent.AwaitClose());
   EXPECT_TRUE(halting.AwaitClose());
+  RawClient later(port_);
+  EXPECT_TRUE(later.AwaitClose());
 }
 
 TEST_F(AcceptorTest, AFloodOfHalfOpenConnectionsLocksNoClientOut) {
@@ -120,7 +123,7 @@ TEST_F(AcceptorTest, ClientsThatCloseAtOnceLeaveNothingBehind) {
   RawClient client(port_);
   client.Send("GET / HTTP/1.1\r\n");
   Await(http1_, 1);
-  EXPECT_EQ(acceptor_->half_open(), 0U);
+  EXPECT_TRUE(Eventually([&] { return acceptor_->half_open() == 0; }));
 }
 
 TEST_F(AcceptorTest, StopClosesHalfOpenConnections) {
@@ -128,6 +131,15 @@ TEST_F(AcceptorTest, StopClosesHalfOpenConnections) {
   RawClient silent(port_);
   acceptor_->Stop();
   EXPECT_TRUE(silent.AwaitClose());
+}
+
+TEST_F(AcceptorTest, DeliversAHalfOpenConnectionAfterItStopsListening) {
+  Start();
+  RawClient client(port_);
+  acceptor_->StopListening();
+  EXPECT_TRUE(acceptor_->HasUndeliveredConnections());
+  client.Send("GET /");
+  EXPECT_EQ(Await(http1_, 1), "GET /");
 }
 
 TEST_F(AcceptorTest, ReportsTheAddressInUse) {
