@@ -22,6 +22,7 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -212,7 +213,7 @@ Network::Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes
 Network::~Network() {
   stop_ = true;
   Wake();
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 absl::Status Network::Open(std::size_t node, std::uint16_t port, std::uint16_t target_port) {
@@ -230,7 +231,7 @@ absl::Status Network::Open(std::size_t node, std::uint16_t port, std::uint16_t t
 }
 
 void Network::Start() {
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = Thread("torture-proxy", [this] { Loop(); });
 }
 
 void Network::SetProcess(std::size_t node, pid_t process) {

@@ -15,11 +15,11 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "jepsen/cluster/link.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -155,7 +155,7 @@ class Network final : public Links {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<pollfd> events_;
 
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::jepsen

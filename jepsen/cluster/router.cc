@@ -14,6 +14,7 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -44,12 +45,12 @@ absl::StatusOr<std::unique_ptr<Router>> Router::Create(std::size_t hosts, std::u
 Router::Router(std::vector<UniqueFd> devices, std::uint64_t seed)
     : devices_(std::move(devices)), stop_(eventfd(0, EFD_CLOEXEC)), scheduler_(devices_.size(), seed) {
   CAIRN_ASSERT(stop_.valid(), "no eventfd: errno {}", errno);
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = Thread("torture-router", [this] { Loop(); });
 }
 
 Router::~Router() {
   eventfd_write(stop_.get(), 1);
-  thread_.join();
+  thread_.Stop();
 }
 
 void Router::SetLine(std::size_t host, const LinkRules& rules) {

@@ -8,12 +8,12 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "jepsen/cluster/link.h"
 #include "jepsen/cluster/packet_scheduler.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -51,7 +51,7 @@ class Router final : public Links {
   const UniqueFd stop_;  // An eventfd.
   absl::Mutex mu_;
   PacketScheduler scheduler_ ABSL_GUARDED_BY(mu_);
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::jepsen

@@ -22,6 +22,7 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/unique_fd.h"
+#include "raft/thread/thread.h"
 
 // Missing from the headers of Linux before 5.19.
 #ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
@@ -119,9 +120,7 @@ bool SyncsPathWith(const seccomp_notif& call, const char* part) {
 
 }  // namespace
 
-SyncGate::~SyncGate() {
-  if (thread_.joinable()) thread_.join();
-}
+SyncGate::~SyncGate() { thread_.Stop(); }
 
 SyncGate::Handover SyncGate::Prepare() {
   std::array<int, 2> sockets{};
@@ -147,8 +146,8 @@ absl::Status SyncGate::Attach(const Handover& handover) {
   close(handover.parent);
   if (!listener.valid())
     return absl::UnimplementedError("cannot intercept fsync: this kernel lacks seccomp notifications");
-  if (thread_.joinable()) thread_.join();
-  thread_ = std::thread([this, fd = std::move(listener)] { Loop(fd.get()); });
+  thread_.Stop();
+  thread_ = Thread("torture-sync", [this, fd = std::move(listener)] { Loop(fd.get()); });
   return absl::OkStatus();
 }
 

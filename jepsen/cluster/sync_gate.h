@@ -4,7 +4,8 @@
 
 #include <atomic>
 #include <chrono>
-#include <thread>
+
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -55,7 +56,7 @@ class SyncGate {
   std::atomic<int> delay_ms_ = 0;
   std::atomic<const char*> closed_for_ = nullptr;
   std::atomic<const char*> trigger_ = nullptr;  // Null, a path fragment, or kHolding.
-  std::thread thread_;                          // Exits with the process.
+  Thread thread_;                               // Exits with the process.
 };
 
 }  // namespace cairn::jepsen

@@ -4,13 +4,13 @@
 
 #include <csignal>
 #include <optional>
-#include <thread>
 
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/power_loss.h"
 #include "jepsen/nemesis/transfer.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -50,7 +50,7 @@ class Aimed final : public Nemesis {
     ServerNode& node = cluster.node(node_);
     if (event_ == Event::kFlush) {
       node.gate().HoldAt(rng.Chance(1, 2) ? ".sst" : "/MANIFEST-");
-      request_ = std::jthread([&cluster, this] {
+      request_ = Thread("torture-aimed", [&cluster, this] {
         cluster.client().maintenance().Defragment(node_, {.timeout = milliseconds(1000)}).IgnoreError();
       });
     } else {
@@ -74,7 +74,7 @@ class Aimed final : public Nemesis {
     const auto before = cluster.StatusOf(leader);
     if (!before.ok()) return false;
     const std::size_t candidate = event_ == Event::kLeader ? node_ : PickOther(cluster, leader, rng);
-    request_ = std::jthread([&cluster, leader, candidate] {
+    request_ = Thread("torture-aimed", [&cluster, leader, candidate] {
       TransferLeadership(cluster, leader, candidate, milliseconds(1000));
     });
     return PollUntil(kEventTimeout, [&] {
@@ -100,7 +100,7 @@ class Aimed final : public Nemesis {
   const std::string_view name_;
   std::size_t node_ = 0;
   std::string outcome_;
-  std::jthread request_;  // Provokes the event.
+  Thread request_;  // Provokes the event.
 };
 
 }  // namespace

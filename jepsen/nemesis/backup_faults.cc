@@ -4,6 +4,7 @@
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -27,7 +28,8 @@ class ArchiveOutage final : public Nemesis {
 class ArchiveFlapping final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    thread_ = std::jthread([this, &cluster, own = Rng(rng.Next())](const std::stop_token& stop) mutable {
+    thread_ = Thread("torture-backup", [this, &cluster,
+                                        own = Rng(rng.Next())](const std::stop_token& stop) mutable {
       while (status_.ok() && !stop.stop_requested()) {
         status_ = cluster.archive().Set(own.Chance(1, 6) ? ArchiveState::kFailing : ArchiveState::kWorking);
         std::this_thread::sleep_for(std::chrono::microseconds(own.Below(1000)));
@@ -44,7 +46,7 @@ class ArchiveFlapping final : public Nemesis {
 
  private:
   absl::Status status_;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace

@@ -3,12 +3,12 @@
 
 #include <functional>
 #include <stop_token>
-#include <thread>
 #include <utility>
 
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -16,9 +16,9 @@ namespace {
 constexpr std::chrono::milliseconds kChangeTimeout{20'000};
 
 // Tries `change` after a random delay, so that it overlaps with later faults.
-std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
+Thread TryLater(Rng& rng, std::function<absl::Status()> change) {
   const std::chrono::milliseconds delay(rng.Chance(1, 2) ? 0 : rng.Below(5000));
-  return std::jthread([delay, change = std::move(change)](const std::stop_token& stop) {
+  return Thread("torture-members", [delay, change = std::move(change)](const std::stop_token& stop) {
     PollUntil(delay, [&] { return stop.stop_requested(); });
     while (!stop.stop_requested() && !change().ok()) {
       if (!Pause(std::chrono::milliseconds(100))) return;
@@ -50,7 +50,7 @@ class LostDisk final : public Nemesis {
  private:
   std::size_t node_ = 0;
   std::uint64_t learner_ = 0;
-  std::jthread promotion_;
+  Thread promotion_;
 };
 
 // Removes a running member. It exits when it learns of the removal, or End() stops it.
@@ -77,7 +77,7 @@ class Churn final : public Nemesis {
 
  private:
   std::size_t node_ = 0;
-  std::jthread removal_;
+  Thread removal_;
 };
 
 }  // namespace

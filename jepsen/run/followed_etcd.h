@@ -9,11 +9,11 @@
 #include <memory>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/workload/workload.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -59,7 +59,7 @@ class CutoverRequest {
   CutoverRequest(TortureCluster& cluster, Kind kind, std::size_t first)
       : cluster_(cluster),
         kind_(kind),
-        thread_([this, first](const std::stop_token& stop) { Loop(first, stop); }) {}
+        thread_("torture-etcd", [this, first](const std::stop_token& stop) { Loop(first, stop); }) {}
 
   State state() const ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -72,7 +72,7 @@ class CutoverRequest {
   const Kind kind_;
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_);
-  std::jthread thread_;  // Last: it uses the other fields.
+  Thread thread_;  // Last: it uses the other fields.
 };
 
 }  // namespace cairn::jepsen

@@ -12,14 +12,14 @@ ProgressPrinter::ProgressPrinter(const Recorder& recorder, std::chrono::seconds 
     : recorder_(recorder),
       total_(total),
       on_terminal_(isatty(STDERR_FILENO) != 0),
-      thread_([this] { Loop(); }) {}
+      thread_("torture-report", [this] { Loop(); }) {}
 
 ProgressPrinter::~ProgressPrinter() {
   {
     const absl::MutexLock lock(&mu_);
     stop_ = true;
   }
-  thread_.join();
+  thread_.Stop();
   if (on_terminal_) fmt::print(stderr, "\r\033[K");
 }
 

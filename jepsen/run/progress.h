@@ -5,9 +5,9 @@
 
 #include <chrono>
 #include <string>
-#include <thread>
 
 #include "jepsen/workload/workload.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -34,7 +34,7 @@ class ProgressPrinter {
   absl::Mutex mu_;
   std::string what_ ABSL_GUARDED_BY(mu_);
   bool stop_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::jepsen

@@ -15,6 +15,7 @@
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -105,7 +106,7 @@ absl::Status RestoreCheck::CheckBackups(const std::string& directory) {
 absl::Status ArchiveCheck::Start() {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Span> spans, AwaitArchived(1));
   first_revision_ = spans.front().first;
-  thread_ = std::jthread([this](const std::stop_token& stop) { Sample(stop); });
+  thread_ = Thread("torture-sample", [this](const std::stop_token& stop) { Sample(stop); });
   return absl::OkStatus();
 }
 

@@ -2,13 +2,13 @@
 
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "jepsen/cluster/cairnctl.h"
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/run/options.h"
 #include "jepsen/workload/workload.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -69,7 +69,7 @@ class ArchiveCheck {
   const RunOptions& options_;
   std::int64_t first_revision_ = 0;
   std::vector<State> samples_;  // In random order. The thread owns them while it runs.
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace cairn::jepsen

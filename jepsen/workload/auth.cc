@@ -15,6 +15,7 @@
 #include "kv/client/failure.h"
 #include "kv/client/retry.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -182,12 +183,12 @@ class AuthWorkload final : public Workload {
       : context_(context),
         clients_(context.clients_per_node * context.endpoints.size()),
         threads_(context, [this](LoadClient& client) { return Step(client); }),
-        admin_([this](const std::stop_token& stop) { Administer(stop); }) {}
+        admin_("torture-admin", [this](const std::stop_token& stop) { Administer(stop); }) {}
 
   void Stop() override {
-    admin_.request_stop();
+    admin_.RequestStop();
     threads_.Stop();
-    admin_.join();
+    admin_.Stop();
   }
 
   absl::Status FinalRead() override {
@@ -292,7 +293,7 @@ class AuthWorkload final : public Workload {
   AuthAccount current_ ABSL_GUARDED_BY(mu_);
   // Last: the threads use the other fields.
   ClientThreads threads_;
-  std::jthread admin_;
+  Thread admin_;
 };
 
 }  // namespace

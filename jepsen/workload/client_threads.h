@@ -2,11 +2,11 @@
 
 #include <atomic>
 #include <functional>
-#include <thread>
 #include <vector>
 
 #include "jepsen/workload/load_client.h"
 #include "jepsen/workload/workload.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 
@@ -28,7 +28,7 @@ class ClientThreads {
  private:
   const Step step_;
   std::atomic<bool> stop_ = false;
-  std::vector<std::thread> threads_;
+  std::vector<Thread> threads_;
 };
 
 }  // namespace cairn::jepsen

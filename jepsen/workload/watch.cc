@@ -23,6 +23,7 @@
 #include "kv/client/kv.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -204,8 +205,8 @@ class WatchWorkload final : public Workload {
       : context_(context), writers_(context, [this](LoadClient& client) { return Write(client); }) {
     const std::size_t nodes = context.endpoints.size();
     for (std::size_t node = 0; node < nodes; ++node) {
-      watchers_.emplace_back([this, node] { WatchAll(node); });
-      watchers_.emplace_back([this, node] { WatchSome(node); });
+      watchers_.emplace_back("torture-watch", [this, node] { WatchAll(node); });
+      watchers_.emplace_back("torture-watch", [this, node] { WatchSome(node); });
     }
   }
   ~WatchWorkload() override { Stop(); }
@@ -234,7 +235,7 @@ class WatchWorkload final : public Workload {
   void Stop() override {
     stop_.request_stop();
     writers_.Stop();
-    for (std::thread& watcher : watchers_) watcher.join();
+    for (Thread& watcher : watchers_) watcher.Stop();
     watchers_.clear();
   }
   absl::Status FinalRead() override;
@@ -262,7 +263,7 @@ class WatchWorkload final : public Workload {
   std::atomic<std::int64_t> last_revision_ = 0;  // The highest acknowledged write.
   std::atomic<std::int64_t> compacted_ = 1;      // The oldest revision that can certainly be watched.
   std::stop_source stop_;
-  std::vector<std::thread> watchers_;
+  std::vector<Thread> watchers_;
   ClientThreads writers_;
 };
 

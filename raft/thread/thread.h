@@ -16,7 +16,7 @@
 
 namespace cairn {
 
-// A named thread of the server (docs/internals/architecture.md lists them). The thread inherits the signal
+// A named thread (docs/internals/architecture.md lists the server's). The thread inherits the signal
 // mask and the scheduling policy of its creator. Destroying or assigning to a Thread calls Stop(), so an
 // owner declares it after the fields that it uses, or stops it in its destructor. Not thread-safe.
 //

@@ -1,11 +1,11 @@
 #!/bin/bash
-# The server owns threads only through raft/thread/thread.h, and the manual lists their names. The client library is exempt,
+# The programs own threads only through raft/thread/thread.h, and the manual lists the server's. The client library is exempt,
 # because its headers are installed. Argument: the root of the sources.
 set -u
 cd "$1" || exit 1
 
 readonly RAW='std::j?thread\b([^:]|$)|pthread_(create|setname_np)\b'
-search() { grep -rE --include='*.cc' --include='*.h' "$@" kv raft cmd/cairnd; }
+search() { grep -rE --include='*.cc' --include='*.h' "$@" kv raft cmd jepsen; }
 
 for planted in 'std::thread thread_;' 'std::vector<std::jthread> all;' 'pthread_setname_np(handle, name);'; do
   grep -qE "$RAW" <<<"$planted" || { echo "the pattern misses: $planted"; exit 1; }

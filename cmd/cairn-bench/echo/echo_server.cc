@@ -16,6 +16,7 @@
 
 #include "cmd/cairn-bench/subcommands.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 namespace {
@@ -122,14 +123,14 @@ absl::StatusOr<std::unique_ptr<EchoServer>> EchoServer::Start(const EchoOptions&
                     options.port));
   }
   for (const auto& queue : echo->queues_) {
-    echo->threads_.emplace_back([server = echo.get(), &queue] { server->Serve(*queue); });
+    echo->threads_.emplace_back("bench-echo", [server = echo.get(), &queue] { server->Serve(*queue); });
   }
   return echo;
 }
 
 EchoServer::~EchoServer() {
   if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
-  for (std::thread& thread : threads_) thread.join();
+  for (Thread& thread : threads_) thread.Stop();
   void* tag = nullptr;
   bool ok = false;
   for (const auto& queue : queues_) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/client/proto.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 
@@ -48,7 +49,7 @@ class EchoServer {
   Service service_;
   std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> queues_;  // One for each thread.
   std::unique_ptr<grpc::Server> server_;
-  std::vector<std::thread> threads_;
+  std::vector<Thread> threads_;
 };
 
 }  // namespace cairn::bench

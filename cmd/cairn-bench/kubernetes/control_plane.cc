@@ -7,6 +7,7 @@
 
 #include "jepsen/cluster/interrupt.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 namespace {
@@ -153,7 +154,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOpti
                                                  .first_open_timeout = options.timeout}));
   }
   for (std::size_t i = 0; i < self.watchers_.size(); ++i)
-    self.threads_.emplace_back([&self, i] { self.ReadWatch(i); });
+    self.threads_.emplace_back("bench-k8s", [&self, i] { self.ReadWatch(i); });
   if (has_events) self.Repeat(kLeaseReuse, &ControlPlane::GrantLease);
   if (options.compact_every) self.Repeat(*options.compact_every, &ControlPlane::Compact);
   return plane;
@@ -162,7 +163,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOpti
 ControlPlane::~ControlPlane() {
   stop_.Notify();
   for (const auto& watcher : watchers_) watcher->Stop();
-  for (std::thread& thread : threads_) thread.join();
+  for (Thread& thread : threads_) thread.Stop();
 }
 
 void ControlPlane::ReadWatch(std::size_t watch) {
@@ -185,7 +186,7 @@ void ControlPlane::CountEvents(std::size_t watch, std::int64_t events, std::int6
 }
 
 void ControlPlane::Repeat(std::chrono::milliseconds interval, absl::Status (ControlPlane::*work)()) {
-  threads_.emplace_back([this, interval, work] {
+  threads_.emplace_back("bench-k8s", [this, interval, work] {
     while (!stop_.WaitForNotificationWithTimeout(absl::FromChrono(interval))) {
       const absl::Status status = (this->*work)();
       const absl::MutexLock lock(&mu_);

@@ -11,7 +11,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "cmd/cairn-bench/load/load_options.h"
@@ -19,6 +18,7 @@
 #include "kv/client/client.h"
 #include "kv/client/kv.h"
 #include "raft/base/rng.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 
@@ -100,7 +100,7 @@ class ControlPlane {
   std::atomic<std::uint64_t> operations_ = 0;
   std::atomic<std::int64_t> changes_ = 0;
   std::vector<std::unique_ptr<kv::client::Watcher>> watchers_;
-  std::vector<std::thread> threads_;
+  std::vector<Thread> threads_;
   absl::Notification stop_;
 
   absl::Mutex mu_;

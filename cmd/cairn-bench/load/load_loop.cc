@@ -4,9 +4,9 @@
 #include <sys/prctl.h>
 
 #include <algorithm>
-#include <thread>
 
 #include "cmd/cairn-bench/operation/kinds.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 
@@ -181,7 +181,7 @@ void OpenLoop::RunPacer() {
 void OpenLoop::Run() {
   OperationTag end{.step = kEnd};
   grpc::Alarm alarm;
-  std::thread pace([&] {
+  Thread pace("bench-pace", [&] {
     RunPacer();
     WaitForAll();
     alarm.Set(&queue(), std::chrono::system_clock::now(), &end);
@@ -194,7 +194,7 @@ void OpenLoop::Run() {
     if (HandleEvent(event, ok)) ReturnIdle(clients()[event.client]);
   }
   utilization().End();
-  pace.join();
+  pace.Stop();
   MergeStats(unsent_);
 }
 

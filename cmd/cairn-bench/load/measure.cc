@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <map>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "cmd/cairn-bench/kubernetes/control_plane.h"
@@ -20,6 +19,7 @@
 #include "jepsen/cluster/interrupt.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 namespace {
@@ -191,15 +191,15 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   std::atomic<std::int64_t> sequence = 0;
   CAIRN_ASSIGN_OR_RETURN(const Loops loops, MakeLoops(options, endpoints, channels, phase, sequence,
                                                       login.get(), control_plane.get()));
-  std::vector<std::thread> threads;
-  for (const auto& loop : loops) threads.emplace_back([&loop] { loop->Run(); });
+  std::vector<Thread> threads;
+  for (const auto& loop : loops) threads.emplace_back("bench-load", [&loop] { loop->Run(); });
   phase.WaitForStop(Clock::now() + options.warm_up);
 
   const Usages before = UsagesOf(processes);
   phase.BeginMeasuring(options.total);
   WaitForEnd(options, phase, progress);
   // Requests still in flight count, because they started during the measurement.
-  for (std::thread& thread : threads) thread.join();
+  for (Thread& thread : threads) thread.Stop();
   if (jepsen::interrupted) return absl::CancelledError("interrupted");
 
   const Clock::time_point last_response = Clock::now();

@@ -9,6 +9,7 @@
 #include "kv/client/proto.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 namespace {
@@ -73,7 +74,7 @@ absl::StatusOr<std::unique_ptr<WatcherGroup>> WatcherGroup::Create(
     ++streams[i % channels.size()]->to_create;
   }
   WatcherGroup& self = *watcher_group;
-  self.thread_ = std::thread([&self] { self.Run(); });
+  self.thread_ = Thread("bench-watch", [&self] { self.Run(); });
   const absl::MutexLock lock(&self.mu_);
   CAIRN_RETURN_IF_ERROR(self.WaitFor(self.created_, options.watchers, "watches were created"));
   return watcher_group;
@@ -81,7 +82,7 @@ absl::StatusOr<std::unique_ptr<WatcherGroup>> WatcherGroup::Create(
 
 WatcherGroup::~WatcherGroup() {
   for (const std::unique_ptr<Stream>& stream : streams_) stream->context.TryCancel();
-  thread_.join();
+  thread_.Stop();
 }
 
 void WatcherGroup::Run() {

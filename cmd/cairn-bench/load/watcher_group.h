@@ -10,13 +10,13 @@
 #include <memory>
 #include <span>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/load_stats.h"
 #include "cmd/cairn-bench/load/load_thread.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::bench {
 
@@ -55,7 +55,7 @@ class WatcherGroup {
   const Phase& phase_;
   grpc::CompletionQueue queue_;
   std::vector<std::unique_ptr<Stream>> streams_;
-  std::thread thread_;
+  Thread thread_;
   ThreadUtilization busy_;  // This and the next: watch thread only.
   Clock::time_point sampled_at_;
   std::atomic<double> busy_value_ = 0;

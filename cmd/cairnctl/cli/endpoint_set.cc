@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <numeric>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::ctl {
 
@@ -57,9 +57,10 @@ EndpointSearch FindEndpoint(CommandContext& context, bool (*wanted)(const pb::St
 }
 
 void ForEachEndpoint(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& call) {
-  std::vector<std::thread> threads;
-  for (std::size_t i = 0; i < client.endpoints().size(); ++i) threads.emplace_back(call, i);
-  for (std::thread& thread : threads) thread.join();
+  std::vector<Thread> threads;
+  for (std::size_t i = 0; i < client.endpoints().size(); ++i)
+    threads.emplace_back("ctl-endpoint", [&call, i] { call(i); });
+  for (Thread& thread : threads) thread.Stop();
 }
 
 }  // namespace cairn::ctl

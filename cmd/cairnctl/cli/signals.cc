@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "raft/base/assert.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::ctl {
 namespace {
@@ -28,23 +29,18 @@ InterruptHandler::InterruptHandler() {
   const sigset_t set = Signals();
   const int error = pthread_sigmask(SIG_BLOCK, &set, nullptr);
   CAIRN_ASSERT(error == 0, "cannot block signals: error {}", error);
-  thread_ = std::thread([this] { Run(); });
+  thread_ = Thread("ctl-signals", [this](const std::stop_token& ending) { Run(ending); });
 }
 
-InterruptHandler::~InterruptHandler() {
-  ending_ = true;
-  // Wakes only that thread, which then exits.
-  pthread_kill(thread_.native_handle(), SIGTERM);
-  thread_.join();
-}
-
-void InterruptHandler::Run() {
+void InterruptHandler::Run(const std::stop_token& ending) {
+  // The signal goes only to this thread, which has blocked it.
+  const std::stop_callback wake(ending, [self = pthread_self()] { pthread_kill(self, SIGTERM); });
   const sigset_t set = Signals();
-  while (!ending_) {
+  while (!ending.stop_requested()) {
     int signal = 0;
     const int error = sigwait(&set, &signal);
     CAIRN_ASSERT(error == 0, "cannot wait for signals: error {}", error);
-    if (!ending_) source_.request_stop();
+    if (!ending.stop_requested()) source_.request_stop();
   }
 }
 

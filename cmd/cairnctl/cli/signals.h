@@ -1,10 +1,10 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <csignal>
 #include <stop_token>
-#include <thread>
+
+#include "raft/thread/thread.h"
 
 namespace cairn::ctl {
 
@@ -16,7 +16,6 @@ namespace cairn::ctl {
 class InterruptHandler {
  public:
   InterruptHandler();
-  ~InterruptHandler();
 
   InterruptHandler(const InterruptHandler&) = delete;
   InterruptHandler& operator=(const InterruptHandler&) = delete;
@@ -27,11 +26,10 @@ class InterruptHandler {
   void WaitOr(const std::stop_token& other) const;
 
  private:
-  void Run();
+  void Run(const std::stop_token& ending);
 
   std::stop_source source_;
-  std::atomic<bool> ending_ = false;
-  std::thread thread_;  // Declared last, because it uses the other fields.
+  Thread thread_;  // Declared last, because it uses the other fields.
 };
 
 // Delays a signal that would end the process until this object is destroyed, so that a step can clean up. A

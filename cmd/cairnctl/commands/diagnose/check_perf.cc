@@ -11,6 +11,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/perf_report.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::ctl {
 namespace {
@@ -56,13 +57,13 @@ class Writers {
     }
     const Clock::time_point start = Clock::now();
     Pacer pacer(load_.writes_per_second, start, start + time);
-    std::vector<std::thread> threads;
+    std::vector<Thread> threads;
     for (std::size_t i = 0; i < writers; ++i) {
-      threads.emplace_back([this, &pacer, &client = *clients[i % clients.size()], i] {
+      threads.emplace_back("ctl-load", [this, &pacer, &client = *clients[i % clients.size()], i] {
         Write(pacer, client, static_cast<std::uint64_t>(i));
       });
     }
-    for (std::thread& thread : threads) thread.join();
+    for (Thread& thread : threads) thread.Stop();
     const absl::MutexLock lock(&mu_);
     result_.total_seconds = std::chrono::duration<double>(Clock::now() - start).count();
     return std::move(result_);

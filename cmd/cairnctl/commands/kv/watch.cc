@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <list>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "cmd/cairnctl/cli/child_process.h"
@@ -16,6 +15,7 @@
 #include "cmd/cairnctl/output/printer.h"
 #include "kv/config/environment.h"
 #include "raft/base/status.h"
+#include "raft/thread/thread.h"
 
 namespace cairn::ctl {
 namespace {
@@ -129,7 +129,7 @@ class InteractiveWatch {
 
   ~InteractiveWatch() {
     for (Running& running : running_) running.runner.Stop();
-    for (Running& running : running_) running.thread.join();
+    for (Running& running : running_) running.thread.Stop();
   }
 
   absl::Status Run() {
@@ -154,13 +154,13 @@ class InteractiveWatch {
  private:
   struct Running {
     Running(CommandContext& context, WatchPlan plan)
-        : runner(context, std::move(plan)), thread([this] {
+        : runner(context, std::move(plan)), thread("ctl-watch", [this] {
             // A failed command or write ends the program, as with a single watch. Destructors are skipped
             // because other threads are still in their calls.
             if (absl::IsAborted(runner.Run())) std::_Exit(kError);
           }) {}
     WatchRunner runner;
-    std::thread thread;
+    Thread thread;
   };
 
   absl::Status Watch(const std::vector<std::string>& words, const std::string& line) {
