@@ -170,7 +170,7 @@ std::optional<int> MemberRunner::RejoinOrFail(const RejoinCause& cause) {
   return std::nullopt;
 }
 
-// It has served nothing from the previous directories.
+// The member has served nothing from the previous directories.
 std::optional<int> MemberRunner::LookAgain(const absl::Status& change) {
   LogWarning("the directories have changed, so this member looks at them again",
              {{"evidence", std::string(MessageOf(change))}});

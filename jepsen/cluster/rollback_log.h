@@ -24,7 +24,7 @@ class RollbackLog {
   // The member ran unimpaired for `time` after `from`. Only such time counts towards kMaxRollback.
   void Worked(Time from, std::chrono::milliseconds time);
   void Crashed(Time now) { rollbacks_.push_back({.since = durable_, .start = now, .end = now}); }
-  // Its volume was damaged, wiped or replaced by an older copy.
+  // The node's volume was damaged, wiped or replaced by an older copy.
   void LostData(Time start, Time end) { rollbacks_.push_back({.since = {}, .start = start, .end = end}); }
 
   const std::vector<Rollback>& rollbacks() const { return rollbacks_; }

@@ -41,7 +41,7 @@ class ObjectTable {
   std::size_t NodeInTurn(std::uint64_t renewal) const;
   std::string NamespaceOf(std::size_t object) const;  // A prefix of its key.
   std::string KeyOf(std::size_t object) const;
-  // Its mod revision; 0: it does not exist.
+  // The object's mod revision; 0: it does not exist.
   std::atomic<std::int64_t>& revision(std::size_t object) { return revisions_[object]; }
 
   std::string_view ObjectValue(Rng& rng) const;

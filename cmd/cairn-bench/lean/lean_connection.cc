@@ -159,7 +159,7 @@ absl::Status LeanCall::Result(std::uint32_t http2_error) const {
         fmt::format("the call ended without a status ({})", nghttp2_http2_strerror(http2_error)));
   }
   std::string text = grpc_message_.empty() ? fmt::format("gRPC status {}", code) : grpc_message_;
-  // It stays percent-encoded, so only a broken server sends other bytes.
+  // The message stays percent-encoded, so only a broken server sends other bytes.
   std::ranges::replace_if(
       text, [](char c) { return !absl::ascii_isprint(static_cast<unsigned char>(c)); }, '?');
   return absl::UnknownError(text);

@@ -249,7 +249,7 @@ RevisionWalk::Next RevisionWalk::ObserveHiddenWrite(std::size_t position, const 
     NeedAny(*before, more, value_);
     Need(*before, chain, kOtherText);
   } else if (value_ != kNoText && get.version >= length && get.version - length < between) {
-    // It was deleted right before.
+    // The key was deleted right before.
     NeedDelete(*before, value_, /*seen=*/false);
     NeedAny(*before, get.version - length, kNoText);
     Need(*before, chain, get.version == length ? kNoText : kOtherText);

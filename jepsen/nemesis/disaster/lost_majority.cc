@@ -149,7 +149,7 @@ class LostDisks final : public LostMajority {
     return FaultAt(casualties.lost, "lost their disks, and refused to serve");
   }
 
-  // It may exit with an error, or keep running without a leader.
+  // The node may exit with an error, or keep running without a leader.
   static absl::Status CheckRefuses(TortureCluster& cluster, std::size_t node) {
     if (const std::optional<ExitStatus> end = cluster.node(node).PollExit();
         end && (end->graceful() || WIFSIGNALED(end->status)))

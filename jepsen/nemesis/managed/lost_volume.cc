@@ -88,7 +88,7 @@ class LostVolume final : public Nemesis {
     return absl::OkStatus();
   }
 
-  // It may keep its ID under a leader that never saw the acknowledgements that it forgets.
+  // The node may keep its ID under a leader that never saw the acknowledgements that it forgets.
   absl::Status StartOnOldCopy(TortureCluster& cluster, Rng& rng) {
     ServerNode& node = cluster.node(node_);
     files::RemoveTree(node.data() + "/former-member");

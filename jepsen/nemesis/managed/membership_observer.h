@@ -57,7 +57,7 @@ class MembershipObserver {
   absl::Status Start();
   // The member at `node` may leave, and return with a new ID and an empty store.
   void Release(std::size_t node);
-  // It must do so, because its data is lost. REQUIRES: it is stopped.
+  // The node must do so, because its data is lost. REQUIRES: it is stopped.
   void Retire(std::size_t node);
   // After --force-new-cluster, which removes all other members at once.
   void KeepOnly(std::size_t survivor);

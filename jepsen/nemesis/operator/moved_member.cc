@@ -37,7 +37,7 @@ void ConfigureNewHost(TortureCluster& cluster, ServerNode& node) {
   flags.emplace_back("--initial-cluster-state=existing");
 }
 
-// It has the node's name and peer URL, and no data. REQUIRES: before ConfigureNewHost().
+// The host has the node's name and peer URL, and no data. REQUIRES: before ConfigureNewHost().
 absl::StatusOr<Outsider> MakeOldHost(TortureCluster& cluster, std::size_t node) {
   const NodeConfig& config = cluster.node(node).config();
   CAIRN_ASSIGN_OR_RETURN(Outsider host,

@@ -35,8 +35,7 @@ absl::Status RunCompaction(CommandContext& context, const Arguments& arguments,
   pb::CompactionRequest request;
   request.set_revision(revision);
   request.set_physical(flags.physical);
-  CAIRN_ASSIGN_OR_RETURN(const pb::CompactionResponse response,
-                         context.client().kv().Compact(request, context.call_options()));
+  CAIRN_RETURN_IF_ERROR(context.client().kv().Compact(request, context.call_options()).status());
   return context.Write(fmt::format("compacted revision {}\n", revision));
 }
 

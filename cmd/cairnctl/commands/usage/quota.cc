@@ -138,8 +138,8 @@ absl::Status RunQuotaSet(CommandContext& context, const Arguments& arguments, co
   request.set_limit_bytes(static_cast<std::int64_t>(bytes));
   request.set_limit_keys(flags.keys);
   request.set_keep_key_limit(!context.flags().IsSet("keys"));
-  CAIRN_ASSIGN_OR_RETURN(const auto set, CallForUsage(context, kv::client::CallKind::kWrite,
-                                                      &v1::Space::Stub::SetQuota, request));
+  CAIRN_RETURN_IF_ERROR(
+      CallForUsage(context, kv::client::CallKind::kWrite, &v1::Space::Stub::SetQuota, request).status());
   absl::StatusOr<v1::ListQuotasResponse> counted = AwaitCount(context, request.prefix());
   if (!counted.ok()) return Annotate(counted.status(), "the quota was set, but its usage is unknown");
   WarnOfQuotaSetup(context, AddRequestsOfAllMembers(context, *counted->mutable_quotas()), request.prefix());
