@@ -88,7 +88,7 @@ function(cairn_library name)
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
 endfunction()
 
-# cairn_cold(LEVEL TARGET...): for code that is on no request's path and moves no bulk data. -O1 compiles a third faster than
+# cairn_cold(LEVEL TARGET...): for code that is not on the path of an ordinary request. -O1 compiles a third faster than
 # -O2, and -Og up to a third faster again (ADR 17).
 function(cairn_cold level)
   if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS_RELEASE MATCHES "-O2" AND NOT CAIRN_PROFILE)
