@@ -19,11 +19,8 @@ class Limits : public ApiTest {
  protected:
   // Polls /metrics until a line starts with `line`; fails on timeout.
   void AwaitMetric(const std::string& line) {
-    std::string metrics;
-    for (int i = 0; i < 2000 && metrics.find("\n" + line) == std::string::npos; ++i) {
-      metrics = HttpGet(port_, "/metrics");
-    }
-    EXPECT_NE(metrics.find("\n" + line), std::string::npos) << line;
+    const auto shown = [&] { return HttpGet(port_, "/metrics").find("\n" + line) != std::string::npos; };
+    EXPECT_TRUE(Eventually(shown)) << line;
   }
 
   void AwaitShortage() {

@@ -262,13 +262,18 @@ TEST_F(Http, ProbesAreServedWhileAllRequestsHang) {
 TEST_F(Http, GarbageDoesNotAffectOtherClients) {
   options_.half_open_deadline = std::chrono::milliseconds(100);
   Start();
+  EXPECT_TRUE(RawClient(port_).AwaitClose());
+
+  // The short deadline would also close a valid client that is descheduled before its first bytes.
+  server_.reset();
+  options_.half_open_deadline = std::chrono::minutes(1);
+  Start();
   RawClient half_open(port_);
   RawClient tls(port_);
   tls.Send("\x16\x03\x01\x02 hello");
   RawClient broken_http2(port_);
   broken_http2.Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string(1000, '\xff'));
   EXPECT_TRUE(Put("k", "v").ok());
-  EXPECT_TRUE(half_open.AwaitClose());
   EXPECT_TRUE(tls.AwaitClose());
   EXPECT_TRUE(broken_http2.AwaitClose());
   EXPECT_EQ(StatusOf(HttpGet(port_, "/version")), 200);

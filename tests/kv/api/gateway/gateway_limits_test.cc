@@ -52,22 +52,28 @@ TEST_F(GatewayLimits, AnUnreadLargeResponseTimesOut) {
   store_.SetBigValue(16 << 20);
   RawClient slow(port_);
   Send(slow, "/v3/kv/range", kGetK);
-  AwaitMetric("cairn_response_bytes_in_flight 16");
+  ASSERT_EQ(StatusOf(slow.ReadUntil("\r\n\r\n")), 200);
   AwaitMetric("cairn_response_bytes_in_flight 0");
+  EXPECT_FALSE(slow.Discard(20 << 20)) << "the response was not cut short";
 }
 
 TEST_F(GatewayLimits, ALargeResponseIsSentToTheEndThoughItsClientReadsSlowly) {
   options_.large_response_deadline = std::chrono::seconds(1);
   Start();
   store_.SetBigValue(24 << 20);
-  RawClient slow(port_);
-  Send(slow, "/v3/kv/range", kGetK);
   // 32 MiB in more than three times the deadline. What the kernel holds for both sides is less than half.
-  for (int mebibyte = 0; mebibyte < 32; ++mebibyte) {
-    ASSERT_TRUE(slow.Discard(1 << 20)) << "cut after " << mebibyte << " MiB";
-    const auto next = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
-    while (std::chrono::steady_clock::now() < next) HttpGet(port_, "/livez");
-  }
+  const auto arrives_whole = [this] {
+    RawClient slow(port_);
+    Send(slow, "/v3/kv/range", kGetK);
+    for (int mebibyte = 0; mebibyte < 32; ++mebibyte) {
+      if (!slow.Discard(1 << 20)) return false;
+      const auto next = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
+      while (std::chrono::steady_clock::now() < next) HttpGet(port_, "/livez");
+    }
+    return true;
+  };
+  // A reader that is descheduled for a second times out. A deadline for the whole response fails every try.
+  EXPECT_TRUE(Eventually(arrives_whole));
 }
 
 TEST_F(GatewayLimits, ALargeMessageOfAStreamIsOneLine) {

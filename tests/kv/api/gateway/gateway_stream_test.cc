@@ -192,8 +192,11 @@ TEST_F(GatewayStream, AStalledClientDoesNotBlockOthers) {
   }
   EXPECT_EQ(StatusOf(HttpGet(port(), "/livez")), 200);
   const std::string last = fmt::format(R"("mod_revision":"{}")", kPuts + 1);
-  while (slow.ReadUntil("\n").find(last) == std::string::npos) {
-    ASSERT_FALSE(slow.ReadUntil("\n").empty());
+  for (std::string seen; seen.find(last) == std::string::npos;) {
+    const std::string more = slow.ReadUntil("\n");
+    ASSERT_FALSE(more.empty());
+    if (seen.size() > last.size()) seen.erase(0, seen.size() - last.size());  // A read may end inside `last`.
+    seen += more;
     slow.ClearReceived();
   }
 }

@@ -217,9 +217,12 @@ TEST_F(Limits, AnUnreadResponseIsCancelledOnlyWhenAnotherNeedsItsSpace) {
   AwaitMetric("cairn_response_bytes_in_flight 73400");
   hub_.AwaitTicks(hub_.ticks() + 5);
   AwaitMetric("cairn_calls_gone_total 0");
-  std::thread reader = Reader(ReadsOfManyKeys().front());
-  reader.join();
-  AwaitMetric("cairn_calls_gone_total 1");
+  // The short deadline applies to this response too, so only its beginning is certain to arrive.
+  RawClient second(port_);
+  second.Send(Http2Call("/etcdserverpb.KV/Range", RangeOfAll().SerializeAsString()));
+  EXPECT_NE(second.ReadUntil("vvvv").find("vvvv"), std::string::npos);
+  const std::string reset("\0\0\x04\x03\0\0\0\0\x01", 9);  // RST_STREAM of stream 1.
+  EXPECT_NE(slow.ReadUntil(reset).find(reset), std::string::npos);
 }
 
 TEST_F(Limits, AnUnreadChunkOfAStreamedRangeIsCancelled) {

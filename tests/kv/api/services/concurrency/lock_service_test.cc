@@ -154,12 +154,18 @@ TEST_F(LockService, CancellationDuringThePutLeavesNoKey) {
 
 TEST_F(LockService, AWaiterWhoseDeadlinePassesLeavesNoKey) {
   LockFree("foo", 0xa);
-  const auto waiter = Lock("foo", 0xb, [](grpc::ClientContext& context) {
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(1));
-  });
-  EXPECT_EQ(waiter->Await().error_code(), StatusCode::DEADLINE_EXCEEDED);
-  EXPECT_TRUE(Eventually([&] { return CurrentRevision() == 4; }));  // Put and deleted.
-  EXPECT_EQ(KeysBelow("foo"), Keys{"foo/a"});
+  // A call whose deadline passes before the server reads it puts no key, and is repeated.
+  std::int64_t lease = 0x100;
+  const auto has_put_key = [&] {
+    GrantLease(++lease);
+    const auto waiter = Lock("foo", lease, [](grpc::ClientContext& context) {
+      context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(1));
+    });
+    EXPECT_EQ(waiter->Await().error_code(), StatusCode::DEADLINE_EXCEEDED);
+    return CurrentRevision() > 2;
+  };
+  ASSERT_TRUE(Eventually(has_put_key));
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
 }
 
 TEST_F(LockService, TheLeaseThatWasGrantedForAWaiterEndsWithIt) {

@@ -27,6 +27,7 @@ constexpr std::uint64_t kEndless = std::uint64_t{1} << 40;
 // What the images of a test have seen.
 struct ImageCounters {
   std::atomic<int> alive{0};
+  std::atomic<int> created{0};
   std::atomic<int> reads{0};
   std::atomic<int> reads_max{1 << 30};  // Then the disk fails.
 };
@@ -34,7 +35,10 @@ struct ImageCounters {
 // One file that no client reads to its end.
 class EndlessImage final : public StoreImage {
  public:
-  explicit EndlessImage(ImageCounters& seen) : seen_(seen) { ++seen_.alive; }
+  explicit EndlessImage(ImageCounters& seen) : seen_(seen) {
+    ++seen_.alive;
+    ++seen_.created;
+  }
   ~EndlessImage() override { --seen_.alive; }
   EndlessImage(const EndlessImage&) = delete;
   EndlessImage& operator=(const EndlessImage&) = delete;
@@ -142,7 +146,7 @@ TEST_F(SnapshotStreams, AStalledClientIsCancelled) {
   Start();
   grpc::ClientContext context;
   const SnapshotReader stream = Begin(context);
-  AwaitImages(1);
+  ASSERT_TRUE(Eventually([&] { return seen_.created == 1; }));
   AwaitImages(0);
 }
 

@@ -196,6 +196,7 @@ TEST_F(WatchService, AClientThatDoesNotTakeALargeResponseLosesItsStream) {
   hub_.Emit(Event(2, 3 << 20));
   WatchResponse response;
   ASSERT_TRUE(stream->Read(&response));
+  slow.ReadUntil("vvvv");  // Its deadline has begun. It does not extend its window.
   hub_.AwaitTicks(hub_.ticks() + 32);
   hub_.AwaitStreams(2);
   store_.SetBigValue(2 << 20);
