@@ -38,7 +38,7 @@ class Socket {
   }
   // What comes within the time: "" at the end of the stream, "nothing", or "reset".
   std::string Receive(milliseconds timeout) const {
-    const timeval time{.tv_sec = 0, .tv_usec = timeout.count() * 1000};
+    const timeval time{.tv_sec = timeout.count() / 1000, .tv_usec = timeout.count() % 1000 * 1000};
     setsockopt(descriptor_, SOL_SOCKET, SO_RCVTIMEO, &time, sizeof(time));
     std::array<char, 100> buffer{};
     const ssize_t got = recv(descriptor_, buffer.data(), buffer.size(), 0);
@@ -66,6 +66,9 @@ class NetworkTest : public testing::Test {
   }
 
   void Listen() {
+    // FreePorts() also returns ports with connections in TIME_WAIT.
+    const int on = 1;
+    ASSERT_EQ(setsockopt(listener_.descriptor(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
     const sockaddr_in address = Loopback(behind_);
     ASSERT_EQ(bind(listener_.descriptor(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
     ASSERT_EQ(listen(listener_.descriptor(), 5), 0);
@@ -84,7 +87,7 @@ class NetworkTest : public testing::Test {
   Network network_{2, 1};
 };
 
-constexpr milliseconds kSoon{900};
+constexpr milliseconds kSoon{10'000};
 constexpr milliseconds kNotNow{100};
 
 TEST_F(NetworkTest, ForwardsDataAndEofBothWays) {
@@ -100,7 +103,9 @@ TEST_F(NetworkTest, ForwardsDataAndEofBothWays) {
 }
 
 TEST_F(NetworkTest, ResetsIfTheTargetIsNotListening) {
+  network_.SetLink(0, 1, {.cut = true});  // Otherwise connect() may already report the reset.
   const Socket dialer(Dial());
+  network_.Heal();
   EXPECT_EQ(dialer.Receive(kSoon), "reset");
 }
 

@@ -61,10 +61,9 @@ class SyncGateTest : public testing::Test {
 TEST_F(SyncGateTest, PassesBlocksAndFailsSyncs) {
   EXPECT_TRUE(WaitFor('.'));
   gate_.Close();
-  std::this_thread::sleep_for(milliseconds(200));  // What had passed before comes to its end.
-  const std::string output = Reported();
-  std::this_thread::sleep_for(milliseconds(200));
-  EXPECT_EQ(Reported(), output);
+  const std::size_t before = Reported().size();
+  std::this_thread::sleep_for(milliseconds(400));
+  EXPECT_LE(Reported().size(), before + 1);  // One may have passed already.
   gate_.Open();
   EXPECT_TRUE(WaitFor('.'));
   gate_.Fail();

@@ -4,6 +4,7 @@
 
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -49,10 +50,11 @@ TEST(Client, FindsANodeThatCameBack) {
   Client client(cluster.endpoints());
   ASSERT_TRUE(client.kv().Put(PutOf("k", "1")).ok());
   cluster.Kill(0);
-  CallOptions quick;
-  quick.timeout = milliseconds(300);
-  quick.dial_timeout = milliseconds(100);
-  EXPECT_TRUE(absl::IsUnavailable(client.kv().Get(GetOf("k"), quick).status()));
+  const auto is_unavailable = [&](milliseconds timeout) {
+    const CallOptions quick{.timeout = timeout, .dial_timeout = milliseconds(100)};
+    return absl::IsUnavailable(client.kv().Get(GetOf("k"), quick).status());
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(300), is_unavailable));
   cluster.Restart(0);
   EXPECT_TRUE(client.kv().Get(GetOf("k")).ok());
 }
@@ -68,32 +70,41 @@ TEST(Client, RemembersWhichNodeWorks) {
 }
 
 TEST(Client, AReadLeavesAFrozenNode) {
-  FakeCluster cluster(2);
-  Client client(cluster.endpoints());
-  testing::ConnectAll(client.endpoints());
-  cluster.Freeze(0);
-  CallOptions options;
-  options.attempt_timeout = milliseconds(100);
-  EXPECT_TRUE(client.kv().Get(GetOf("k"), options).ok());
-  EXPECT_EQ(cluster.calls(0), 1);
-  cluster.Thaw(0);
+  const auto run = [](milliseconds timeout) {
+    FakeCluster cluster(2);
+    Client client(cluster.endpoints());
+    testing::ConnectAll(client.endpoints());
+    cluster.Freeze(0);
+    CallOptions options;
+    options.timeout += timeout;
+    options.attempt_timeout = timeout;
+    EXPECT_TRUE(client.kv().Get(GetOf("k"), options).ok());
+    cluster.Thaw(0);
+    return cluster.calls(0) == 1;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(100), run));
 }
 
 TEST(Client, AWriteToAFrozenNodeEndsWithItsDeadlineAndAnUnknownOutcome) {
-  FakeCluster cluster(2);
-  Client client(cluster.endpoints());
-  testing::ConnectAll(client.endpoints());
-  cluster.Freeze(0);
-  CallOptions options;
-  options.timeout = milliseconds(150);
-  const auto start = std::chrono::steady_clock::now();
-  const absl::Status status = client.kv().Put(PutOf("k", "v"), options).status();
-  EXPECT_TRUE(absl::IsDeadlineExceeded(status));
-  EXPECT_EQ(OutcomeOf(status), Outcome::kUnknown);
-  EXPECT_EQ(EndpointOf(status), cluster.endpoints()[0].name);
-  EXPECT_EQ(cluster.calls(1), 0);
-  EXPECT_LT(std::chrono::steady_clock::now() - start, milliseconds(3000));
-  cluster.Thaw(0);
+  const auto run = [](milliseconds timeout) {
+    FakeCluster cluster(2);
+    Client client(cluster.endpoints());
+    testing::ConnectAll(client.endpoints());
+    cluster.Freeze(0);
+    CallOptions options;
+    options.timeout = timeout;
+    const auto start = std::chrono::steady_clock::now();
+    const absl::Status status = client.kv().Put(PutOf("k", "v"), options).status();
+    if (cluster.calls(0) == 0) return false;
+    EXPECT_TRUE(absl::IsDeadlineExceeded(status));
+    EXPECT_EQ(OutcomeOf(status), Outcome::kUnknown);
+    EXPECT_EQ(EndpointOf(status), cluster.endpoints()[0].name);
+    EXPECT_EQ(cluster.calls(1), 0);
+    EXPECT_LT(std::chrono::steady_clock::now() - start, timeout + milliseconds(3000));
+    cluster.Thaw(0);
+    return true;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(150), run));
 }
 
 // What a streamed range gave, piece by piece.
@@ -161,6 +172,7 @@ TEST(Client, ARangeStreamEndsWithItsCallbacksError) {
 TEST(Client, AStreamedRangeDoesNotWaitForAFrozenNodeForEver) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.Freeze(0);
   CallOptions options;
   options.timeout = milliseconds(100);
@@ -171,11 +183,9 @@ TEST(Client, AStreamedRangeDoesNotWaitForAFrozenNodeForEver) {
 }
 
 TEST(Client, AnErrorNamesTheEndpointAndWhatToTry) {
-  std::vector<Endpoint> nobody;
-  {
-    FakeCluster cluster(1);
-    nobody = cluster.endpoints();
-  }
+  FakeCluster cluster(1);
+  cluster.Kill(0);
+  const std::vector<Endpoint> nobody = cluster.endpoints();
   Client client(nobody);
   CallOptions options;
   options.dial_timeout = milliseconds(100);

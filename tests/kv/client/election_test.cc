@@ -7,6 +7,7 @@
 
 #include "kv/client/election_view.h"
 #include "tests/kv/client/queue_fixture.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -91,7 +92,11 @@ TEST_F(ElectionTest, AWaitThatIsCancelledLeavesNoCandidate) {
   const auto session = Open();
   cluster.Put("e/1", "other");
   Election election(*session, "e");
-  EXPECT_TRUE(absl::IsDeadlineExceeded(election.Campaign("me", {.timeout = milliseconds(500)})));
+  const auto times_out_in_the_queue = [&](milliseconds timeout) {
+    EXPECT_TRUE(absl::IsDeadlineExceeded(election.Campaign("me", {.timeout = timeout})));
+    return !cluster.watch_starts().empty();
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(500), times_out_in_the_queue));
   EXPECT_EQ(cluster.KeysFrom("e/"), Keys{"e/1"});
   EXPECT_TRUE(absl::IsFailedPrecondition(election.Proclaim("x")));
 }

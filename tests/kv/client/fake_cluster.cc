@@ -1,13 +1,17 @@
 #include "tests/kv/client/fake_cluster.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
+#include <sys/socket.h>
 
+#include <cerrno>
 #include <map>
 
 #include "kv/client/kv.h"
 #include "raft/base/assert.h"
+#include "raft/base/unique_fd.h"
 #include "tests/kv/client/fake_store.h"
 
 namespace cairn::kv::client::testing {
@@ -46,6 +50,7 @@ class FakeCluster::Node {
   Node(State& state, std::uint64_t id) : state_(state), id_(id), kv_(*this), lease_(*this), watch_(*this) {}
 
   void Start() {
+    if (port == 0) ReservePort();
     {
       const absl::MutexLock lock(&state_.mu);
       dying = false;
@@ -237,6 +242,21 @@ class FakeCluster::Node {
     Node& node_;
   };
 
+  // A socket that is bound and does not listen refuses connections, and keeps the kernel from giving the port
+  // to another process while the server is down.
+  void ReservePort() {
+    const int on = 1;
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    const bool bound = setsockopt(reservation_.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                       bind(reservation_.get(), reinterpret_cast<sockaddr*>(&address), size) == 0 &&
+                       getsockname(reservation_.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0;
+    CAIRN_ASSERT(bound, "cannot reserve a port: errno {}", errno);
+    port = ntohs(address.sin_port);
+  }
+
   int PiecesUntilBreak() {
     const absl::MutexLock lock(&state_.mu);
     return state_.range_pieces_until_break;
@@ -391,6 +411,7 @@ class FakeCluster::Node {
   Leases lease_;
   Watches watch_;
   Logins auth_{*this};
+  const UniqueFd reservation_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   std::unique_ptr<grpc::Server> server_;
 };
 

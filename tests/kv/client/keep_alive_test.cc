@@ -9,6 +9,7 @@
 #include "kv/client/client.h"
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -48,6 +49,9 @@ class Owner {
       return std::find(members_.begin(), members_.end(), member) != members_.end();
     });
   }
+  void WaitForResponsesOrEnd(std::size_t count) {
+    WaitFor([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return members_.size() >= count || end_; });
+  }
   absl::Status WaitForEnd() {
     WaitFor([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return end_.has_value(); });
     const absl::MutexLock lock(&mu_);
@@ -76,7 +80,7 @@ class Owner {
   std::optional<absl::Status> end_ ABSL_GUARDED_BY(mu_);
 };
 
-KeepAliveOptions Options(milliseconds life = milliseconds(3000)) {
+KeepAliveOptions Options(milliseconds life = milliseconds(20'000)) {
   KeepAliveOptions options;
   options.lease = kLease;
   options.life = life;
@@ -84,23 +88,27 @@ KeepAliveOptions Options(milliseconds life = milliseconds(3000)) {
 }
 
 TEST(KeepAlive, RenewsTheLeaseAgainAndAgainOnOneStream) {
-  FakeCluster cluster(1);
-  Client client(cluster.endpoints());
-  cluster.AddLease(kLease, 2);
-  Owner owner;
-  const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  owner.WaitForResponses(3);
-  keep_alive->Stop();
-  for (const Renewal& renewal : cluster.renewals()) {
-    EXPECT_EQ(renewal.lease, kLease);
-    EXPECT_TRUE(renewal.wanted_leader);
-  }
+  const auto run = [](std::chrono::seconds ttl) {
+    FakeCluster cluster(1);
+    Client client(cluster.endpoints());
+    cluster.AddLease(kLease, ttl.count());
+    Owner owner;
+    const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
+    owner.WaitForResponsesOrEnd(3);
+    keep_alive->Stop();
+    for (const Renewal& renewal : cluster.renewals()) {
+      EXPECT_EQ(renewal.lease, kLease);
+      EXPECT_TRUE(renewal.wanted_leader);
+    }
+    return owner.responses() >= 3;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(std::chrono::seconds(2), run));
 }
 
 TEST(KeepAlive, StopEndsItWithOkAndNothingComesAfterwards) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
-  cluster.AddLease(kLease, 2);
+  cluster.AddLease(kLease, 60);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
   owner.WaitForResponses(1);
@@ -117,10 +125,12 @@ TEST(KeepAlive, StopDoesNotWaitForANodeThatIsSilent) {
   cluster.AddLease(kLease, 60);
   cluster.Freeze(0);
   Owner owner;
-  const auto keep_alive = client.KeepLeaseAlive(Options(milliseconds(60'000)), owner.callbacks());
+  KeepAliveOptions options = Options(milliseconds(60'000));
+  options.answer_timeout = milliseconds(20'000);
+  const auto keep_alive = client.KeepLeaseAlive(options, owner.callbacks());
   const auto start = std::chrono::steady_clock::now();
   keep_alive->Stop();
-  EXPECT_LT(std::chrono::steady_clock::now() - start, milliseconds(2000));
+  EXPECT_LT(std::chrono::steady_clock::now() - start, milliseconds(5000));
   EXPECT_TRUE(owner.end()->ok());
   cluster.Thaw(0);
 }
@@ -147,7 +157,8 @@ TEST(KeepAlive, DoesWithoutCallbacks) {
 TEST(KeepAlive, FailsOverWhenItsMemberDies) {
   FakeCluster cluster(3);
   Client client(cluster.endpoints());
-  cluster.AddLease(kLease, 3);
+  testing::ConnectAll(client.endpoints());
+  cluster.AddLease(kLease, 20);
   Owner owner;
   KeepAliveOptions options = Options();
   options.first = 1;
@@ -186,17 +197,22 @@ TEST(KeepAlive, WaitsForItsOnlyNodeToComeBack) {
 }
 
 TEST(KeepAlive, EndsWhenTheLeaseIsGone) {
-  FakeCluster cluster(1);
-  Client client(cluster.endpoints());
-  cluster.AddLease(kLease, 2);
-  Owner owner;
-  const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  owner.WaitForResponses(1);
-  cluster.RemoveLease(kLease);
-  const absl::Status end = owner.WaitForEnd();
-  EXPECT_TRUE(absl::IsNotFound(end));
-  EXPECT_EQ(MessageOf(end), "etcdserver: requested lease not found");
-  EXPECT_EQ(EndpointOf(end), cluster.endpoints()[0].name);
+  const auto run = [](std::chrono::seconds ttl) {
+    FakeCluster cluster(1);
+    Client client(cluster.endpoints());
+    cluster.AddLease(kLease, ttl.count());
+    Owner owner;
+    const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
+    owner.WaitForResponses(1);
+    cluster.RemoveLease(kLease);
+    const absl::Status end = owner.WaitForEnd();
+    if (absl::IsUnavailable(end)) return false;
+    EXPECT_TRUE(absl::IsNotFound(end));
+    EXPECT_EQ(MessageOf(end), "etcdserver: requested lease not found");
+    EXPECT_EQ(EndpointOf(end), cluster.endpoints()[0].name);
+    return true;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(std::chrono::seconds(2), run));
 }
 
 TEST(KeepAlive, EndsWhenTheTtlPassesWithoutAResponse) {

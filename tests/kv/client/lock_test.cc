@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "tests/kv/client/queue_fixture.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -105,17 +106,24 @@ TEST_F(LockTest, LeavesTheQueueWhenItsTimeIsOver) {
   const auto session = Open();
   cluster.Put("l/1", "");
   Lock lock(*session, "l");
-  EXPECT_TRUE(absl::IsDeadlineExceeded(lock.Acquire({.timeout = milliseconds(500)})));
+  const auto times_out_in_the_queue = [&](milliseconds timeout) {
+    EXPECT_TRUE(absl::IsDeadlineExceeded(lock.Acquire({.timeout = timeout})));
+    return !cluster.watch_starts().empty();
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(500), times_out_in_the_queue));
   EXPECT_EQ(cluster.KeysFrom("l/"), Keys{"l/1"});
 }
 
 TEST_F(LockTest, IsNotWaitedForWithoutALease) {
-  const auto session = Open(seconds(2));
+  const auto session = Open(seconds(20));
   cluster.Put("l/1", "");
   Lock lock(*session, "l");
   Waiter waiter(lock, {});
   ASSERT_TRUE(cluster.WaitForWatches(1));
   cluster.RemoveLease(session->lease());
+  // A broken stream makes the session renew early, so the TTL can be long enough not to expire by itself.
+  cluster.Kill(0);
+  cluster.Restart(0);
   EXPECT_TRUE(absl::IsNotFound(waiter.Join()));
   EXPECT_TRUE(absl::IsNotFound(lock.Acquire())) << "nor is it asked for again";
   EXPECT_EQ(cluster.KeysFrom("l/"), Keys{"l/1"});

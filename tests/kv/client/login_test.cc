@@ -9,6 +9,7 @@
 #include "kv/client/client.h"
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -108,12 +109,17 @@ TEST_F(Logins, OnlySerializableReadsGoToAMemberWithoutLeader) {
 TEST_F(Logins, ErrorNamesTheMissingLeaderRatherThanADeadEndpoint) {
   cluster.LoseLeader(0);
   cluster.Kill(1);
-  const absl::Status status = client.kv().Get({}, {.timeout = std::chrono::seconds(1)}).status();
-  EXPECT_EQ(MessageOf(status), "etcdserver: no leader");
+  absl::Status status;
+  const auto names_the_leader = [&](std::chrono::seconds timeout) {
+    status = client.kv().Get({}, {.timeout = timeout}).status();
+    return MessageOf(status) == "etcdserver: no leader";
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(std::chrono::seconds(1), names_the_leader)) << status;
 }
 
 TEST_F(Logins, WatchResumesWithANewToken) {
   cluster.RequirePassword("secret");
+  testing::ConnectAll(client.endpoints());
   const auto watcher = client.Watch({.key = "k", .start_revision = cluster.Put("k", "1")});
   EXPECT_EQ(watcher->Next(std::chrono::seconds(30)).value().events(0).kv().value(), "1");
   cluster.Kill(0);

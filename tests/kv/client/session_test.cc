@@ -5,6 +5,7 @@
 
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -24,7 +25,7 @@ bool LostInTime(const Session& session) {
 TEST(Session, KeepsItsLeaseAliveAndRevokesItWhenClosed) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
-  const auto session = Session::Open(client, {.ttl = seconds(2)});
+  const auto session = Session::Open(client, {.ttl = seconds(60)});
   ASSERT_TRUE(session.ok()) << MessageOf(session.status());
   EXPECT_NE((*session)->lease(), 0);
   EXPECT_TRUE((*session)->status().ok());
@@ -38,14 +39,20 @@ TEST(Session, KeepsItsLeaseAliveAndRevokesItWhenClosed) {
 }
 
 TEST(Session, ReportsARevokedLease) {
-  FakeCluster cluster(1);
-  Client client(cluster.endpoints());
-  const auto session = Session::Open(client, {.ttl = seconds(2)});
-  ASSERT_TRUE(session.ok());
-  cluster.RemoveLease((*session)->lease());
-  ASSERT_TRUE(LostInTime(**session));
-  EXPECT_TRUE(absl::IsNotFound((*session)->status())) << MessageOf((*session)->status());
-  EXPECT_TRUE((*session)->Close().ok()) << "it is gone, as was wanted";
+  const auto run = [](seconds ttl) {
+    FakeCluster cluster(1);
+    Client client(cluster.endpoints());
+    const auto session = Session::Open(client, {.ttl = ttl});
+    EXPECT_TRUE(session.ok());
+    if (!session.ok()) return false;
+    cluster.RemoveLease((*session)->lease());
+    EXPECT_TRUE(LostInTime(**session));
+    if (absl::IsUnavailable((*session)->status())) return false;
+    EXPECT_TRUE(absl::IsNotFound((*session)->status())) << MessageOf((*session)->status());
+    EXPECT_TRUE((*session)->Close().ok()) << "it is gone, as was wanted";
+    return true;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(seconds(2), run));
 }
 
 TEST(Session, ReportsAMissedRenewal) {

@@ -5,6 +5,7 @@
 #include "kv/client/client.h"
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -184,9 +185,12 @@ TEST(Watcher, ALearnerThatIsNeverPromotedEndsItWithItsRejection) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   cluster.FailWith(0, {grpc::StatusCode::FAILED_PRECONDITION, "etcdserver: rpc not supported for learner"});
-  WatchOptions options = From(2);
-  options.first_open_timeout = milliseconds(1000);
-  EXPECT_TRUE(absl::IsFailedPrecondition(client.Watch(std::move(options))->Next(kLongSilence).status()));
+  const auto is_rejected = [&](milliseconds timeout) {
+    WatchOptions options = From(2);
+    options.first_open_timeout = timeout;
+    return absl::IsFailedPrecondition(client.Watch(std::move(options))->Next(kLongSilence).status());
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(1000), is_rejected));
 }
 
 TEST(Watcher, LeavesANodeThatDoesNotConfirm) {
@@ -202,11 +206,9 @@ TEST(Watcher, LeavesANodeThatDoesNotConfirm) {
 }
 
 TEST(Watcher, FailsIfItNeverConnects) {
-  std::vector<Endpoint> nobody;
-  {
-    FakeCluster cluster(1);
-    nobody = cluster.endpoints();
-  }
+  FakeCluster cluster(1);
+  cluster.Kill(0);
+  const std::vector<Endpoint> nobody = cluster.endpoints();
   Client client(nobody);
   WatchOptions options = From(2);
   options.first_open_timeout = milliseconds(100);

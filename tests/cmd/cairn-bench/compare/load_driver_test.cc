@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "cmd/cairn-bench/load/process_usage.h"
+#include "tests/eventually.h"
 
 namespace cairn::bench {
 namespace {
@@ -21,15 +22,23 @@ void Compute() {
 
 // To who leaves us out, we are one of the others.
 TEST(ExternalCpu, CountsOnlyUnrelatedProcesses) {
-  const Clock::time_point began = Clock::now();
-  const ExternalCpu with_us({});
-  const ExternalCpu without_us({getpid()});
-  Compute();
-  const std::chrono::duration<double> time = Clock::now() - began;
-  const double ours = std::chrono::duration<double>(kWork) / time / std::thread::hardware_concurrency();
-  // In this order: if we have to wait in between, others are busy, and the second is the higher for it.
-  const double less = without_us.Share();
-  EXPECT_LT(less, with_us.Share() - ours / 2);
+  double ours = 0;
+  double difference = 0;
+  // A stall between the samples makes the two shares cover different periods.
+  const auto measure_without_stall = [&] {
+    const Clock::time_point began = Clock::now();
+    const ExternalCpu with_us({});
+    const ExternalCpu without_us({getpid()});
+    const Clock::time_point work_began = Clock::now();
+    Compute();
+    const std::chrono::duration<double> time = Clock::now() - work_began;
+    ours = std::chrono::duration<double>(kWork) / time / std::thread::hardware_concurrency();
+    const double less = without_us.Share();
+    difference = with_us.Share() - less;
+    return Clock::now() - began - time < kWork / 10;
+  };
+  ASSERT_TRUE(Eventually(measure_without_stall));
+  EXPECT_GT(difference, ours / 2);
 }
 
 }  // namespace

@@ -79,7 +79,13 @@ TEST_P(KindsTest, WorksAgainAfterErrors) {
 
 // Else a client would take the event of another one's put for that of its own.
 TEST(Watch, EachClientOfEachThreadHasAKeyOfItsOwn) {
-  const kv::client::testing::FakeCluster cluster(1);
+  kv::client::testing::FakeCluster cluster(1);
+  // No response until every client has begun, or one thread could use up the total.
+  cluster.Freeze(0);
+  const std::jthread thaw([&cluster] {
+    EXPECT_TRUE(Eventually([&cluster] { return cluster.calls(0) >= 4; }));
+    cluster.Thaw(0);
+  });
   ProgressLine progress("");
   const auto measurement = Measure({.operation = "watch",
                                     .endpoints = cluster.endpoints(),
