@@ -14,6 +14,7 @@
 #include "kv/store/directory/incoming_files.h"
 #include "raft/base/rng.h"
 #include "raft/core/member_config.h"
+#include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/store/file_observer.h"
 #include "tests/kv/store/temp_directory.h"
@@ -387,9 +388,9 @@ TEST(Concurrency, ReadersRunDuringSplitRequestsAfterACompaction) {
     items[1].entry.id.index = Next(items[0].entry.id.index);
     ASSERT_TRUE(member.machine().Apply(items).ok());
   }
+  EXPECT_TRUE(Eventually([&] { return reads > 0; }));
   stop = true;
   for (std::thread& reader : readers) reader.join();
-  EXPECT_GT(reads, 0);
 }
 
 }  // namespace

@@ -196,7 +196,13 @@ TEST_F(DiskErrors, ADefragmentationWithoutSpaceFailsAlone) {
 
 TEST_F(DiskErrors, DamageThatACompactionFindsIsReported) {
   std::fstream(kv_->Tables().front()).seekp(3).put('!');
-  EXPECT_EQ(FlushUntilError().code(), absl::StatusCode::kDataLoss);
+  // Flushes do not wait for that compaction, because a second one merges their tables within level 0.
+  absl::Status status;
+  EXPECT_TRUE(Eventually([&] {
+    status = PutAndFlush("later");
+    return !status.ok();
+  }));
+  EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
   EXPECT_TRUE(damaged_);
 }
 

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <optional>
+#include <vector>
 
 #include "kv/model/errors.h"
 #include "kv/store/table_files.h"
@@ -55,6 +57,16 @@ class DeadSpace : public testing::Test {
     ASSERT_TRUE(member_->kv().FlushAll().ok());
   }
 
+  // The compactor skips a table until RocksDB has moved it out of level 0.
+  // REQUIRES: no compaction has been started, because files() is not thread-safe.
+  void AwaitTableMoves() {
+    ASSERT_TRUE(Eventually([&] {
+      const std::vector<TableFile> tables = member_->kv().files().List(Family::kRevisions).value();
+      return std::ranges::none_of(
+          tables, [](const TableFile& table) { return table.level == 0 || table.being_compacted; });
+    }));
+  }
+
   void StartCompaction() {
     etcdserverpb::CompactionRequest request;
     request.set_revision(reader().current_revision().value());
@@ -80,7 +92,10 @@ class DeadSpace : public testing::Test {
     }));
     return reader().sizes().pinned / kValue;
   }
-  std::uint64_t Dead() { return (reader().sizes().allocated - reader().sizes().in_use) / kValue; }
+  std::uint64_t Dead() {
+    const Reader::Sizes sizes = reader().sizes();
+    return (sizes.allocated - sizes.in_use) / kValue;
+  }
   Reader& reader() { return member_->store->reader(); }
   Compactor& compactor() { return member_->store->generation()->compactor(); }
   View TakeView() { return View::Take(member_->store->generation()).value(); }
@@ -131,6 +146,7 @@ TEST_F(DeadSpace, ALittleStaysUntilRoomIsShortAndIsCountedAfterARestart) {
 TEST_F(DeadSpace, ADefragmentationLeavesNone) {
   Fill(100);
   Fill(2);
+  AwaitTableMoves();
   Compact();
   EXPECT_EQ(Dead(), 2U);
   ASSERT_EQ(member_->store->Defragment(), absl::OkStatus());
@@ -158,6 +174,7 @@ TEST_F(DeadSpace, OnAFullDiskTablesAreStillUnlinkedAndRewritesFollowLater) {
   Fill(50);
   Fill(50);
   Fill(45);
+  AwaitTableMoves();
   std::optional<View> view = TakeView();
   Compact();
   disk_.SetPolicy(
