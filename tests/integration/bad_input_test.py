@@ -9,7 +9,8 @@ import grpc
 from etcd3 import etcdrpc
 
 import suite
-from cluster import Cluster, cairnd_from_environment, http_get
+from cluster import http_get
+from steady import steady_cluster
 
 EVERYTHING = b"\0"
 
@@ -17,9 +18,7 @@ EVERYTHING = b"\0"
 class BadInputTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(cairnd_from_environment())
-        cls.addClassCleanup(cls.cluster.close)
-        cls.cluster.__enter__()
+        cls.cluster = cls.enterClassContext(steady_cluster())
         cls.channel = grpc.insecure_channel(cls.cluster.nodes[0].client, options=[
             ("grpc.max_send_message_length", -1), ("grpc.max_receive_message_length", -1)])
         cls.addClassCleanup(cls.channel.close)

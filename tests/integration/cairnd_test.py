@@ -12,6 +12,7 @@ from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
 from programs import run_program
 from rpc import Rpc
+from steady import steady_cluster
 
 CAIRND = cairnd_from_environment()
 
@@ -38,7 +39,7 @@ class ProgramTest(unittest.TestCase):
 
 class StatusTest(unittest.TestCase):
     def test_the_applied_index_covers_an_acknowledged_put(self):
-        with Cluster(CAIRND) as cluster:
+        with steady_cluster() as cluster:
             for node in cluster.nodes:
                 rpc = Rpc(node.client)
                 applied = 0
@@ -117,7 +118,7 @@ class RefusalTest(unittest.TestCase):
 
 class HistoryTest(unittest.TestCase):
     def test_what_is_old_is_compacted_by_itself(self):
-        with Cluster(CAIRND, extra=["--auto-compaction-retention", "1s"]) as cluster, Client(cluster.nodes[0]) as client:
+        with steady_cluster(extra=["--auto-compaction-retention", "1s"]) as cluster, Client(cluster.nodes[0]) as client:
             client.put(b"k", b"1")
             revision = client.put(b"k", b"2")
             for node in cluster.nodes:
@@ -127,7 +128,7 @@ class HistoryTest(unittest.TestCase):
 
 class StopTest(unittest.TestCase):
     def test_sigterm_to_the_leader_fails_no_request_of_a_client_that_fails_over(self):
-        with Cluster(CAIRND) as cluster:
+        with steady_cluster() as cluster:
             for _ in range(3):
                 leader = cluster.leader()
                 others = [node for node in cluster.nodes if node is not leader]
@@ -148,7 +149,7 @@ class StopTest(unittest.TestCase):
                     self.assertEqual(writers.lost(node), [])
 
     def test_a_second_sigterm_ends_it_at_once(self):
-        with Cluster(CAIRND) as cluster:
+        with steady_cluster() as cluster:
             leader = cluster.leader()
             others = [node for node in cluster.nodes if node is not leader]
             with Client(leader) as client:
@@ -156,6 +157,7 @@ class StopTest(unittest.TestCase):
             # So that the first one has something to wait for: nobody takes over.
             for node in others:
                 node.signal(signal.SIGSTOP)
+                os.waitpid(node.process.pid, os.WUNTRACED)  # Its threads run on until one of them takes the signal.
             seen = len(leader.log_text())
             leader.signal(signal.SIGTERM)
             wait_for(lambda: "stopping" in leader.log_text()[seen:], "it to have taken notice")

@@ -8,7 +8,7 @@ import unittest
 import suite
 from cluster import http_get, wait_for
 from pki import TlsCluster, client_files
-from rpc import Rpc
+from rpc import Rpc, outcome
 
 DEPLOY = pathlib.Path(__file__).resolve().parents[2] / "deploy"
 RULES = DEPLOY / "prometheus-alerts.yml"
@@ -24,8 +24,10 @@ class MonitoringTest(unittest.TestCase):
         # TLS, a low disk, an alarm and a quota, since some metrics have no series otherwise.
         with TlsCluster(extra=[f"--disk-low-bytes={1 << 50}", "--quota-metrics"]) as cluster:
             node = cluster.nodes[0]
-            Rpc(node.client, files=client_files(cluster)).Alarm(action="ACTIVATE", alarm="NOSPACE")
-            Rpc(node.client, files=client_files(cluster)).SetQuota(prefix=b"a/", limit_bytes=1)
+            rpc = Rpc(node.client, files=client_files(cluster))
+            # An election can fail either call, and both may be repeated.
+            wait_for(lambda: outcome(rpc.Alarm, action="ACTIVATE", alarm="NOSPACE") == "OK", "the alarm to be raised")
+            wait_for(lambda: outcome(rpc.SetQuota, prefix=b"a/", limit_bytes=1) == "OK", "the quota to be set")
 
             def scrape():
                 return http_get(node.client, "/metrics", context=node.context)[1]

@@ -35,7 +35,7 @@ class ScheduledBackupTest(unittest.TestCase):
         with self.members(3, "1s") as cluster:
             for node in cluster.nodes:
                 with Client(node) as client:
-                    client.put(b"key", b"value")
+                    client.put_after_kill(b"key", b"value")  # An election can fail a put without a kill too.
             wait_for_backups(cluster.nodes, 2)
             wait_for(lambda: len(list(self.backups.glob("*.db"))) == 3, "one backup of each member")
             for node in cluster.nodes:
