@@ -305,6 +305,7 @@ class QuotaCluster {
     DatabaseOptions options = SmallOptions();
     options.batch_bytes = 64;
     options.store.key_index_bytes = 2 << 10;
+    options.store.reclaim_bytes = 0;  // A store this small would keep its compacted records.
     return options;
   }
 
@@ -439,6 +440,28 @@ void CompareWithRecounts(int seeds) {
   EXPECT_GT(comparisons, 500 * seeds);
   EXPECT_GT(live_comparisons, 250 * seeds);
   EXPECT_GT(rejections, 5 * seeds / 2);
+}
+
+// A start adds up the changes since the stored usage, so it must be stored before they are removed.
+TEST(QuotaUsage, SurvivesARestartAfterSmallChangesWereCompactedAndRemoved) {
+  for (const ClusterVersion version : {kClusterVersionWithQuotas, kClusterVersionWithSizes}) {
+    MemoryStoreDirectory directory;
+    std::optional<MemberUnderTest> member(std::in_place, directory);
+    member->Apply(RaiseForQuotas(version));
+    member->Apply(QuotaCommand("a/", 9999));
+    member->Apply(RecountOn(*member));
+    for (int i = 0; i < 5; ++i) ASSERT_TRUE(member->Put("a/1", "v").ok());
+    ASSERT_TRUE(member->Compact(member->reader().current_revision().value()).ok());
+    ASSERT_EQ(member->database().Defragment(), absl::OkStatus());
+    ASSERT_EQ(directory.current().FlushAll(), absl::OkStatus());
+    const auto digest = member->database().digest().value;
+
+    member.emplace(directory);
+    const PrefixUsage usage = member->database().quotas()->Find("a/")->usage();
+    EXPECT_EQ(usage.bytes, 5 * VersionBytes("a/1", "v"));
+    EXPECT_EQ(usage.keys, 1);
+    EXPECT_EQ(member->database().digest().value, digest);
+  }
 }
 
 TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) { CompareWithRecounts(4); }
