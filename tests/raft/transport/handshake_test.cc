@@ -10,6 +10,7 @@
 
 #include "raft/base/status.h"
 #include "raft/transport/codec.h"
+#include "tests/eventually.h"
 #include "tests/raft/transport/raw_call.h"
 #include "tests/raft/transport/recorder.h"
 
@@ -116,13 +117,13 @@ TEST(Rejection, KeepsItsReasonIfThePeerLeavesTheStreamOpen) {
   a.options.hello_timeout = std::chrono::milliseconds(100);
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {b.url()}, .incarnation = {}}});
-  ASSERT_TRUE(b.Accept());
-  ASSERT_TRUE(b.Read());
   const Hello hello{
       .cluster = ClusterId{666}, .member = NodeId{2}, .receiver = a.id(), .incarnation = Incarnation{2}};
-  ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}})));
+  const Frame frame{.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}};
+  // An attempt may time out before the hello arrives. The last read is the rejection.
+  ASSERT_TRUE(Eventually([&] { return b.Accept() && b.Read() && b.Write(EncodeFrame(frame)) && b.Read(); }));
   EXPECT_TRUE(b.Accept());  // It has given up and dials anew.
-  EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 29a"); }), 1);
+  EXPECT_TRUE(a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("cluster 29a") == 1; }));
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("handshake timed out"); }), 0);
 }
 
@@ -146,10 +147,10 @@ TEST(Rejection, IsLoggedOnceByTheAcceptor) {
 // removal.
 class Removed : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Removed, AMemberLearnsOfItsRemoval) {
+  std::atomic<int> told{0};
   TestMember removed(GetParam());
   TestMember b(2);
   b.hooks.was_removed = [&](NodeId id) { return id == removed.id(); };
-  std::atomic<int> told{0};
   removed.hooks.on_removed = [&](std::string_view reason) {
     if (reason.find("was removed") != std::string_view::npos) ++told;
   };
@@ -256,7 +257,10 @@ TEST_P(Guest, ExchangesMessagesWithoutBeingInTheMembership) {
   EXPECT_TRUE(guest.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
   EXPECT_TRUE(b.transport->stats().peers.empty());  // It is no member to count.
 
-  b.transport->SetPeers({guest.AsPeer()});  // Now it is, and keeps its stream.
+  PeerPort::Peer member = guest.AsPeer();
+  member.urls.clear();  // A lower ID would dial, and the message could be lost with the replaced stream.
+
+  b.transport->SetPeers({member});  // Now it is, and keeps its stream.
   b.transport->Send(guest.id(), Numbered(3));
   b.transport->Flush();
   EXPECT_TRUE(guest.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 2; }));
@@ -371,16 +375,16 @@ TEST(Incarnation, IsRecordedOfAMemberThatHadNone) {
 TEST(Incarnation, IsRecordedOfAMemberThatHasOneToo) {
   TestMember a(1);
   TestMember b(2);
-  Connect({&a, &b});
+  Connect({&b, &a});  // b must know the membership before a dials.
   ASSERT_TRUE(WaitUntilConnected(a, b));
   EXPECT_EQ(RecordedBy(a), Once(b, From::kMembership));
   EXPECT_EQ(RecordedBy(b), Once(a, From::kMembership));
 }
 
 TEST(Incarnation, AMemberThatIsRemovedWhileItIsBeingRecordedStaysOut) {
+  std::atomic<bool> removed{false};
   TestMember a(2);
   TestMember b(1);  // Dials: the accepting side looks twice anyway.
-  std::atomic<bool> removed{false};
   b.hooks.was_removed = [&](NodeId) { return removed.load(); };
   b.hooks.record_incarnation = [&](NodeId, Incarnation, From) {
     removed = true;
@@ -422,6 +426,7 @@ INSTANTIATE_TEST_SUITE_P(Both, AFullDisk, ::testing::Values(1, 3));
 TEST(Incarnation, IsBindingEvenIfRecordingFails) {
   TestMember a(1);
   TestMember b(2);
+  a.options.rejected_pause = std::chrono::hours(1);  // A second hello could arrive once the disk has room.
   b.recorder.SetDiskFull(true);
   ASSERT_TRUE(a.Start().ok());
   ASSERT_TRUE(b.Start().ok());

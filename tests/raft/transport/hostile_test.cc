@@ -277,18 +277,18 @@ TEST(MisbehavingPeer, ASilentStreamGetsKeepalivesAndIsReplaced) {
   a.options.silence_timeout = std::chrono::milliseconds(1000);
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {proxy.url()}, .incarnation = {}}});
-  ASSERT_TRUE(proxy.Accept());
-  ASSERT_TRUE(proxy.Read());
   Frame frame;
   frame.hello = Hello{.cluster = a.options.cluster,
                       .member = NodeId{2},
                       .receiver = a.id(),
                       .incarnation = Incarnation{1},
                       .paces = true};
-  ASSERT_TRUE(proxy.Write(EncodeFrame(frame)));
-  EXPECT_TRUE(proxy.Read() && proxy.Read());  // The confirmation and a keepalive.
+  // The last two reads are the confirmation and a keepalive. They fail if the stream has timed out already.
+  ASSERT_TRUE(Eventually([&] {
+    return proxy.Accept() && proxy.Read() && proxy.Write(EncodeFrame(frame)) && proxy.Read() && proxy.Read();
+  }));
   EXPECT_TRUE(
-      a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("nothing has arrived") == 1; }));
+      a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("nothing has arrived") >= 1; }));
   EXPECT_TRUE(proxy.Accept() && proxy.Accept());  // The probe and the next stream.
 }
 

@@ -92,6 +92,10 @@ TestMember::TestMember(std::uint64_t id, std::uint64_t cluster, std::uint64_t in
   options.incarnation = Incarnation{incarnation == 0 ? 7000 + id : incarnation};
   server_options.acceptor.listen = {{.host = "127.0.0.1", .port = 0}};
   options.rejected_pause = std::chrono::milliseconds(50);
+  // With the defaults, a delayed thread breaks a stream or makes both members dial.
+  options.hello_timeout = std::chrono::seconds(10);
+  options.silence_timeout = std::chrono::minutes(1);
+  options.late_dial_pause = std::chrono::hours(1);
 }
 
 absl::Status TestMember::Start() {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "raft/transport/framing.h"
 #include "tests/eventually.h"
 #include "tests/raft/transport/recorder.h"
 
@@ -41,7 +42,7 @@ TEST(Transport, MessagesArriveInOrderAndInFewFrames) {
   for (std::uint64_t i = 1; i <= kMessages; ++i) {
     a.transport->Send(b.id(), Numbered(i, 300));
     b.transport->Send(a.id(), Numbered(i));
-    if (i % 10 == 0) {
+    if (i % 100 == 0) {  // Far fewer flushes than the limit below, since receipts are frames too.
       a.transport->Flush();
       b.transport->Flush();
     }
@@ -56,12 +57,21 @@ TEST(Transport, MessagesArriveInOrderAndInFewFrames) {
   EXPECT_LE(stats.frames_sent, kMessages / 10);
   EXPECT_EQ(stats.messages_dropped, 0u);
   EXPECT_GT(stats.bytes_sent, kMessages * 300);
-  EXPECT_EQ(b.StatsOf(a.id()).bytes_received, stats.bytes_sent);
+  // Receipts may still be in flight. Only the sender counts a keepalive, which is a bare prefix.
+  EXPECT_TRUE(Eventually([&] {
+    const PeerStats sender = a.StatsOf(b.id());
+    const PeerStats receiver = b.StatsOf(a.id());
+    const std::uint64_t keepalives = sender.frames_sent - receiver.frames_received;
+    return receiver.bytes_received + keepalives * kFramePrefixBytes == sender.bytes_sent;
+  }));
 }
 
 TEST(Transport, NothingLeavesBeforeFlush) {
-  TestMember a(1);
-  TestMember b(2);
+  // A keepalive flushes too, as does the end of the dialler's last handshake write. So the sender is the
+  // accepting side of a stream that is not paced.
+  TestMember a(2);
+  TestMember b(1);
+  b.options.paces = false;
   Connect({&a, &b});
   const std::uint64_t before = a.StatsOf(b.id()).frames_sent;
   a.transport->Send(b.id(), Numbered(1));
@@ -78,8 +88,8 @@ TEST(Transport, APingOnAnIdleStreamGetsOneFrameBack) {
   Connect({&a, &b});
   const std::uint64_t before = a.StatsOf(b.id()).frames_received;
   a.transport->Ping(b.id());
-  // The pong precedes the response to this.
-  a.transport->Send(b.id(), Numbered(1));
+  // The pong precedes the response to this. An append would also get a receipt with the next keepalive.
+  a.transport->Send(b.id(), Heartbeat(1));
   a.transport->Flush();
   ASSERT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
   b.transport->Send(a.id(), Numbered(2));
@@ -108,7 +118,6 @@ TEST(Transport, AHandshakeThatEitherOwnerHasYetToAdmitIsTriedAgain) {
       EXPECT_EQ(hello.token_checksum, 7u);
       return dialled != holds_dialled || ++asked > 2;
     };
-    b.options.late_dial_pause = std::chrono::hours(1);
     Connect({&a, &b});
     EXPECT_GE(asked, 3);
     EXPECT_EQ(a.StatsOf(b.id()).streams_rejected, 0u);
@@ -179,12 +188,16 @@ TEST(Transport, AHeartbeatOvertakesALargeAppendInBothDirections) {
   TestMember b(2);
   Connect({&a, &b});
   for (const auto& [from, to] : {std::pair(&a, &b), std::pair(&b, &a)}) {
-    from->transport->Send(to->id(), Numbered(1, 4 << 20));
+    // The first append blocks the receiver, so the large one cannot arrive before the heartbeat is queued.
+    to->recorder.Hold();
+    from->transport->Send(to->id(), Numbered(1));
+    from->transport->Send(to->id(), Numbered(2, 4 << 20));
     from->transport->Send(to->id(), Heartbeat(1));
     from->transport->Flush();
-    ASSERT_TRUE(to->recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 2; }));
+    to->recorder.Release();
+    ASSERT_TRUE(to->recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 3; }));
     EXPECT_TRUE(to->recorder.With([](const Seen& seen) {
-      return std::holds_alternative<HeartbeatRequest>(std::get<RaftMessage>(seen.messages[0].message).body);
+      return std::holds_alternative<AppendRequest>(std::get<RaftMessage>(seen.messages[2].message).body);
     }));
   }
 }
@@ -334,7 +347,6 @@ TEST(Transport, AStuckPacedPeerCostsBoundedMemoryAndAHalfSentForwardComesBack) {
   TestMember a(1);
   TestMember b(2);
   a.options.max_queue_bytes = 4 << 20;
-  a.options.silence_timeout = b.options.silence_timeout = std::chrono::minutes(1);
   Connect({&a, &b});
   b.recorder.Hold();
   a.transport->Send(b.id(), Heartbeat(1));  // The peer is stuck from this message on.
@@ -360,7 +372,7 @@ TEST(Transport, AStuckPacedPeerCostsBoundedMemoryAndAHalfSentForwardComesBack) {
 TEST(Transport, AMemberThatWasSilentTakesNoProposalsForAMoment) {
   TestMember a(1);
   TestMember b(2);
-  b.options.silence_timeout = std::chrono::minutes(1);
+  a.options.silence_timeout = std::chrono::seconds(2);
   Connect({&a, &b});
   a.recorder.Hold();
   b.transport->Send(a.id(), Heartbeat(1));  // Blocks the thread that sends a's keepalives.

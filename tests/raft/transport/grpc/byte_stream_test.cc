@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "raft/transport/grpc/completion_loop.h"
+#include "tests/eventually.h"
 
 namespace cairn::raft {
 namespace {
@@ -85,11 +86,10 @@ TEST(ByteStream, EndsDespiteUnreadMessages) {
       DialledStream::Start(loop, channel, "/test/Talk", DialledStream::Wait::kYes, events);
   ASSERT_TRUE(events->opened.WaitForNotificationWithTimeout(absl::Seconds(20)));
   ASSERT_TRUE(talker.done.WaitForNotificationWithTimeout(absl::Seconds(20)));
-  while (!events->ended.HasBeenNotified() && stream->ClaimWrite()) {
-    stream->Write(SomeBytes());
-    events->ended.WaitForNotificationWithTimeout(absl::Milliseconds(20));
-  }
-  EXPECT_TRUE(events->ended.WaitForNotificationWithTimeout(absl::Seconds(20)));
+  EXPECT_TRUE(Eventually([&] {
+    if (stream->ClaimWrite()) stream->Write(SomeBytes());
+    return events->ended.WaitForNotificationWithTimeout(absl::Milliseconds(20));
+  }));
   EXPECT_EQ(events->status_.error_message(), "as it was said");
 
   if (!events->ended.HasBeenNotified()) stream->Cancel();

@@ -5,6 +5,7 @@
 
 #include "raft/base/status.h"
 #include "raft/transport/snapshot/snapshot_codec.h"
+#include "tests/eventually.h"
 #include "tests/raft/transport/memory_snapshot.h"
 #include "tests/raft/transport/random_frame.h"
 #include "tests/raft/transport/raw_call.h"
@@ -184,12 +185,14 @@ TEST(Snapshot, ResumesAfterABreakAtEveryChunk) {
 TEST(Snapshot, ResumesAfterTheReceiverRestarts) {
   Pair pair(RandomContent({40 * kChunk}));
   pair.sender.options.snapshot_bytes_per_second = 200 * kChunk;
-  pair.sender.options.snapshot_attempts = 1000;
+  pair.sender.options.snapshot_attempts = 100'000;
+  pair.staging.FailFrom(39);  // The transfer must not complete before the restart.
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
   ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 5; }));
   pair.receiver.Stop();
   EXPECT_FALSE(pair.staging.open());
+  pair.staging.FailFrom(40);  // Room for all chunks.
   ASSERT_TRUE(pair.receiver.Start().ok());
   pair.receiver.transport->SetPeers({pair.sender.AsPeer()});
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
@@ -442,9 +445,11 @@ TEST(Snapshot, TheSecondCallForAPeerReplacesTheFirst) {
   Pair pair(RandomContent({100 * kChunk}));
   pair.sender.options.snapshot_bytes_per_second = 200 * kChunk;
   Connect({&pair.sender, &pair.receiver});
+  pair.staging.Hold();  // The first transfer must not complete before the second call.
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 3; }));
+  EXPECT_TRUE(Eventually([&] { return pair.sender.transport->stats().snapshots.bytes_sent >= 3 * kChunk; }));
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{6});
+  pair.staging.Release();
   EXPECT_TRUE(pair.receiver.recorder.WaitFor([](const Seen& seen) { return !seen.arrived.empty(); }));
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return !seen.sent.empty(); }));
   EXPECT_EQ(pair.receiver.recorder.With([](const Seen& seen) { return seen.arrived.at(0).term; }), Term{6});
@@ -538,13 +543,16 @@ TEST_F(RawSnapshot, AnIdleSenderTimesOut) {
   receiver.Stop();
   receiver.options.snapshot_idle_timeout = std::chrono::milliseconds(50);
   SetUp();
-  RawCall call(receiver.port(), testing::kSnapshotMethod);
-  ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
-  ASSERT_TRUE(call.Read());
-  ASSERT_TRUE(call.Write(EncodeSnapshotPart(Chunk(0, kChunk))));
-  EXPECT_TRUE(receiver.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("went idle") == 1; }));
-  EXPECT_FALSE(call.Read());
-  EXPECT_TRUE(staging.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
+  // A call may time out before its chunk arrives.
+  for (int calls = 1; calls <= 50 && staging.writes() == 0; ++calls) {
+    RawCall call(receiver.port(), testing::kSnapshotMethod);
+    if (call.Write(EncodeSnapshotPart(Begin())) && call.Read())
+      call.Write(EncodeSnapshotPart(Chunk(0, kChunk)));
+    ASSERT_TRUE(
+        receiver.recorder.WaitFor([&](const Seen& seen) { return seen.NoticesWith("went idle") == calls; }));
+    EXPECT_FALSE(call.Read());
+    ASSERT_TRUE(staging.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
+  }
   EXPECT_EQ(staging.writes(), 1);
 }
 
