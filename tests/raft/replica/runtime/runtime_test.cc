@@ -31,6 +31,7 @@ using sim::ToyDisk;
 using sim::ToyMachine;
 
 constexpr std::chrono::seconds kTimeout{20};  // Far beyond what any test needs, also under a sanitizer.
+constexpr int kLongElectionTicks = 2000;      // As long, so that a delayed thread causes no election.
 
 // Wakes threads that wait for a condition. Signalled by any thread that may have changed it.
 class Notifier {
@@ -158,8 +159,9 @@ enum class Leaving : std::uint8_t { kTransfer, kAtOnce };
 // A member: disks that outlive it, and the running part.
 class Member {
  public:
-  Member(NodeId id, std::vector<NodeId> voters, InProcessNetwork& board, std::unique_ptr<Disk> disk)
-      : id_(id), alone_(voters.size() == 1), board_(board), disk_(std::move(disk)) {
+  Member(NodeId id, std::vector<NodeId> voters, InProcessNetwork& board, std::unique_ptr<Disk> disk,
+         int election_ticks)
+      : id_(id), election_ticks_(election_ticks), board_(board), disk_(std::move(disk)) {
     toy_disk_.state.meta.config.voters = std::move(voters);
   }
   ~Member() { Stop(Leaving::kAtOnce); }
@@ -233,8 +235,9 @@ class Member {
     options.core.self = id_;
     options.core.seed = id_.value() * 100 + starts_;
     options.core.heartbeat_ticks = 3;
-    // Who is alone campaigns at once, so the timeout only says how long its disk may take.
-    options.core.election_ticks = alone_ ? static_cast<int>(kTimeout / options.tick) : 15;
+    options.core.election_ticks = election_ticks_;
+    // With a short timeout, a delayed follower would depose the leader.
+    options.core.check_quorum = election_ticks_ == kLongElectionTicks;
     options.origin = id_.value() * 1000 + starts_;
     options.snapshot_count = 100;
     options.snapshot_bytes = 1;
@@ -243,7 +246,7 @@ class Member {
   }
 
   const NodeId id_;
-  const bool alone_;
+  const int election_ticks_;
   InProcessNetwork& board_;
   const std::unique_ptr<Disk> disk_;
   ToyDisk toy_disk_;
@@ -270,12 +273,18 @@ class ReplicaRuntimeTest : public testing::Test {
   }
   // On disks in memory. A real one of a busy machine hangs for longer than requests are held during an
   // election; what a group does then is for replica_disk_test.cc and the simulator to say.
-  void StartThree() {
+  void StartThree(int leader_election_ticks = kLongElectionTicks) {
     const std::vector voters{NodeId{1}, NodeId{2}, NodeId{3}};
-    for (const NodeId id : voters) Start(id, voters, std::make_unique<SimDisk>());
+    Start(NodeId{1}, voters, std::make_unique<SimDisk>(), leader_election_ticks);
+    for (const NodeId id : {NodeId{2}, NodeId{3}}) Start(id, voters, std::make_unique<SimDisk>());
+    if (leader_election_ticks != kLongElectionTicks) return;
+    // Member 1 campaigns without waiting for the long timeout.
+    member(1).runtime().OnPeerMessages(NodeId{2}, {RaftMessage{.term = Term{1}, .body = TimeoutNow{}}});
   }
-  void Start(NodeId id, std::vector<NodeId> voters, std::unique_ptr<Disk> disk) {
-    members_.push_back(std::make_unique<Member>(id, std::move(voters), board_, std::move(disk)));
+  void Start(NodeId id, std::vector<NodeId> voters, std::unique_ptr<Disk> disk,
+             int election_ticks = kLongElectionTicks) {
+    members_.push_back(
+        std::make_unique<Member>(id, std::move(voters), board_, std::move(disk), election_ticks));
     members_.back()->Start();
   }
   Member& member(std::uint64_t id) { return *members_.at(id - 1); }
@@ -322,6 +331,7 @@ TEST_F(ReplicaRuntimeTest, TheStatusHasANewEntryWithoutWaitingForATick) {
 struct FirstMember {
   FirstMember() {
     options.core.self = NodeId{1};
+    options.core.election_ticks = kLongElectionTicks;
     options.origin = 1;
   }
   SimDisk disk;
@@ -539,8 +549,8 @@ TEST_F(ReplicaRuntimeTest, ALogErrorStopsTheNode) {
 }
 
 TEST_F(ReplicaRuntimeTest, AFollowerThatWasAwayTooLongGetsASnapshot) {
-  StartThree();
-  ASSERT_TRUE(member(1).Put("k", "0").ok);
+  StartThree(/*leader_election_ticks=*/15);  // After this time, a silent follower counts as inactive.
+  ASSERT_TRUE(member(3).Put("k", "0").ok);
   Member& away = member(Leader()->id() == NodeId{1} ? 2 : 1);
   away.Stop(Leaving::kAtOnce);
   Member& other = *members_.back();
