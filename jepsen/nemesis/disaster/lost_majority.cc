@@ -167,7 +167,8 @@ class SplitHistory final : public LostMajority {
   absl::Status Prepare(TortureCluster& cluster, const Casualties& casualties, Rng& rng) override {
     old_copies_ = rng.Chance(1, 2);
     if (!old_copies_) return absl::OkStatus();
-    for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node));
+    // A later copy may know that an earlier one lacks acknowledged entries, and would form no quorum with it.
+    CAIRN_RETURN_IF_ERROR(SaveVolumes(cluster, casualties.lost));
     // The split is detectable only if the survivors keep an entry that the copies lack.
     for (const std::size_t node : casualties.survivors) CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, node));
     return cluster.RunFor(kMaxRollback);

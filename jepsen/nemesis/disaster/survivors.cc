@@ -117,11 +117,16 @@ std::string CopyOf(const ServerNode& node) { return node.config().directory + ".
 
 }  // namespace
 
-absl::Status SaveVolume(TortureCluster& cluster, std::size_t node) {
-  cluster.node(node).Kill();  // Makes the copy atomic, like a volume snapshot.
-  CAIRN_RETURN_IF_ERROR(CopyVolume(cluster.node(node).data(), CopyOf(cluster.node(node))));
-  CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-  return AwaitWrite(cluster, node);
+absl::Status SaveVolume(TortureCluster& cluster, std::size_t node) { return SaveVolumes(cluster, {node}); }
+
+absl::Status SaveVolumes(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
+  cluster.Kill(nodes);  // Makes the copies atomic, like a volume snapshot.
+  for (const std::size_t node : nodes) {
+    CAIRN_RETURN_IF_ERROR(CopyVolume(cluster.node(node).data(), CopyOf(cluster.node(node))));
+    CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+  }
+  for (const std::size_t node : nodes) CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, node));
+  return absl::OkStatus();
 }
 
 absl::Status PutVolumeBack(ServerNode& node) {

@@ -40,6 +40,8 @@ absl::Status AwaitWritesWithout(TortureCluster& cluster, std::size_t node);
 
 // Copies the data directory of a running member, and returns once the member has applied a later entry.
 absl::Status SaveVolume(TortureCluster& cluster, std::size_t node);
+// Does so for several members, whose copies are then of the same moment.
+absl::Status SaveVolumes(TortureCluster& cluster, const std::vector<std::size_t>& nodes);
 // Replaces the data directory with that copy. REQUIRES: !node.running().
 absl::Status PutVolumeBack(ServerNode& node);
 // Makes that copy the data directory of another server. REQUIRES: `to` has none.
