@@ -273,11 +273,15 @@ void Network::Wake() const {
 
 // ---- Proxy thread ----
 
+// A round reads only the sockets that the poll reported. The rules and the time are taken after the poll, so
+// a connection or data that arrives later in the round would get outdated ones.
 void Network::Loop() {
   while (!stop_) {
     WaitForEvents();
     ApplyUpdates();
-    for (std::size_t node = 0; node < nodes_; ++node) Accept(node, proxies_[node]);
+    for (std::size_t node = 0; node < nodes_; ++node) {
+      if (events_[1 + node].revents != 0) Accept(node, proxies_[node]);
+    }
     const Link::Time now = Clock::now();
     for (const std::unique_ptr<Connection>& connection : connections_) Relay(*connection, now);
     std::erase_if(connections_,
@@ -353,8 +357,9 @@ void Network::Relay(Connection& connection, Link::Time now) {
     if (forward_is_cut || back_is_cut) return;
     Dial(connection);
   }
-  if (events_[connection.out_event].revents != 0) connection.out->Read(*connection.forward, now, rng_);
-  if (events_[connection.in_event].revents != 0) connection.in->Read(*connection.back, now, rng_);
+  const auto is_ready = [&](std::size_t event) { return event != 0 && events_[event].revents != 0; };
+  if (is_ready(connection.out_event)) connection.out->Read(*connection.forward, now, rng_);
+  if (is_ready(connection.in_event)) connection.in->Read(*connection.back, now, rng_);
   if (!forward_is_cut) connection.out->Write(now);
   if (!back_is_cut) connection.in->Write(now);
   if (connection.out->broken() || connection.in->broken()) {
