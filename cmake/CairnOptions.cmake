@@ -4,7 +4,7 @@ option(CAIRN_TESTS "Build the tests" ON)
 option(CAIRN_FUZZERS "Build the libFuzzer targets (needs clang)" OFF)
 option(CAIRN_SABOTAGE "Compile in the bugs that tests/sabotage switches on; nothing of such a build can be installed" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers for everything we compile: '', 'address,undefined' or 'thread'")
-set(CAIRN_UNITY_SOURCES 48 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
+set(CAIRN_UNITY_SOURCES 56 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
 set(CAIRN_PROFILE "" CACHE STRING "Profile-guided optimisation, twice in one build folder: 'generate', then 'use' (GCC)")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -18,10 +18,13 @@ if(CAIRN_PROFILE)
   set(CCACHE "")  # Such objects depend on where they lie and on counts that no two trainings share.
 endif()
 if(CCACHE)
-  # ccache refuses precompiled headers unless it is told that their time stamps do not matter. With the base directory,
-  # what one clone has compiled serves another: a clean clone is built in a minute where its like was built before.
+  # ccache refuses precompiled headers without this sloppiness. With the base directory, what one clone has compiled serves
+  # another: a clean clone is built in a minute where its like was built before.
+  #
+  # The depend mode saves a run of the preprocessor for each miss, and hashes the headers after the compilation instead.
+  # ccache must therefore heed their time stamps, or a header that is edited meanwhile would be cached with the old object.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+      ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
       CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 ${CCACHE})
 endif()
 

@@ -192,9 +192,9 @@ function(cairn_proto_library name)
   add_library(${name} STATIC ${generated})
   add_dependencies(${name} ${name}_sources)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
-  # Generated code is not ours: it is built with the same sanitizers but not with our warnings.
+  # Generated code is not ours: it is built with the same sanitizers, but without our warnings and without line tables.
   target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:cairn_flags> PUBLIC protobuf::libprotobuf ${ARG_DEPS})
-  target_compile_options(${name} PRIVATE -w)
+  target_compile_options(${name} PRIVATE -w $<$<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<CONFIG:Release>>:-g0>)
   if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
     target_compile_options(${name} PRIVATE -O0)  # As for tests. The precompiled header does not go with that.
   elseif(PROJECT_IS_TOP_LEVEL)

@@ -16,7 +16,6 @@ find_library(CAIRN_CRYPT crypt REQUIRED)
 foreach(folder tls client config telemetry api recovery etcd node)
   add_subdirectory(${folder})
 endforeach()
-add_dependencies(cairn_node cairn_check_layers)
 
 cairn_library(cairn_kv_model
   SOURCES model/alarm.cc model/command.cc model/errors.cc model/key_value.cc model/member.cc model/message_writer.cc
@@ -80,10 +79,33 @@ cairn_library(cairn_maintenance
        absl::time OpenSSL::Crypto
   PCH grpc)
 
-# The repair and the swap, which serve the ports while the member is not running.
-cairn_library(cairn_offline
+# Backups and etcd's files. It links no server, and neither libcurl nor libsodium.
+cairn_library(cairn_backup
+  SOURCES recovery/objects/staged_file.cc recovery/objects/timed_calls.cc
+          recovery/backup/backup_directory.cc recovery/backup/backup_format.cc recovery/backup/backup_reader.cc
+          recovery/backup/backup_schedule.cc recovery/backup/backup_source.cc recovery/backup/restored_directory.cc
+          etcd/format/bolt.cc etcd/format/etcd_auth.cc etcd/format/etcd_schema.cc etcd/format/etcd_snapshot.cc
+          etcd/format/etcd_source.cc etcd/format/etcd_wal.cc etcd/format/export_backup.cc etcd/format/export_store.cc
+          etcd/format/import_store.cc etcd/format/restore_file.cc
+          etcd/swap/agreement.cc etcd/swap/compared_data.cc etcd/swap/comparison.cc etcd/swap/etcd_log.cc etcd/swap/etcd_members.cc
+          etcd/swap/etcd_release.cc etcd/swap/layout.cc etcd/swap/replay.cc
+  DEPS cairn_apply cairn_config cairn_json cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry
+       absl::strings absl::synchronization absl::time OpenSSL::Crypto
+  PCH grpc)
+
+# The member, with the repair and the swap, which serve its ports while it is not running.
+cairn_library(cairn_node
   SOURCES recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc recovery/repair/peer_client.cc
           recovery/repair/repair_server.cc recovery/repair/report.cc
           etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc
-  DEPS cairn_api cairn_archive cairn_etcd_format cairn_maintenance cairn_proto_admin
+          node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
+          node/node_tls.cc
+          node/parts/archive.cc node/parts/backups.cc node/parts/initial_version.cc node/parts/jobs.cc node/parts/part.cc
+          node/parts/prefix_quotas.cc node/parts/repair.cc node/parts/root_password.cc node/parts/takeover.cc node/parts/tracing.cc
+          node/resources/memory_budgets.cc
+          node/supervision/await_admission.cc node/supervision/enrollment_service.cc node/supervision/found_from_backup.cc
+          node/supervision/progress_sampler.cc node/supervision/report_exchange.cc node/supervision/supervision.cc
+  DEPS cairn_api cairn_apply cairn_archive cairn_backup cairn_maintenance cairn_preflight cairn_profile cairn_proto_admin
+       cairn_takeover cairn_tls_dial cairn_version
   PCH grpc)
+add_dependencies(cairn_node cairn_check_layers)

@@ -37,7 +37,7 @@ cairn_library(cairnctl_parts
           output/perf_report.cc
           output/pretty_value.cc output/printer.cc output/printer_fields.cc output/printer_json.cc output/printer_protobuf.cc
           output/printer_simple.cc output/printer_table.cc output/rows.cc output/space_report.cc
-  DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_maintenance cairn_etcd_format cairn_tls cairn_version cairn_diagnosis
+  DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_maintenance cairn_backup cairn_tls cairn_version cairn_diagnosis
        cairn_json cairn_config cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
   PCH grpc)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts cairn_monotonic_waits PCH grpc)

@@ -1,11 +1,3 @@
-# What --backup-dir needs, without libcurl and libsodium.
-cairn_library(cairn_backup
-  SOURCES objects/staged_file.cc objects/timed_calls.cc
-          backup/backup_directory.cc backup/backup_format.cc backup/backup_reader.cc backup/backup_schedule.cc
-          backup/backup_source.cc backup/restored_directory.cc
-  DEPS cairn_config cairn_maintenance cairn_proto_server absl::strings absl::synchronization absl::time OpenSSL::Crypto
-  PCH grpc)
-
 find_package(CURL 7.88 REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
 pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)

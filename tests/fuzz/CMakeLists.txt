@@ -20,9 +20,9 @@ cairn_fuzz_target(moment_text kMomentText SOURCES stamps.cc DEPS cairn_store)
 cairn_fuzz_target(stamp_rows kStampRows SOURCES stamps.cc DEPS cairn_store)
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES stored_bytes.cc DEPS cairn_apply)
 cairn_fuzz_target(backup_file kBackupFile SOURCES backup_file.cc DEPS cairn_backup)
-cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES etcd_files.cc DEPS cairn_etcd_format)
-cairn_fuzz_target(etcd_recovery kEtcdRecovery SOURCES etcd_recovery.cc DEPS cairn_etcd_format)
-cairn_fuzz_target(etcd_wal kEtcdWal SOURCES etcd_files.cc DEPS cairn_etcd_format)
+cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES etcd_files.cc DEPS cairn_backup)
+cairn_fuzz_target(etcd_recovery kEtcdRecovery SOURCES etcd_recovery.cc DEPS cairn_backup)
+cairn_fuzz_target(etcd_wal kEtcdWal SOURCES etcd_files.cc DEPS cairn_backup)
 cairn_fuzz_target(object_settings kObjectSettings SOURCES objects.cc DEPS cairn_archive)
 cairn_fuzz_target(aws_responses kAwsResponses SOURCES objects.cc DEPS cairn_archive)
 cairn_fuzz_target(encrypted_object kEncryptedObject SOURCES objects.cc DEPS cairn_archive)
@@ -39,6 +39,6 @@ cairn_test(fuzz_smoke_test
           etcd_files.cc etcd_recovery.cc jwt_claims.cc objects.cc pem_text.cc wrapped_frame.cc
           ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
           websocket.cc ${fuzz_http2_sources}
-  DEPS cairn_api cairn_apply cairn_backup cairn_etcd_format cairn_jepsen_history cairn_log cairn_sim_disk cairn_store
+  DEPS cairn_api cairn_apply cairn_backup cairn_jepsen_history cairn_log cairn_sim_disk cairn_store
        cairn_transport cairn_archive
   PCH grpc)

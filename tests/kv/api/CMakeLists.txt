@@ -22,7 +22,7 @@ cairn_test(kv_api_test
           services/streams/session_pipeline_test.cc services/streams/snapshot_stream_test.cc services/streams/watch_test.cc
           ../../raft/transport/recorder.cc
           peer/offline_server_test.cc
-  DEPS cairn_raw_client cairn_memory_store cairn_api cairn_etcd_format cairn_transport cairn_client cairn_maintenance cairn_apply
+  DEPS cairn_raw_client cairn_memory_store cairn_api cairn_backup cairn_transport cairn_client cairn_maintenance cairn_apply
        cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_test_stubs cairn_json
   PCH grpc)
 

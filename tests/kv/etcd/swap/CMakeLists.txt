@@ -1,4 +1,4 @@
 cairn_test(kv_swap_test
   SOURCES agreement_test.cc comparison_test.cc etcd_log_test.cc etcd_members_test.cc replay_test.cc
-  DEPS cairn_etcd_format
+  DEPS cairn_backup
   PCH grpc)
