@@ -20,7 +20,7 @@
 namespace cairn::torture {
 namespace {
 
-struct Options {
+struct CheckArguments {
   std::string path;
   std::optional<jepsen::JepsenModel> model;
   double seconds = 600;
@@ -28,7 +28,7 @@ struct Options {
   bool json = false;
 };
 
-jepsen::CheckLimits LimitsOf(const Options& options) {
+jepsen::CheckLimits LimitsOf(const CheckArguments& options) {
   return {.time = std::chrono::milliseconds(static_cast<std::int64_t>(options.seconds * 1000)),
           .bytes = options.mebibytes << 20};
 }
@@ -89,7 +89,7 @@ VerbExitCode ExitCodeOf(const std::vector<jepsen::HistoryVerdict>& verdicts) {
   return code;
 }
 
-void AddOptions(CLI::App& app, Options& options, std::string& model) {
+void AddOptions(CLI::App& app, CheckArguments& options, std::string& model) {
   app.add_option("file", options.path, "the history: JSON lines, or Jepsen's log or EDN")->required();
   app.add_option(
          "--model", model,
@@ -115,7 +115,7 @@ void AddOptions(CLI::App& app, Options& options, std::string& model) {
 }  // namespace
 
 int Check(int argc, char** argv) {
-  Options options;
+  CheckArguments options;
   std::string model;
   CLI::App app("Checks a recorded history. Exit code 0: valid, 1: invalid, 2: unreadable or undecided.",
                "cairn-torture check");

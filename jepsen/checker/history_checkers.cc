@@ -145,13 +145,13 @@ HistoryVerdict CheckMemberHistory(const History& history) {
 
 namespace {
 
-struct Row {
+struct CheckerRow {
   std::string_view workload;
   std::vector<Checker> checkers;
 };
 
-const std::vector<Row>& Table() {
-  static const auto& table = *new std::vector<Row>{
+const std::vector<CheckerRow>& Table() {
+  static const auto& table = *new std::vector<CheckerRow>{
       {"register", {CheckRegister}},
       {"list-append", {CheckListAppendHistory}},
       {"rw-register", {CheckRegisterTransactions}},
@@ -175,7 +175,7 @@ const std::vector<Row>& Table() {
 }  // namespace
 
 std::vector<Checker> CheckersOf(std::string_view workload) {
-  for (const Row& row : Table()) {
+  for (const CheckerRow& row : Table()) {
     if (row.workload == workload) return row.checkers;
   }
   return {};

@@ -35,7 +35,7 @@ std::string Show(const MemberOperation& operation) {
   return operation.listed.empty() ? "lists nobody" : text;
 }
 
-struct Member {
+struct TrackedMember {
   std::uint32_t add = 0;
   std::uint64_t id = 0;         // 0 until a response reveals it.
   std::int64_t known = kNever;  // Earliest completion that proves the add.
@@ -76,7 +76,7 @@ class MembersChecker {
     analysis_.Add(std::move(anomaly));
   }
 
-  Member* Find(std::int64_t number) {
+  TrackedMember* Find(std::int64_t number) {
     const auto found = numbers_.find(number);
     return found == numbers_.end() ? nullptr : &members_[found->second];
   }
@@ -88,7 +88,7 @@ class MembersChecker {
     if (add.call.ok()) CheckId(i, members_.back(), add.id);
   }
 
-  void CheckId(std::uint32_t i, Member& member, std::uint64_t id) {
+  void CheckId(std::uint32_t i, TrackedMember& member, std::uint64_t id) {
     if (member.id == id) return;
     const std::int64_t number = history_[member.add].member;
     if (member.id != 0) {
@@ -104,7 +104,7 @@ class MembersChecker {
 
   void OnRemove(std::uint32_t i) {
     const MemberOperation& removal = history_[i];
-    Member* member = Find(removal.member);
+    TrackedMember* member = Find(removal.member);
     if (member == nullptr || removal.call.outcome == CallOutcome::kFail || !removal.removed) return;
     const bool earlier = removal.call.start < member->removal_began;
     member->removal_began = std::min(member->removal_began, removal.call.start);
@@ -122,7 +122,7 @@ class MembersChecker {
   }
 
   void OnListed(std::uint32_t i, const ListedMember& listed) {
-    Member* member = Find(listed.number);
+    TrackedMember* member = Find(listed.number);
     if (member == nullptr) {
       Add("unknown member", {i}, fmt::format("nobody added {}", listed.number));
       return;
@@ -138,7 +138,7 @@ class MembersChecker {
 
   void RecordChanges() {
     for (std::uint32_t number = 0; number < members_.size(); ++number) {
-      const Member& member = members_[number];
+      const TrackedMember& member = members_[number];
       if (member.known == kNever) continue;
       versions_.Wrote(member.add, number, kMember);
       if (member.removal) versions_.Wrote(*member.removal, number, kRemoved);
@@ -196,7 +196,7 @@ class MembersChecker {
 
   void RecordAbsence(std::uint32_t i, std::uint32_t number) {
     const MemberOperation& list = history_[i];
-    const Member& member = members_[number];
+    const TrackedMember& member = members_[number];
     const std::int64_t name = history_[member.add].member;
     if (std::ranges::find(list.listed, name, &ListedMember::number) != list.listed.end()) return;
     const bool may_be_early = list.call.start <= member.known;
@@ -224,7 +224,7 @@ class MembersChecker {
 
   const std::span<const MemberOperation> history_;
   const bool stale_lists_are_known_;
-  std::vector<Member> members_;
+  std::vector<TrackedMember> members_;
   absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;  // Member number to index in members_.
   absl::flat_hash_map<std::uint64_t, std::uint32_t> ids_;     // Member ID to history index of its add.
   Versions versions_;

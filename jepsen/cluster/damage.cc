@@ -27,9 +27,9 @@ using Sector = std::array<char, kSector>;
 using Page = std::array<char, 8 * kSector>;
 using Block = std::array<char, 128 * kSector>;
 
-class File {
+class OpenedFile {
  public:
-  File(const std::string& path, int flags) : descriptor_(open(path.c_str(), flags | O_CLOEXEC)) {}
+  OpenedFile(const std::string& path, int flags) : descriptor_(open(path.c_str(), flags | O_CLOEXEC)) {}
 
   bool good() const { return descriptor_.valid(); }
   std::uint64_t size() const {
@@ -75,8 +75,8 @@ ino_t InodeOf(const std::string& path) {
 
 // `old_path` is the baseline copy; empty for a new file.
 absl::StatusOr<std::size_t> DropSectorsIn(const std::string& path, const std::string& old_path, Rng& rng) {
-  const File now(path, O_RDWR);
-  const File before(old_path, O_RDONLY);
+  const OpenedFile now(path, O_RDWR);
+  const OpenedFile before(old_path, O_RDONLY);
   if (!now.good()) return absl::UnavailableError(fmt::format("cannot open {}", path));
   std::size_t lost = 0;
   for (std::uint64_t offset = 0; offset < now.size(); offset += kSector) {
@@ -95,7 +95,7 @@ absl::StatusOr<std::size_t> DropSectorsIn(const std::string& path, const std::st
 
 // The offset of a byte that is not zero. A new segment has data only at its start, so a miss narrows the
 // search.
-std::optional<std::uint64_t> PickWrittenByte(const File& file, Rng& rng) {
+std::optional<std::uint64_t> PickWrittenByte(const OpenedFile& file, Rng& rng) {
   for (std::uint64_t offset = file.size(); offset > 0;) {
     offset = rng.Below(offset);
     const auto sector = file.Read<Sector>(offset);
@@ -117,7 +117,7 @@ absl::StatusOr<InjectedDamage> DamageAt(const std::string& path, std::uint64_t o
       return absl::UnavailableError("cannot truncate " + path);
     return InjectedDamage{.description = fmt::format("has {} truncated to {} bytes", name, offset)};
   }
-  const auto file = std::make_shared<File>(path, O_RDWR);
+  const auto file = std::make_shared<OpenedFile>(path, O_RDWR);
   const std::uint64_t start = offset - offset % sizeof(Page);
   const auto before = file->Read<Page>(start);
   const bool flips = kind == DamageKind::kBitFlips;
@@ -176,7 +176,7 @@ absl::StatusOr<InjectedDamage> DamageFile(const std::string& directory, std::str
   });
   for (int attempt = 0; attempt < 1000 && !files.empty(); ++attempt) {
     const std::string& path = files[rng.Below(files.size())];
-    if (const auto offset = PickWrittenByte(File(path, O_RDONLY), rng))
+    if (const auto offset = PickWrittenByte(OpenedFile(path, O_RDONLY), rng))
       return DamageAt(path, *offset, kind, rng);
   }
   return absl::NotFoundError("all files are empty");

@@ -16,7 +16,7 @@
 namespace cairn::jepsen {
 namespace {
 
-struct Register {
+struct SimulatedRegister {
   TextId value = kNoText;
   std::int32_t version = 0;
   std::int64_t mod_revision = 0;
@@ -46,8 +46,8 @@ class Simulation {
 
   Pending Call(std::uint32_t process, Nanoseconds start);
   void TakeEffect(Pending& pending);
-  void Write(Register& held, const KeyOperation& operation);
-  void ReadStale(const Register& held, KeyOperation& get);
+  void Write(SimulatedRegister& held, const KeyOperation& operation);
+  void ReadStale(const SimulatedRegister& held, KeyOperation& get);
   TextId NewValue() {
     return history_.texts.IdOf(
         fmt::to_string(clients_.values == 0 ? ++written_ : rng_.Below(clients_.values)));
@@ -57,7 +57,7 @@ class Simulation {
   Rng rng_;
   KeyHistory history_;
   std::vector<TextId> keys_;
-  std::vector<Register> registers_;
+  std::vector<SimulatedRegister> registers_;
   std::int64_t revision_ = 1;
   std::uint64_t written_ = 0;
   bool was_stale_ = false;
@@ -107,7 +107,7 @@ Simulation::Pending Simulation::Call(std::uint32_t process, Nanoseconds start) {
 
 void Simulation::TakeEffect(Pending& pending) {
   KeyOperation& operation = pending.operation;
-  Register& held = registers_[pending.key];
+  SimulatedRegister& held = registers_[pending.key];
   if (operation.call == KeyCall::kCas) {
     // Half of the swaps expect the current value.
     operation.from = clients_.values == 0 || rng_.Chance(1, 2) ? held.value : NewValue();
@@ -134,7 +134,7 @@ void Simulation::TakeEffect(Pending& pending) {
   operation.mod_revision = held.mod_revision;
 }
 
-void Simulation::Write(Register& held, const KeyOperation& operation) {
+void Simulation::Write(SimulatedRegister& held, const KeyOperation& operation) {
   ++revision_;
   if (clients_.stale_read && held.value != kNoText) held.last_held[held.value] = revision_;
   const bool deletes = operation.call == KeyCall::kDelete;
@@ -143,7 +143,7 @@ void Simulation::Write(Register& held, const KeyOperation& operation) {
   held.mod_revision = deletes ? 0 : revision_;
 }
 
-void Simulation::ReadStale(const Register& held, KeyOperation& get) {
+void Simulation::ReadStale(const SimulatedRegister& held, KeyOperation& get) {
   const auto oldest = std::min_element(held.last_held.begin(), held.last_held.end(),
                                        [](const auto& a, const auto& b) { return a.second < b.second; });
   if (oldest == held.last_held.end() || oldest->first == held.value) return;

@@ -11,7 +11,7 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-class Alarm final : public Nemesis {
+class AlarmNemesis final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
@@ -52,6 +52,6 @@ class Alarm final : public Nemesis {
 
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeAlarm() { return std::make_unique<Alarm>(); }
+std::unique_ptr<Nemesis> MakeAlarm() { return std::make_unique<AlarmNemesis>(); }
 
 }  // namespace cairn::jepsen

@@ -9,7 +9,7 @@
 namespace cairn::jepsen {
 namespace {
 
-class Transfer final : public Nemesis {
+class TransferNemesis final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
@@ -35,6 +35,6 @@ bool TransferLeadership(TortureCluster& cluster, std::size_t from, std::size_t t
                             .ok();
 }
 
-std::unique_ptr<Nemesis> MakeTransfer() { return std::make_unique<Transfer>(); }
+std::unique_ptr<Nemesis> MakeTransfer() { return std::make_unique<TransferNemesis>(); }
 
 }  // namespace cairn::jepsen

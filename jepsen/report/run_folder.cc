@@ -40,13 +40,13 @@ nlohmann::json ArrayOf(const nlohmann::json& json, const char* name) {
 
 using Json = nlohmann::json;
 
-struct Part {
+struct CounterexampleStep {
   Operation operation;
   bool blamed = false;
 };
 
-absl::StatusOr<std::vector<Part>> ParseParts(const Json& json) {
-  std::vector<Part> parts;
+absl::StatusOr<std::vector<CounterexampleStep>> ParseParts(const Json& json) {
+  std::vector<CounterexampleStep> parts;
   for (const Json& record : ArrayOf(json, "operations")) {
     CAIRN_ASSIGN_OR_RETURN(Operation operation, ParseOperation(DumpJson(record)));
     parts.push_back({.operation = std::move(operation)});
@@ -62,22 +62,23 @@ absl::StatusOr<std::vector<Part>> ParseParts(const Json& json) {
 }
 
 // Keeps the `limit` operations nearest in time to the blamed ones; without any, the earliest.
-void KeepNearest(std::vector<Part>& parts, std::size_t limit) {
+void KeepNearest(std::vector<CounterexampleStep>& parts, std::size_t limit) {
   Nanoseconds from = std::numeric_limits<Nanoseconds>::max();
   Nanoseconds to = 0;
-  for (const Part& part : parts) {
+  for (const CounterexampleStep& part : parts) {
     if (!part.blamed) continue;
     from = std::min(from, part.operation.start);
     to = std::max(to, part.operation.end.value_or(part.operation.start));
   }
-  const auto distance = [&](const Part& part) -> Nanoseconds {
+  const auto distance = [&](const CounterexampleStep& part) -> Nanoseconds {
     if (part.blamed) return -1;
     if (to == 0) return part.operation.start;
     const Nanoseconds end = part.operation.end.value_or(part.operation.start);
     return std::max<Nanoseconds>({0, from - end, part.operation.start - to});
   };
-  std::stable_sort(parts.begin(), parts.end(),
-                   [&](const Part& a, const Part& b) { return distance(a) < distance(b); });
+  std::stable_sort(parts.begin(), parts.end(), [&](const CounterexampleStep& a, const CounterexampleStep& b) {
+    return distance(a) < distance(b);
+  });
   parts.resize(limit);
 }
 
@@ -86,14 +87,15 @@ void KeepNearest(std::vector<Part>& parts, std::size_t limit) {
 absl::StatusOr<Witness> ParseWitness(const Json& json, std::size_t limit) {
   Witness witness;
   witness.reason = TextOf(json, "reason");
-  CAIRN_ASSIGN_OR_RETURN(std::vector<Part> parts, ParseParts(json));
+  CAIRN_ASSIGN_OR_RETURN(std::vector<CounterexampleStep> parts, ParseParts(json));
   if (parts.size() > limit) {
     witness.omitted = parts.size() - limit;
     KeepNearest(parts, limit);
   }
-  std::stable_sort(parts.begin(), parts.end(),
-                   [](const Part& a, const Part& b) { return a.operation.start < b.operation.start; });
-  for (Part& part : parts) {
+  std::stable_sort(parts.begin(), parts.end(), [](const CounterexampleStep& a, const CounterexampleStep& b) {
+    return a.operation.start < b.operation.start;
+  });
+  for (CounterexampleStep& part : parts) {
     if (part.blamed) witness.blame.push_back(witness.operations.size());
     witness.operations.push_back(std::move(part.operation));
   }

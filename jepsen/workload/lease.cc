@@ -33,9 +33,9 @@ struct TrackedLease {
   std::optional<Nanoseconds> late_renewal = {};  // Timed to race with the expiry.
 };
 
-class Lease final : public Workload {
+class LeaseWorkload final : public Workload {
  public:
-  explicit Lease(const WorkloadContext& context)
+  explicit LeaseWorkload(const WorkloadContext& context)
       : context_(context),
         held_(context.clients_per_node * context.endpoints.size()),
         threads_(context, [this](LoadClient& client) {
@@ -81,7 +81,7 @@ class Lease final : public Workload {
   ClientThreads threads_;                                         // Last: the threads use the other fields.
 };
 
-absl::Status Lease::Step(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::Step(LoadClient& client, TrackedLease& held) {
   if (held.lease == 0) return Grant(client, held, kShortestTtl + seconds(client.rng().Below(3)));
   if (!held.attached && !held.gone) return Attach(client, held);
   const std::uint64_t dice = client.rng().Below(100);
@@ -101,8 +101,8 @@ absl::Status Lease::Step(LoadClient& client, TrackedLease& held) {
   return dice < 80 ? ReadKey(client, held) : ReadLease(client, held);
 }
 
-absl::Status Lease::Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
-                           absl::FunctionRef<absl::Status(Operation&)> invoke) {
+absl::Status LeaseWorkload::Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
+                                   absl::FunctionRef<absl::Status(Operation&)> invoke) {
   const Nanoseconds lower = context_.clocks().lower;
   return client.Invoke(effect, std::move(f), std::move(arguments), [&](Operation& operation) {
     absl::Status status = invoke(operation);
@@ -112,7 +112,7 @@ absl::Status Lease::Invoke(LoadClient& client, Effect effect, std::string f, nlo
   });
 }
 
-absl::Status Lease::Grant(LoadClient& client, TrackedLease& held, seconds ttl) {
+absl::Status LeaseWorkload::Grant(LoadClient& client, TrackedLease& held, seconds ttl) {
   return Invoke(
       client, Effect::kWrite, "grant", {{"asked", ttl.count()}}, [&](Operation& operation) -> absl::Status {
         CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse response,
@@ -132,7 +132,7 @@ absl::Status Lease::Grant(LoadClient& client, TrackedLease& held, seconds ttl) {
       });
 }
 
-absl::Status Lease::Attach(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::Attach(LoadClient& client, TrackedLease& held) {
   // A second key tests whether a lease that is gone still accepts puts.
   const std::string key = held.gone ? held.key + "/late" : held.key;
   return Invoke(client, Effect::kWrite, "attach", {{"lease", held.lease}, {"key", key}},
@@ -147,7 +147,7 @@ absl::Status Lease::Attach(LoadClient& client, TrackedLease& held) {
                 });
 }
 
-absl::Status Lease::Renew(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::Renew(LoadClient& client, TrackedLease& held) {
   return Invoke(client, Effect::kWrite, "renew", {{"lease", held.lease}}, [&](Operation& operation) {
     const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
         client.client().lease().KeepAliveOnce(held.lease, client.call_options());
@@ -156,13 +156,13 @@ absl::Status Lease::Renew(LoadClient& client, TrackedLease& held) {
   });
 }
 
-absl::Status Lease::Revoke(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::Revoke(LoadClient& client, TrackedLease& held) {
   return Invoke(client, Effect::kWrite, "revoke", {{"lease", held.lease}}, [&](Operation& operation) {
     return RecordAlive(client.client().lease().Revoke(held.lease, client.call_options()), held, operation);
   });
 }
 
-absl::Status Lease::ReadKey(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::ReadKey(LoadClient& client, TrackedLease& held) {
   nlohmann::json arguments = {{"lease", held.lease}, {"key", held.key}};
   if (const std::optional<Nanoseconds> since = context_.healthy_since()) arguments["healthy_since"] = *since;
   return Invoke(client, Effect::kRead, "look", std::move(arguments),
@@ -178,7 +178,7 @@ absl::Status Lease::ReadKey(LoadClient& client, TrackedLease& held) {
                 });
 }
 
-absl::Status Lease::ReadLease(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::ReadLease(LoadClient& client, TrackedLease& held) {
   return Invoke(
       client, Effect::kRead, "look", {{"lease", held.lease}}, [&](Operation& operation) -> absl::Status {
         CAIRN_ASSIGN_OR_RETURN(const pb::LeaseTimeToLiveResponse response,
@@ -195,7 +195,7 @@ absl::Status Lease::ReadLease(LoadClient& client, TrackedLease& held) {
 }
 
 // Only a healthy cluster has to expire a lease in time, so one is observed after the faults.
-absl::Status Lease::AwaitExpiry() {
+absl::Status LeaseWorkload::AwaitExpiry() {
   constexpr seconds kLate{11};  // More than the checker allows.
   LoadClient client(context_, 0);
   TrackedLease held;
@@ -212,7 +212,7 @@ absl::Status Lease::AwaitExpiry() {
 }
 
 // Reads all remaining keys at each member.
-absl::Status Lease::FinalRead() {
+absl::Status LeaseWorkload::FinalRead() {
   for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
     LoadClient client(context_, node);
     for (auto& of_client : held_) {
@@ -227,7 +227,7 @@ absl::Status Lease::FinalRead() {
 }  // namespace
 
 std::unique_ptr<Workload> StartLease(const WorkloadContext& context) {
-  return std::make_unique<Lease>(context);
+  return std::make_unique<LeaseWorkload>(context);
 }
 
 }  // namespace cairn::jepsen

@@ -29,7 +29,7 @@ constexpr std::uint64_t kMaxWrites = 5;
 enum class Fencing { kOn, kOff };
 
 // The state that a lock holder keeps after dropping its session.
-struct Holder {
+struct LockHolder {
   std::string lock;
   std::int64_t token = 0;
   pb::Compare still_held;
@@ -52,8 +52,9 @@ class LockWorkload final : public Workload {
   absl::Status Step(LoadClient& client);
   absl::Status Acquire(LoadClient& client, kv::client::Lock& lock, const std::string& name);
   // `meanwhile` runs between the read and the write.
-  absl::Status Write(LoadClient& client, const Holder& holder, absl::FunctionRef<void()> meanwhile = [] {});
-  void Release(LoadClient& client, const Holder& holder, Nanoseconds held_until);
+  absl::Status Write(
+      LoadClient& client, const LockHolder& holder, absl::FunctionRef<void()> meanwhile = [] {});
+  void Release(LoadClient& client, const LockHolder& holder, Nanoseconds held_until);
   // Returns early when the workload stops.
   void Sleep(milliseconds time);
 
@@ -74,7 +75,7 @@ absl::Status LockWorkload::Step(LoadClient& client) {
   on_lost.emplace(session->lost(), [&] { lost = client.recorder().Now(); });
   std::optional<kv::client::Lock> lock(std::in_place, *session, name);
   CAIRN_RETURN_IF_ERROR(Acquire(client, *lock, name));
-  const Holder holder{.lock = name, .token = lock->token(), .still_held = lock->StillHeld()};
+  const LockHolder holder{.lock = name, .token = lock->token(), .still_held = lock->StillHeld()};
   const bool pauses = client.rng().Chance(1, 20);
   for (std::uint64_t writes = client.rng().Between(1, kMaxWrites);
        writes > 0 && lost > client.recorder().Now(); --writes) {
@@ -106,7 +107,7 @@ absl::Status LockWorkload::Acquire(LoadClient& client, kv::client::Lock& lock, c
   });
 }
 
-absl::Status LockWorkload::Write(LoadClient& client, const Holder& holder,
+absl::Status LockWorkload::Write(LoadClient& client, const LockHolder& holder,
                                  absl::FunctionRef<void()> meanwhile) {
   const std::int64_t value = ++last_value_;
   const std::string key = holder.lock + "-protected";
@@ -127,7 +128,7 @@ absl::Status LockWorkload::Write(LoadClient& client, const Holder& holder,
                        });
 }
 
-void LockWorkload::Release(LoadClient& client, const Holder& holder, Nanoseconds held_until) {
+void LockWorkload::Release(LoadClient& client, const LockHolder& holder, Nanoseconds held_until) {
   // Sends no request; records when the holder stops relying on the lock.
   (void)client.Invoke(Effect::kRead, "release",
                       {{"lock", holder.lock}, {"token", holder.token}, {"held_until", held_until}},

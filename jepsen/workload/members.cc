@@ -50,9 +50,9 @@ struct Learner {
   std::uint64_t id = 0;
 };
 
-class Members final : public Workload {
+class MembersWorkload final : public Workload {
  public:
-  explicit Members(const WorkloadContext& context)
+  explicit MembersWorkload(const WorkloadContext& context)
       : context_(context),
         // Avoids the numbers of learners left by another run.
         first_(context.prefix.empty()
@@ -90,7 +90,7 @@ class Members final : public Workload {
   ClientThreads threads_;                   // Last: the threads use the other fields.
 };
 
-absl::Status Members::Step(LoadClient& client, std::vector<Learner>& seen) {
+absl::Status MembersWorkload::Step(LoadClient& client, std::vector<Learner>& seen) {
   const std::uint64_t dice = client.rng().Below(100);
   if (dice < 50) return List(client, seen);
   if (dice < 70 && seen.size() < kMaxLearners) return Add(client);
@@ -102,7 +102,7 @@ absl::Status Members::Step(LoadClient& client, std::vector<Learner>& seen) {
   return Remove(client, removed);
 }
 
-absl::Status Members::Add(LoadClient& client) {
+absl::Status MembersWorkload::Add(LoadClient& client) {
   const std::int64_t number = ++last_;
   if (number >= kNumbers) return absl::ResourceExhaustedError("no numbers are left for further members");
   return client.Invoke(
@@ -115,7 +115,7 @@ absl::Status Members::Add(LoadClient& client) {
       });
 }
 
-absl::Status Members::List(LoadClient& client, std::vector<Learner>& seen) {
+absl::Status MembersWorkload::List(LoadClient& client, std::vector<Learner>& seen) {
   return client.Invoke(Effect::kRead, "list", {}, [&](Operation& operation) -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse response,
                            client.client().cluster().MemberList(client.call_options()));
@@ -132,7 +132,7 @@ absl::Status Members::List(LoadClient& client, std::vector<Learner>& seen) {
   });
 }
 
-absl::Status Members::Promote(LoadClient& client, const Learner& member) {
+absl::Status MembersWorkload::Promote(LoadClient& client, const Learner& member) {
   const absl::Status status =
       client.Invoke(Effect::kWrite, "promote", {{"member", member.number}}, [&](Operation&) -> absl::Status {
         return client.client().cluster().MemberPromote(member.id, client.call_options()).status();
@@ -141,7 +141,7 @@ absl::Status Members::Promote(LoadClient& client, const Learner& member) {
   return absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
-absl::Status Members::Remove(LoadClient& client, const Learner& member) {
+absl::Status MembersWorkload::Remove(LoadClient& client, const Learner& member) {
   return client.Invoke(
       Effect::kWrite, "remove", {{"member", member.number}}, [&](Operation& operation) -> absl::Status {
         absl::Status status =
@@ -153,7 +153,7 @@ absl::Status Members::Remove(LoadClient& client, const Learner& member) {
 }
 
 // Lists the members at each endpoint, then removes the remaining learners.
-absl::Status Members::FinalRead() {
+absl::Status MembersWorkload::FinalRead() {
   std::vector<Learner> left;
   for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
     LoadClient client(context_, node);
@@ -167,7 +167,7 @@ absl::Status Members::FinalRead() {
 }  // namespace
 
 std::unique_ptr<Workload> StartMembers(const WorkloadContext& context) {
-  return std::make_unique<Members>(context);
+  return std::make_unique<MembersWorkload>(context);
 }
 
 }  // namespace cairn::jepsen

@@ -23,9 +23,9 @@ WorkloadContext WithSourceEndpoints(WorkloadContext context) {
   return context;
 }
 
-class Register final : public Workload {
+class RegisterWorkload final : public Workload {
  public:
-  explicit Register(const WorkloadContext& context)
+  explicit RegisterWorkload(const WorkloadContext& context)
       : context_(context),
         threads_(WithSourceEndpoints(context), [this](LoadClient& client) { return Step(client); }) {}
 
@@ -48,7 +48,7 @@ class Register final : public Workload {
   ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
-absl::Status Register::Step(LoadClient& client) {
+absl::Status RegisterWorkload::Step(LoadClient& client) {
   const std::uint64_t generation = operations_++ / (kKeysAtATime * kOperationsPerKey);
   const std::string key = KeyName(generation * kKeysAtATime + client.rng().Below(kKeysAtATime));
   const std::uint64_t dice = client.rng().Below(100);
@@ -58,7 +58,7 @@ absl::Status Register::Step(LoadClient& client) {
   return Delete(client, key);
 }
 
-absl::Status Register::Get(LoadClient& client, const std::string& key) {
+absl::Status RegisterWorkload::Get(LoadClient& client, const std::string& key) {
   return client.Invoke(Effect::kRead, "get", {{"key", key}}, [&](Operation& operation) -> absl::Status {
     pb::RangeRequest request;
     request.set_key(key);
@@ -75,7 +75,7 @@ absl::Status Register::Get(LoadClient& client, const std::string& key) {
   });
 }
 
-absl::Status Register::Put(LoadClient& client, const std::string& key) {
+absl::Status RegisterWorkload::Put(LoadClient& client, const std::string& key) {
   const std::string value = NewValue();
   return client.Invoke(Effect::kWrite, "put", {{"key", key}, {"value", value}},
                        [&](Operation& operation) -> absl::Status {
@@ -89,7 +89,7 @@ absl::Status Register::Put(LoadClient& client, const std::string& key) {
 }
 
 // The expected value comes from an unrecorded read, so that about half of the swaps succeed under contention.
-absl::Status Register::CompareAndSwap(LoadClient& client, const std::string& key) {
+absl::Status RegisterWorkload::CompareAndSwap(LoadClient& client, const std::string& key) {
   pb::RangeRequest lookup;
   lookup.set_key(key);
   lookup.set_serializable(true);
@@ -117,7 +117,7 @@ absl::Status Register::CompareAndSwap(LoadClient& client, const std::string& key
                        });
 }
 
-absl::Status Register::Delete(LoadClient& client, const std::string& key) {
+absl::Status RegisterWorkload::Delete(LoadClient& client, const std::string& key) {
   return client.Invoke(Effect::kWrite, "delete", {{"key", key}}, [&](Operation& operation) -> absl::Status {
     pb::DeleteRangeRequest request;
     request.set_key(key);
@@ -130,7 +130,7 @@ absl::Status Register::Delete(LoadClient& client, const std::string& key) {
 }
 
 // Reads every key, round-robin over the members.
-absl::Status Register::FinalRead() {
+absl::Status RegisterWorkload::FinalRead() {
   std::vector<std::unique_ptr<LoadClient>> clients;
   for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
     clients.push_back(std::make_unique<LoadClient>(context_, node));
@@ -145,7 +145,7 @@ absl::Status Register::FinalRead() {
 }  // namespace
 
 std::unique_ptr<Workload> StartRegister(const WorkloadContext& context) {
-  return std::make_unique<Register>(context);
+  return std::make_unique<RegisterWorkload>(context);
 }
 
 }  // namespace cairn::jepsen

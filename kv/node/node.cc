@@ -77,17 +77,18 @@ absl::StatusOr<std::unique_ptr<BackupStream>> OpenSnapshot(KvDatabase& database,
   return recovery::BackupSource::Open(std::move(image), origin);
 }
 
-class Member final : public Node {
+class RunningNode final : public Node {
  public:
-  Member(const Settings& settings, const Resources& resources, std::shared_ptr<const raft::NodeClock> clock,
-         const RepairHistory& repairs, FatalCallback on_fatal)
+  RunningNode(const Settings& settings, const Resources& resources,
+              std::shared_ptr<const raft::NodeClock> clock, const RepairHistory& repairs,
+              FatalCallback on_fatal)
       : settings_(settings),
         resources_(resources),
         clock_(std::move(clock)),
         repairs_(repairs),
         on_fatal_(std::move(on_fatal)) {}
 
-  ~Member() override {
+  ~RunningNode() override {
     if (!stopped_) Stop(milliseconds(0)).IgnoreError();
   }
 
@@ -148,7 +149,7 @@ class Member final : public Node {
 
 // --- Start ---
 
-absl::Status Member::Start(const std::optional<AdmittedMember>& admission) {
+absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) {
   if (settings_.pprof) profile::StartHeapSampling();
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
@@ -171,7 +172,7 @@ absl::Status Member::Start(const std::optional<AdmittedMember>& admission) {
   return StartServers();
 }
 
-absl::Status Member::OpenStore() {
+absl::Status RunningNode::OpenStore() {
   DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
   options.store.observer = archive_.observer();
   options.on_login = auth_.login_listener();
@@ -180,12 +181,12 @@ absl::Status Member::OpenStore() {
   return CheckMembership();
 }
 
-absl::Status Member::CheckMembership() {
+absl::Status RunningNode::CheckMembership() {
   CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());
   return CheckNotAnotherMember(*database().members(), storage_.identity().member, settings_);
 }
 
-void Member::MakeReplica(raft::RestoredState restored) {
+void RunningNode::MakeReplica(raft::RestoredState restored) {
   const raft::NodeId self = storage_.identity().member;
   raft::ReplicaOptions options = ReplicaOptionsOf(settings_, resources_, storage_.identity());
   options.lineage = &storage_.lineage();
@@ -214,7 +215,7 @@ void Member::MakeReplica(raft::RestoredState restored) {
   database().SetFeed(hub_.get());
 }
 
-absl::Status Member::MakeParts() {
+absl::Status RunningNode::MakeParts() {
   PartContext& context = context_.emplace(PartContext{.settings = settings_,
                                                       .resources = resources_,
                                                       .tls = tls_,
@@ -239,13 +240,13 @@ absl::Status Member::MakeParts() {
   return absl::OkStatus();
 }
 
-MemberIdentity Member::MakeHeaderIdentity() {
+MemberIdentity RunningNode::MakeHeaderIdentity() {
   return {.cluster_id = storage_.identity().cluster.value(),
           .member_id = storage_.identity().member.value(),
           .raft_term = [replica = replica_.get()] { return replica->term().value(); }};
 }
 
-void Member::MakeTransport() {
+void RunningNode::MakeTransport() {
   peer_services_ = PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
@@ -292,7 +293,7 @@ void Member::MakeTransport() {
   context_->transport = transport_.get();
 }
 
-ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
+ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
   KvDatabase* const store = &database();
   ApiDependencies api{.group = group,
                       .reader = store->reader(),
@@ -334,7 +335,7 @@ ApiDependencies Member::MakeApiDependencies(raft::Group& group) {
 }
 
 // Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
-absl::Status Member::StartServers() {
+absl::Status RunningNode::StartServers() {
   ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_details = [this](auto& details) {
     DescribeStorage(storage_, details);
@@ -378,7 +379,7 @@ absl::Status Member::StartServers() {
 
 // --- Run ---
 
-absl::Status Member::Step(steady_clock::time_point now) {
+absl::Status RunningNode::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
   jobs_.Enter("recording the membership");
   CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
@@ -409,7 +410,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
 // --- Stop ---
 
 // Runs while the API still serves, so that requests arriving meanwhile are forwarded to the new leader.
-void Member::TransferLeadership(steady_clock::time_point deadline) {
+void RunningNode::TransferLeadership(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
   if (member_changes_->TransferLeadership(MonotonicNow() +
@@ -420,7 +421,7 @@ void Member::TransferLeadership(steady_clock::time_point deadline) {
   }
 }
 
-absl::Status Member::Stop(milliseconds timeout) {
+absl::Status RunningNode::Stop(milliseconds timeout) {
   stopped_ = true;
   storage_.StopScrub();
   majority_monitor_.reset();
@@ -470,7 +471,8 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, cons
                                                   const RepairHistory& repairs,
                                                   const std::optional<AdmittedMember>& admission,
                                                   FatalCallback on_fatal) {
-  auto node = std::make_unique<Member>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
+  auto node =
+      std::make_unique<RunningNode>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start(admission));
   return node;
 }

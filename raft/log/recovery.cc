@@ -154,7 +154,7 @@ absl::Status ForEachSealedBatch(const File& source, const std::string& name, con
 }
 
 // Replays segments in order into a RecoveredLog.
-class Replay {
+class SegmentReplay {
  public:
   // The file up to `sealed_end`, all of which was durable when the next segment was begun.
   absl::Status ReadSealed(Disk& disk, const SegmentFile& segment, std::uint64_t sealed_end);
@@ -177,7 +177,7 @@ class Replay {
 };
 
 // Checks that the header continues the previous segment. A mismatch means a missing or foreign segment.
-absl::Status Replay::Begin(const SegmentFile& segment) {
+absl::Status SegmentReplay::Begin(const SegmentFile& segment) {
   LogContents& contents = recovered_.contents;
   const SegmentHeader& header = segment.header;
   if (recovered_.segments.empty()) {
@@ -202,7 +202,7 @@ absl::Status Replay::Begin(const SegmentFile& segment) {
   return absl::OkStatus();
 }
 
-absl::Status Replay::ReadSealed(Disk& disk, const SegmentFile& segment, std::uint64_t sealed_end) {
+absl::Status SegmentReplay::ReadSealed(Disk& disk, const SegmentFile& segment, std::uint64_t sealed_end) {
   CAIRN_RETURN_IF_ERROR(Begin(segment));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> source, disk.Open(segment.name, {.read_only = true}));
   return ForEachSealedBatch(
@@ -212,7 +212,7 @@ absl::Status Replay::ReadSealed(Disk& disk, const SegmentFile& segment, std::uin
       });
 }
 
-absl::Status Replay::ReadLast(Disk& disk, const SegmentFile& segment) {
+absl::Status SegmentReplay::ReadLast(Disk& disk, const SegmentFile& segment) {
   CAIRN_RETURN_IF_ERROR(Begin(segment));
   auto file = std::make_shared<std::string>();
   {
@@ -249,7 +249,7 @@ absl::Status Replay::ReadLast(Disk& disk, const SegmentFile& segment) {
 }
 
 // Includes the terminating zeroes, without which a recycled file would show old content there.
-void Replay::KeepLastBatch(std::string_view file, const Frames& frames) {
+void SegmentReplay::KeepLastBatch(std::string_view file, const Frames& frames) {
   if (frames.chain.empty() || frames.has_sync_marker) return;
   const std::uint64_t offset = frames.chain.back().offset;
   const std::uint64_t end_bytes = frames.end_damage ? 0 : kFrameHeaderBytes;
@@ -257,8 +257,8 @@ void Replay::KeepLastBatch(std::string_view file, const Frames& frames) {
                            .bytes = std::string(file.substr(offset, frames.end - offset + end_bytes))};
 }
 
-void Replay::TruncateTornTail(const SegmentFile& segment, std::uint64_t offset, std::uint64_t bytes,
-                              std::string_view what) {
+void SegmentReplay::TruncateTornTail(const SegmentFile& segment, std::uint64_t offset, std::uint64_t bytes,
+                                     std::string_view what) {
   CAIRN_PROBE("log_torn_tail_cut");
   recovered_.end = offset;
   recovered_.clear_tail = true;
@@ -268,8 +268,8 @@ void Replay::TruncateTornTail(const SegmentFile& segment, std::uint64_t offset, 
 }
 
 // The checksums matched, so an inconsistency here is not a torn write.
-absl::Status Replay::Apply(const SegmentFile& segment, std::uint64_t offset, const FrameHeader& header,
-                           std::vector<Record> records) {
+absl::Status SegmentReplay::Apply(const SegmentFile& segment, std::uint64_t offset, const FrameHeader& header,
+                                  std::vector<Record> records) {
   for (Record& record : records) {
     absl::Status status;
     if (auto* hard_state = std::get_if<HardState>(&record)) {
@@ -290,7 +290,7 @@ absl::Status Replay::Apply(const SegmentFile& segment, std::uint64_t offset, con
   return absl::OkStatus();
 }
 
-absl::Status Replay::Apply(Entry entry) {
+absl::Status SegmentReplay::Apply(Entry entry) {
   if (entry.id.index != Next(last().index) || entry.id.term < last().term) {
     return absl::InvalidArgumentError(fmt::format("entry {} of term {} follows entry {} of term {}",
                                                   entry.id.index, entry.id.term, last().index, last().term));
@@ -299,7 +299,7 @@ absl::Status Replay::Apply(Entry entry) {
   return absl::OkStatus();
 }
 
-absl::Status Replay::Apply(const Truncation& truncation) {
+absl::Status SegmentReplay::Apply(const Truncation& truncation) {
   LogContents& contents = recovered_.contents;
   const Index keep = truncation.keep.index;
   if (keep > last().index) {
@@ -376,7 +376,7 @@ absl::StatusOr<RecoveredLog> Recover(Disk& disk) {
   const std::size_t first =
       last_reset == found.rend() ? 0 : static_cast<std::size_t>(found.rend() - last_reset) - 1;
 
-  Replay replay;
+  SegmentReplay replay;
   const std::span<const SegmentFile> live = std::span(found).subspan(first);
   for (std::size_t i = 0; i < live.size(); ++i) {
     if (i + 1 < live.size()) {

@@ -205,9 +205,9 @@ class FrameWriter {
 };
 
 // Reads one message; takes its payloads from the frame.
-class MessageReader {
+class PeerMessageReader {
  public:
-  MessageReader(const wire::PeerMessage& in, FrameReader& frame) : in_(in), frame_(frame) {}
+  PeerMessageReader(const wire::PeerMessage& in, FrameReader& frame) : in_(in), frame_(frame) {}
 
   absl::StatusOr<PeerMessage> Read() {
     switch (in_.body_case()) {
@@ -360,7 +360,7 @@ absl::StatusOr<Frame> Decode(FrameReader& reader) {
   if (header.pong() != 0) frame.pong = Frame::Pong{.ping = header.pong(), .kept = header.pong_kept()};
   frame.messages.reserve(static_cast<std::size_t>(header.messages_size()));
   for (const wire::PeerMessage& message : header.messages()) {
-    CAIRN_ASSIGN_OR_RETURN(PeerMessage read, MessageReader(message, reader).Read());
+    CAIRN_ASSIGN_OR_RETURN(PeerMessage read, PeerMessageReader(message, reader).Read());
     frame.messages.push_back(std::move(read));
   }
   frame.pacing = {.sent = header.sent(),

@@ -74,7 +74,7 @@ absl::Status WaitUntilListening(const std::vector<kv::client::Endpoint>& endpoin
   return absl::OkStatus();
 }
 
-class Cluster final : public Servers {
+class ClusterServers final : public Servers {
  public:
   static absl::StatusOr<std::unique_ptr<Servers>> Start(const std::string& server, std::size_t nodes,
                                                         const CompareOptions& options,
@@ -82,10 +82,10 @@ class Cluster final : public Servers {
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::TortureCluster> cluster,
                            StartCluster(server, nodes, options, directory));
     CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kServerTimeout));
-    return std::make_unique<Cluster>(std::move(cluster), leader);
+    return std::make_unique<ClusterServers>(std::move(cluster), leader);
   }
 
-  Cluster(std::unique_ptr<jepsen::TortureCluster> cluster, std::size_t leader)
+  ClusterServers(std::unique_ptr<jepsen::TortureCluster> cluster, std::size_t leader)
       : cluster_(std::move(cluster)), leader_(leader), endpoints_(cluster_->endpoints()) {
     std::swap(endpoints_[0], endpoints_[leader]);
   }
@@ -180,15 +180,15 @@ absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const 
     case BenchTarget::kEcho:
       return Echo::Start(directory);
     case BenchTarget::kCairnSingle:
-      return Cluster::Start(options.cairn, 1, options, directory);
+      return ClusterServers::Start(options.cairn, 1, options, directory);
     case BenchTarget::kEtcdSingle:
-      return Cluster::Start(options.etcd, 1, options, directory);
+      return ClusterServers::Start(options.etcd, 1, options, directory);
     case BenchTarget::kCairn:
-      return Cluster::Start(options.cairn, 3, options, directory);
+      return ClusterServers::Start(options.cairn, 3, options, directory);
     case BenchTarget::kEtcd:
       break;
   }
-  return Cluster::Start(options.etcd, 3, options, directory);
+  return ClusterServers::Start(options.etcd, 3, options, directory);
 }
 
 absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::string& server,

@@ -14,19 +14,19 @@ namespace {
 constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
 
 // A subhistory and its possible initial values. RegisterCall::operation indexes the full history.
-struct Part {
+struct Subhistory {
   std::vector<RegisterCall> calls;
   std::vector<TextId> initial;
 };
 
-bool IsInvalid(const Part& part, Budget& budget) {
+bool IsInvalid(const Subhistory& part, Budget& budget) {
   Budget own = budget.Within(std::chrono::milliseconds(200));
   return SearchRegister(part.calls, part.initial, kAll, own).validity == Validity::kInvalid;
 }
 
 // The calls invoked by `end`. Writes that complete later become optional.
-Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial, Nanoseconds end) {
-  Part part{.calls = {}, .initial = initial};
+Subhistory UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial, Nanoseconds end) {
+  Subhistory part{.calls = {}, .initial = initial};
   for (std::uint32_t i = 0; i < calls.size(); ++i) {
     RegisterCall call = calls[i];
     if (call.start > end) continue;
@@ -42,8 +42,8 @@ Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& ini
 }
 
 // Drops the calls completed before `begin`. Writes in flight at that time become optional.
-Part From(const Part& whole, Nanoseconds begin) {
-  Part part;
+Subhistory From(const Subhistory& whole, Nanoseconds begin) {
+  Subhistory part;
   part.initial.push_back(kOtherText);
   for (RegisterCall call : whole.calls) {
     if (call.end < begin) continue;
@@ -60,12 +60,12 @@ Part From(const Part& whole, Nanoseconds begin) {
 }
 
 // Tries ever longer suffixes, of fewer than `most` calls.
-std::optional<Part> ShortestInvalidSuffix(const Part& whole, std::size_t most, Budget& budget) {
+std::optional<Subhistory> ShortestInvalidSuffix(const Subhistory& whole, std::size_t most, Budget& budget) {
   std::vector<Nanoseconds> starts;
   for (const RegisterCall& call : whole.calls) starts.push_back(call.start);
   std::sort(starts.rbegin(), starts.rend());
   for (std::size_t back = 2; back < std::min(starts.size(), most) && !budget.OutOfTime(); back += back / 2) {
-    Part part = From(whole, starts[back]);
+    Subhistory part = From(whole, starts[back]);
     if (IsInvalid(part, budget)) return part;
   }
   return std::nullopt;
@@ -76,15 +76,15 @@ std::optional<Part> ShortestInvalidSuffix(const Part& whole, std::size_t most, B
 std::vector<std::size_t> ShrinkRegisterWitness(const std::vector<RegisterCall>& calls,
                                                const std::vector<TextId>& initial, std::size_t stuck,
                                                Budget budget) {
-  const Part whole = UpTo(calls, initial, calls[stuck].end);
-  Part part = ShortestInvalidSuffix(whole, kAll, budget).value_or(whole);
+  const Subhistory whole = UpTo(calls, initial, calls[stuck].end);
+  Subhistory part = ShortestInvalidSuffix(whole, kAll, budget).value_or(whole);
   for (std::size_t i = 0; i < part.calls.size();) {
     if (budget.OutOfTime()) break;
     if (!part.calls[i].required) {
       ++i;
       continue;
     }
-    Part smaller = part;
+    Subhistory smaller = part;
     if (smaller.calls[i].step.observes()) {
       smaller.calls.erase(smaller.calls.begin() + static_cast<std::ptrdiff_t>(i));
     } else {

@@ -25,7 +25,7 @@ namespace {
 using Json = nlohmann::json;
 
 // Registers connected by transactions, and those transactions.
-struct Group {
+struct CallGroup {
   std::uint32_t registers = 0;
   std::vector<std::size_t> operations = {};  // History indexes.
 };
@@ -51,7 +51,7 @@ class Groups {
     }
   }
 
-  const std::map<std::uint32_t, Group>& all() const { return groups_; }
+  const std::map<std::uint32_t, CallGroup>& all() const { return groups_; }
   const RegisterAccesses& Of(std::size_t operation) const { return accesses_[operation]; }
 
  private:
@@ -75,7 +75,7 @@ class Groups {
   std::vector<RegisterAccesses> accesses_;  // By history index.
   absl::flat_hash_map<std::string, std::uint32_t> keys_;
   std::vector<std::uint32_t> roots_;  // Union-find parents, by register.
-  std::map<std::uint32_t, Group> groups_;
+  std::map<std::uint32_t, CallGroup> groups_;
   TextPool texts_;
 };
 
@@ -84,7 +84,7 @@ struct Found {
   std::size_t stuck = 0;  // If invalid: the operation that no order got past.
 };
 
-Found SearchGroups(const History& history, const Groups& groups, const Group& group, Budget& budget) {
+Found SearchGroups(const History& history, const Groups& groups, const CallGroup& group, Budget& budget) {
   auto transactions = std::make_shared<std::vector<RegisterAccesses>>();
   std::vector<KeyOperation> operations;
   std::vector<std::size_t> positions;  // History index of each operation.

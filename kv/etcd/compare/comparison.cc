@@ -102,7 +102,7 @@ constexpr int kReadings = 10;
 constexpr int kMaxCompactionsPerPage = 100;
 
 // A member while it is being compared.
-struct Participant {
+struct MemberReading {
   EtcdMemberInfo* member;
   std::int64_t latest = 0;    // The member's revision at the last read.
   std::int64_t revision = 0;  // The revision at which keys are read; 0 until it is chosen.
@@ -135,17 +135,17 @@ class MemberComparer {
   absl::StatusOr<Comparison> Run() {
     if (participants_.empty()) return absl::UnavailableError("no voting member of etcd responds");
     CAIRN_RETURN_IF_ERROR(CompareKeys());
-    for (Participant& each : participants_) each.lease_fingerprint = each.fingerprint;
+    for (MemberReading& each : participants_) each.lease_fingerprint = each.fingerprint;
     const std::uint64_t key_differences = result_.differences;
     CAIRN_ASSIGN_OR_RETURN(result_.leases, CompareUnversioned(ReadLeases));
     result_.lease_differences = result_.differences - key_differences;
-    for (Participant& each : participants_)
+    for (MemberReading& each : participants_)
       each.lease_fingerprint = each.fingerprint - each.lease_fingerprint;
     CAIRN_ASSIGN_OR_RETURN(const std::size_t auth_rows, CompareUnversioned(ReadUsersAndRoles));
     if (auth_rows > 0 && cluster_.AllKnowAuthStatus())
       CAIRN_RETURN_IF_ERROR(CompareUnversioned(ReadAuthRevision).status());
-    result_.groups = GroupBy([](const Participant& each) { return each.fingerprint; });
-    result_.lease_groups = GroupBy([](const Participant& each) { return each.lease_fingerprint; });
+    result_.groups = GroupBy([](const MemberReading& each) { return each.fingerprint; });
+    result_.lease_groups = GroupBy([](const MemberReading& each) { return each.lease_fingerprint; });
     CAIRN_ASSERT(result_.differ() == (result_.differences > 0), "groups={} differences={}",
                  result_.groups.size(), result_.differences);
     return result_;
@@ -153,7 +153,7 @@ class MemberComparer {
 
  private:
   // Drops the participants for which `read` fails.
-  absl::Status ReadAll(absl::FunctionRef<absl::Status(Participant&, const std::stop_token&)> read) {
+  absl::Status ReadAll(absl::FunctionRef<absl::Status(MemberReading&, const std::stop_token&)> read) {
     const auto check = [&] { return progress_("comparing etcd's members", result_.keys, total_keys_); };
     const auto task = [&](std::size_t i, const std::stop_token& stop) {
       return read(participants_[i], stop);
@@ -164,12 +164,12 @@ class MemberComparer {
       participants_[i].member->failure = results[i];
       failure.Update(results[i]);
     }
-    std::erase_if(participants_, [](const Participant& each) { return !each.member->failure.ok(); });
+    std::erase_if(participants_, [](const MemberReading& each) { return !each.member->failure.ok(); });
     return participants_.size() < cluster_.majority() || result_.differences > 0 ? failure : absl::OkStatus();
   }
 
   absl::Status ReadLatestRevisions() {
-    return ReadAll([](Participant& each, const std::stop_token& stop) {
+    return ReadAll([](MemberReading& each, const std::stop_token& stop) {
       CAIRN_ASSIGN_OR_RETURN(const std::int64_t latest, ReadRevision(each.member->connection, stop));
       if (latest < std::max<std::int64_t>(1, each.latest))
         return absl::UnavailableError(
@@ -182,16 +182,16 @@ class MemberComparer {
   // Once a member has reported a revision, a later linearizable read finds every equal member at or above it.
   // So equal members get the same revision under any load, and one that stays below it has other data.
   absl::Status ChooseRevisions() {
-    for (Participant& each : participants_) each.revision = 0;
+    for (MemberReading& each : participants_) each.revision = 0;
     std::int64_t wanted = 0;
-    while (std::ranges::count(participants_, 0, &Participant::revision) > 0) {
+    while (std::ranges::count(participants_, 0, &MemberReading::revision) > 0) {
       CAIRN_RETURN_IF_ERROR(ReadLatestRevisions());
       std::int64_t highest = 0;
-      for (const Participant& each : participants_) {
+      for (const MemberReading& each : participants_) {
         if (each.revision == 0) highest = std::max(highest, each.latest);
       }
       if (wanted == 0 || highest < wanted) wanted = highest;
-      for (Participant& each : participants_) {
+      for (MemberReading& each : participants_) {
         if (each.revision == 0 && each.latest >= wanted) each.revision = wanted;
       }
     }
@@ -201,14 +201,14 @@ class MemberComparer {
   // After a compaction the scan continues at a newer revision, so that it ends however often etcd compacts.
   absl::Status ReadPages(const KeyPages& pages) {
     for (int compactions = 0; compactions < kMaxCompactionsPerPage; ++compactions) {
-      CAIRN_RETURN_IF_ERROR(ReadAll([&](Participant& each, const std::stop_token& stop) {
+      CAIRN_RETURN_IF_ERROR(ReadAll([&](MemberReading& each, const std::stop_token& stop) {
         absl::StatusOr<KeyPage> page = pages.Read(each.member->connection, each.revision, stop);
         each.compacted = MessageOf(page.status()) == MessageOf(errors::Compacted());
         if (each.compacted) return absl::OkStatus();
         CAIRN_ASSIGN_OR_RETURN(each.page, std::move(page));
         return absl::OkStatus();
       }));
-      if (std::ranges::none_of(participants_, &Participant::compacted)) return absl::OkStatus();
+      if (std::ranges::none_of(participants_, &MemberReading::compacted)) return absl::OkStatus();
       CAIRN_RETURN_IF_ERROR(ChooseRevisions());
     }
     return absl::UnavailableError("etcd compacts each revision before its members can be compared there");
@@ -219,7 +219,7 @@ class MemberComparer {
     for (KeyPages pages; !pages.done();) {
       CAIRN_RETURN_IF_ERROR(ReadPages(pages));
       std::vector<KeyPage*> read;
-      for (Participant& each : participants_) read.push_back(&each.page);
+      for (MemberReading& each : participants_) read.push_back(&each.page);
       total_keys_ = std::max(total_keys_, static_cast<std::uint64_t>(read.front()->in_range));
       pages.Advance(read);
       for (const std::string& key : RowNames()) {
@@ -229,7 +229,7 @@ class MemberComparer {
       }
     }
     const std::string name = "the current revision";
-    for (Participant& each : participants_)
+    for (MemberReading& each : participants_)
       each.page.rows = {{name, static_cast<std::uint64_t>(each.revision)}};
     if (Differs(name)) AddDifference(name, name);
     return absl::OkStatus();
@@ -239,7 +239,7 @@ class MemberComparer {
   // Returns the number of rows.
   absl::StatusOr<std::size_t> CompareUnversioned(absl::StatusOr<Rows> (*rows_of)(const Connection&,
                                                                                  const std::stop_token&)) {
-    const auto read = [&](Participant& each, const std::stop_token& stop) {
+    const auto read = [&](MemberReading& each, const std::stop_token& stop) {
       CAIRN_ASSIGN_OR_RETURN(each.page.rows, rows_of(each.member->connection, stop));
       return absl::OkStatus();
     };
@@ -247,7 +247,7 @@ class MemberComparer {
     std::set<std::string> names = RowNames();
     const std::size_t count = names.size();
     std::erase_if(names, [&](const std::string& name) { return !Differs(name); });
-    for (Participant& each : participants_) each.first_reading = std::exchange(each.page.rows, {});
+    for (MemberReading& each : participants_) each.first_reading = std::exchange(each.page.rows, {});
     for (int reading = 1; reading < kReadings && !names.empty(); ++reading) {
       CAIRN_RETURN_IF_ERROR(ReadAll(read));
       std::erase_if(names, [&](const std::string& name) { return !Differs(name) || Changed(name); });
@@ -258,7 +258,7 @@ class MemberComparer {
 
   [[nodiscard]] std::set<std::string> RowNames() const {
     std::set<std::string> names;
-    for (const Participant& each : participants_) {
+    for (const MemberReading& each : participants_) {
       for (const auto& row : each.page.rows) names.insert(row.first);
     }
     return names;
@@ -266,12 +266,12 @@ class MemberComparer {
 
   [[nodiscard]] bool Differs(const std::string& name) const {
     const std::optional<std::uint64_t> first = RowOf(participants_.front().page.rows, name);
-    return std::ranges::any_of(participants_,
-                               [&](const Participant& each) { return RowOf(each.page.rows, name) != first; });
+    return std::ranges::any_of(
+        participants_, [&](const MemberReading& each) { return RowOf(each.page.rows, name) != first; });
   }
 
   [[nodiscard]] bool Changed(const std::string& name) const {
-    return std::ranges::any_of(participants_, [&](const Participant& each) {
+    return std::ranges::any_of(participants_, [&](const MemberReading& each) {
       return RowOf(each.page.rows, name) != RowOf(each.first_reading, name);
     });
   }
@@ -279,23 +279,24 @@ class MemberComparer {
   void AddDifference(const std::string& name, const std::string& subject) {
     ++result_.differences;
     Group missing;
-    for (Participant& each : participants_) {
+    for (MemberReading& each : participants_) {
       const std::optional<std::uint64_t> row = RowOf(each.page.rows, name);
       each.fingerprint +=
           Checksum(row ? fmt::to_string(*row) : "missing", Checksum(fmt::to_string(result_.differences)));
       if (!row) missing.push_back(each.member);
     }
     if (result_.examples.size() == kMaxExamples) return;
-    const auto row_of = [&](const Participant& each) { return RowOf(each.page.rows, name).value_or(0); };
+    const auto row_of = [&](const MemberReading& each) { return RowOf(each.page.rows, name).value_or(0); };
     result_.examples.push_back(missing.empty()
                                    ? fmt::format("{} differs ({})", subject, Against(GroupBy(row_of)))
                                    : fmt::format("{} is missing on {}", subject, NamesOf(missing)));
   }
 
-  [[nodiscard]] std::vector<Group> GroupBy(absl::FunctionRef<std::uint64_t(const Participant&)> value) const {
+  [[nodiscard]] std::vector<Group> GroupBy(
+      absl::FunctionRef<std::uint64_t(const MemberReading&)> value) const {
     std::map<std::uint64_t, std::size_t> positions;
     std::vector<Group> groups;
-    for (const Participant& each : participants_) {
+    for (const MemberReading& each : participants_) {
       const auto [position, added] = positions.emplace(value(each), groups.size());
       (added ? groups.emplace_back() : groups[position->second]).push_back(each.member);
     }
@@ -307,7 +308,7 @@ class MemberComparer {
 
   const EtcdMemberList& cluster_;
   const Progress& progress_;
-  std::vector<Participant> participants_;
+  std::vector<MemberReading> participants_;
   std::uint64_t total_keys_ = 1;
   Comparison result_;
 };

@@ -17,9 +17,9 @@ namespace {
 
 constexpr std::string_view kPositionIndex = "index ";
 
-class Source final : public raft::SnapshotSource {
+class ImageSource final : public raft::SnapshotSource {
  public:
-  Source(std::unique_ptr<StoreImage> image, raft::SnapshotMeta meta)
+  ImageSource(std::unique_ptr<StoreImage> image, raft::SnapshotMeta meta)
       : image_(std::move(image)),
         meta_(std::move(meta)),
         manifest_(ManifestOf(*image_, meta_.last).Encode()) {}
@@ -116,7 +116,7 @@ absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> MakeSnapshotSource(
     StoreDirectory& store_directory, const std::shared_ptr<Generation>& generation) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, store_directory.MakeImage(generation->store()));
   CAIRN_ASSIGN_OR_RETURN(const ImageState state, ReadImageState(*image));
-  return std::make_unique<Source>(std::move(image), SnapshotMetaOf(state.state, state.members));
+  return std::make_unique<ImageSource>(std::move(image), SnapshotMetaOf(state.state, state.members));
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreDirectory& store_directory,

@@ -33,9 +33,9 @@ void SetTrust(CURL* curl, const std::string& ca_file) {
 }
 
 // One request on a borrowed handle.
-class Transfer {
+class CurlTransfer {
  public:
-  Transfer(HttpClient& client, CURL* curl, absl::Duration timeout)
+  CurlTransfer(HttpClient& client, CURL* curl, absl::Duration timeout)
       : client_(client), curl_(curl), timeout_(timeout) {
     Set(CURLOPT_PROTOCOLS_STR, "http,https");
     Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
@@ -50,8 +50,8 @@ class Transfer {
     Set(CURLOPT_XFERINFODATA, this);
     Set(CURLOPT_NOPROGRESS, 0L);
   }
-  Transfer(const Transfer&) = delete;
-  ~Transfer() {
+  CurlTransfer(const CurlTransfer&) = delete;
+  ~CurlTransfer() {
     curl_easy_reset(curl_);
     curl_slist_free_all(headers_);
   }
@@ -137,7 +137,7 @@ class Transfer {
   static std::size_t RejectBody(char*, std::size_t, std::size_t, void*) { return 0; }
 
   static std::size_t OnBody(char* data, std::size_t, std::size_t bytes, void* self) {
-    std::string& body = static_cast<Transfer*>(self)->response_.body;
+    std::string& body = static_cast<CurlTransfer*>(self)->response_.body;
     if (body.size() + bytes > kLargestResponseBytes) return 0;
     body.append(data, bytes);
     return bytes;
@@ -145,7 +145,7 @@ class Transfer {
 
   // libcurl calls it at least once a second.
   static int OnProgress(void* self, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
-    Transfer& transfer = *static_cast<Transfer*>(self);
+    CurlTransfer& transfer = *static_cast<CurlTransfer*>(self);
     const auto now = std::chrono::steady_clock::now();
     if (std::exchange(transfer.bytes_, received + sent) != received + sent) transfer.progressed_ = now;
     if (curl_off_t lookup = 0; transfer.awaits_lookup_) {
@@ -188,7 +188,7 @@ absl::StatusOr<HttpClientResponse> HttpClient::Send(const HttpClientRequest& req
   Handle handle = TakeHandle();
   if (handle == nullptr) return absl::InternalError("libcurl could not start");
   absl::StatusOr<HttpClientResponse> response =
-      Transfer(*this, handle.get(), request.short_timeout ? timeout_ / 6 : timeout_).Run(request);
+      CurlTransfer(*this, handle.get(), request.short_timeout ? timeout_ / 6 : timeout_).Run(request);
   const absl::MutexLock lock(&mu_);
   // A retry gets a new connection and a new name lookup.
   if (response.ok() && response->status < 500) idle_.push_back(std::move(handle));
