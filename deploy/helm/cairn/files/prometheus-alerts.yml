@@ -260,7 +260,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The members of {{ $labels.job }} run different versions."
-          description: Finish the upgrade.
+          description: Bring all members to the same version.
           runbook: docs/operating/upgrades.md#rolling-upgrade
 
       - alert: CairnFileDescriptorsLow
