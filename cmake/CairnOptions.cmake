@@ -4,7 +4,7 @@ option(CAIRN_TESTS "Build the tests" ON)
 option(CAIRN_FUZZERS "Build the libFuzzer targets (needs clang)" OFF)
 option(CAIRN_SABOTAGE "Compile in the bugs that tests/sabotage switches on; nothing of such a build can be installed" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers for everything we compile: '', 'address,undefined' or 'thread'")
-set(CAIRN_UNITY_SOURCES 56 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
+set(CAIRN_UNITY_SOURCES 64 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
 set(CAIRN_PROFILE "" CACHE STRING "Profile-guided optimisation, twice in one build folder: 'generate', then 'use' (GCC)")
 
 set(CMAKE_CXX_STANDARD 20)
