@@ -97,6 +97,7 @@ class OnePortServer final : public ApiServer {
     if (acceptor_) acceptor_->Stop();
     backend_.start_gate->Stop();
     backend_.leader_wait.Stop();
+    backend_.lease_promises.Stop();
     backend_.pending_calls.AwaitZero(deadline);
     backend_.stopping.store(true);
     OnAllPollers([](Poller& poller) { poller.EndStreams(); });
@@ -144,6 +145,7 @@ class OnePortServer final : public ApiServer {
 
   void Tick(steady_clock::time_point now) {
     backend_.deps.hub.Tick(now);
+    backend_.lease_promises.Tick();
     backend_.lease_renewals.Tick(now);
     backend_.leader_wait.Tick(now);
     backend_.start_gate->Tick(now, backend_.leader_wait.leaderless_time());

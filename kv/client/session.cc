@@ -14,11 +14,14 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Open(Client& client, const Ses
   const absl::StatusOr<pb::LeaseGrantResponse> granted =
       client.lease().Grant(options.ttl, /*id=*/0, options.call);
   if (!granted.ok()) return granted.status();
-  const milliseconds ttl = std::chrono::seconds(granted->ttl());
+  milliseconds ttl = std::chrono::seconds(granted->ttl());
   // Time spent on a member that did not respond would count against the lease, and might exceed it.
   if (const auto now = std::chrono::steady_clock::now();
       std::chrono::duration_cast<milliseconds>(now - asked) > ttl / 3) {
-    if (client.lease().KeepAliveOnce(granted->id(), options.call).ok()) asked = now;
+    if (const auto renewed = client.lease().KeepAliveOnce(granted->id(), options.call); renewed.ok()) {
+      asked = now;
+      ttl = std::chrono::seconds(renewed->ttl());
+    }
   }
   // Count the TTL from the request, so that the client never relies on the lease longer than the cluster.
   const auto took = std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - asked);

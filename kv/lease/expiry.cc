@@ -86,7 +86,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
 
  private:
   [[nodiscard]] Due FindDue(const LeaseState& state) {
-    const auto grace = static_cast<std::uint64_t>(options_.election_timeout.count());
+    const auto grace = static_cast<std::uint64_t>(std::max(options_.election_timeout, kLeaseGrace).count());
     if (state.expiry_suspended || state.time.value() < grace) return {};
     const ClusterTime by{state.time.value() - grace};
     absl::MutexLock lock(&mu_);

@@ -13,9 +13,11 @@
 
 namespace cairn::kv {
 
+// Expiry is proposed this long after the deadline. A renewal in flight during a leader change then still
+// succeeds, and a response that is no older than this can carry the whole TTL.
+inline constexpr std::chrono::milliseconds kLeaseGrace{300};
+
 struct LeaseExpiryOptions {
-  // Also the grace period: expiry is proposed this long after the deadline, so that a renewal in flight
-  // during a leader change still succeeds.
   std::chrono::milliseconds election_timeout{300};
   // The maximum number of leases, and of sessions, per entry. Other requests run between entries.
   std::size_t leases_per_entry = 256;

@@ -100,11 +100,13 @@ class OrderedRequests : private Completion {
 
   // The returned callback must be called once, on any thread. The object must live until idle().
   absl::AnyInvocable<void(Result)> Add(Request request) {
-    const std::uint64_t number = first_number_ + pending_.size();
     pending_.push_back({.request = std::move(request)});
-    const absl::MutexLock lock(&mu_);
-    ++in_flight_;
-    return [this, number](Result result) { StoreResult(number, std::move(result)); };
+    return CallbackFor(first_number_ + pending_.size() - 1);
+  }
+  // Discards the result of front(), and returns the callback for another. REQUIRES: it has a result.
+  absl::AnyInvocable<void(Result)> RepeatFront() {
+    front().result.reset();
+    return CallbackFor(first_number_);
   }
   [[nodiscard]] const std::deque<Pending>& pending() const { return pending_; }
   [[nodiscard]] Pending& front() { return pending_.front(); }
@@ -124,6 +126,12 @@ class OrderedRequests : private Completion {
     std::uint64_t number;
     Result result;
   };
+
+  absl::AnyInvocable<void(Result)> CallbackFor(std::uint64_t number) {
+    const absl::MutexLock lock(&mu_);
+    ++in_flight_;
+    return [this, number](Result result) { StoreResult(number, std::move(result)); };
+  }
 
   void StoreResult(std::uint64_t number, Result result) {
     const absl::MutexLock lock(&mu_);

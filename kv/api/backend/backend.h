@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 
 #include "kv/api/async/worker.h"
@@ -21,6 +22,7 @@
 #include "kv/api/protocol/wire.h"
 #include "kv/auth/password.h"
 #include "kv/auth/password_queue.h"
+#include "kv/lease/promises.h"
 #include "kv/telemetry/usage/load_meter.h"
 #include "raft/replica/metrics.h"
 
@@ -89,7 +91,7 @@ struct Backend {
   const std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   const std::shared_ptr<StartGate> start_gate = std::make_shared<StartGate>(deps.cluster.confirm_start);
   LeaseRenewals lease_renewals{deps.group};
-  ClockFreshness clock_freshness{options.election_timeout / 4};  // Half of --election-timeout.
+  LeasePromises lease_promises{std::bind_front(&LeaseRenewals::Renew, &lease_renewals), options.lease_clock};
   BlockingPool history_worker{16};  // For calls that scan the whole history and may run for seconds.
   // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();

@@ -118,6 +118,8 @@ struct ApiOptions {
   std::size_t tls_threads = 1;
 
   WallClock wall_clock = NoWallClock;  // For the times of revisions.
+  // For the TTLs in responses.
+  std::function<std::chrono::steady_clock::time_point()> lease_clock = std::chrono::steady_clock::now;
 };
 
 }  // namespace cairn::kv

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 #include <optional>
 #include <random>
@@ -22,6 +23,7 @@ namespace {
 
 using etcdserverpb::LeaseGrantRequest;
 using etcdserverpb::LeaseTimeToLiveRequest;
+using std::chrono::steady_clock;
 
 // Resolves the random ID and this member's minimum TTL first, so that all members apply the same grant.
 Awaitable ProposeGrant(UnaryCall& call, const LeaseGrantRequest& request) {
@@ -31,6 +33,33 @@ Awaitable ProposeGrant(UnaryCall& call, const LeaseGrantRequest& request) {
   return call.Propose(CommandKind::kLeaseGrant, grant.SerializeAsString());
 }
 
+// Awaits a renewal, and stores its result in `promise`.
+Awaitable AwaitPromise(UnaryCall& call, LeaseId id, LeasePromise& promise) {
+  call.backend().lease_promises.Renew(
+      id, [&waiter = call.waiter(), &promise](absl::StatusOr<LeasePromise> result) {
+        if (result.ok()) promise = *result;
+        waiter.Wake(std::move(result).status());
+      });
+  return call.waiter().Wait();
+}
+
+// The TTL began when the leader appended the grant. If that may be too long ago for the whole TTL, the lease
+// is renewed first, which its holder could not do without the ID.
+Task RespondToGrant(UnaryCall& call, steady_clock::time_point proposed) {
+  etcdserverpb::LeaseGrantResponse response;
+  if (!call.result().status.ok() || !response.ParseFromString(Flatten(call.result().body)))
+    co_return call.Respond(call.result());
+  LeasePromise promise = LeasePromise::From(proposed, response.ttl());
+  if (promise.SecondsAt(call.backend().options.lease_clock()) == response.ttl())
+    co_return call.Respond(call.result());
+  const Revision revision = call.result().revision;
+  // If the renewal fails, the grant's own promise stands.
+  (co_await AwaitPromise(call, LeaseId{response.id()}, promise)).IgnoreError();
+  response.set_ttl(promise.SecondsAt(call.backend().options.lease_clock()));
+  if (response.ttl() == 0) co_return errors::Timeout();
+  co_return call.Respond(ResultOf(response, revision));
+}
+
 absl::Status TooManyLeases(std::size_t limit) {
   return absl::ResourceExhaustedError(
       fmt::format("etcdserver: the limit of {} leases is reached: revoke some", limit));
@@ -38,8 +67,10 @@ absl::Status TooManyLeases(std::size_t limit) {
 
 bool CheckedByTheService(const auth::Rights& /*rights*/) { return true; }
 
+// The applied cluster time is that of `began` or later.
 absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const CallerIdentity& caller,
-                                        const LeaseTimeToLiveRequest& request, const ReadLimits& limits) {
+                                        const LeaseTimeToLiveRequest& request, steady_clock::time_point began,
+                                        const ReadLimits& limits) {
   Reader& reader = backend.deps.reader;
   const Revision revision = reader.current_revision();
   absl::StatusOr<std::optional<Reader::LeaseStatus>> lease = reader.FindLease(
@@ -55,17 +86,17 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const CallerIdentity& 
             return rights.Allows(auth::Access::kRead, key);
           });
         }));
-    response.set_ttl((*lease)->remaining_ttl);
+    response.set_ttl(
+        LeasePromise::From(began, (*lease)->remaining_ttl).SecondsAt(backend.options.lease_clock()));
     response.set_grantedttl((*lease)->granted_ttl);
     for (std::string& key : (*lease)->keys) response.add_keys(std::move(key));
   }
   return ResultOf(response, revision);
 }
 
-// An idle leader records the time only every few seconds.
-bool NeedsClockEntry(Backend& backend, LeaseId id, std::chrono::steady_clock::time_point began) {
+bool HasLease(Backend& backend, LeaseId id) {
   const auto lease = backend.deps.reader.FindLease(id, Reader::LeaseKeys::kNone, {});
-  return lease.ok() && *lease && !backend.clock_freshness.IsFresh(began, backend.deps.group.status().applied);
+  return lease.ok() && lease->has_value();
 }
 
 }  // namespace
@@ -85,8 +116,10 @@ Task ServeLeaseGrant(UnaryCall& call) {
   // A collision of a random ID is retried, except in a session, which would replay the stored error.
   const bool may_retry = request->id() == 0 && !call.in_session();
   while (true) {
+    const auto proposed = call.backend().options.lease_clock();
     CAIRN_CO_RETURN_IF_ERROR(co_await ProposeGrant(call, *request));
-    if (!may_retry || call.result().status != errors::LeaseExists()) co_return call.Respond(call.result());
+    if (!may_retry || call.result().status != errors::LeaseExists())
+      co_return co_await RespondToGrant(call, proposed);
   }
 }
 
@@ -98,20 +131,21 @@ Task ServeLeaseRevoke(UnaryCall& call) {
 
 Task ServeLeaseTimeToLive(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseTimeToLiveRequest>());
-  const auto began = std::chrono::steady_clock::now();
+  const auto began = call.backend().options.lease_clock();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   CAIRN_CO_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
-  if (NeedsClockEntry(call.backend(), LeaseId{request->id()}, began)) {
+  // The last applied entry may be seconds old, in an idle cluster as on a slow disk.
+  if (HasLease(call.backend(), LeaseId{request->id()})) {
     CAIRN_CO_RETURN_IF_ERROR(
         co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
   }
   if (!request->keys()) {
     CAIRN_CO_ASSIGN_OR_RETURN(const KvResult result,
-                              ReadTimeToLive(call.backend(), call.caller(), *request, {}));
+                              ReadTimeToLive(call.backend(), call.caller(), *request, began, {}));
     co_return call.Respond(result);
   }
-  const auto read = [&call, request](Backend& backend) {
-    return ReadTimeToLive(backend, call.caller(), *request,
+  const auto read = [&call, request, began](Backend& backend) {
+    return ReadTimeToLive(backend, call.caller(), *request, began,
                           {.max_bytes = backend.options.max_response_bytes, .cancelled = &call.cancelled()});
   };
   CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().range_worker, read));

@@ -19,6 +19,7 @@
 #include "kv/api/server.h"
 #include "kv/apply/database.h"
 #include "kv/lease/lease_table.h"
+#include "kv/lease/promises.h"
 #include "kv/model/message_writer.h"
 #include "kv/watch/hub.h"
 #include "tests/eventually.h"
@@ -44,6 +45,7 @@ class ApiOnDatabase : public testing::Test {
     options.listen = {{.host = "127.0.0.1", .port = 0}};
     options.election_timeout = std::chrono::milliseconds(100);
     options.min_stream_grace = std::chrono::milliseconds(300);
+    options.lease_clock = [this] { return LeasePromise::Time(std::chrono::milliseconds(lease_clock_ms_)); };
     options.pollers = 2;  // So that calls really are spread.
     server_ =
         ApiServer::Start(
@@ -212,9 +214,10 @@ class ApiOnDatabase : public testing::Test {
   }
 
   std::uint64_t index_ = 0;
-  std::atomic<std::uint64_t> time_ms_{0};  // The cluster time of the next entries.
-  std::atomic<int> responses_to_lose_{0};  // The results of this many commands are dropped.
-  std::function<void()> after_loss_;       // On the group's thread; set before.
+  std::atomic<std::uint64_t> time_ms_{0};        // The cluster time of the next entries.
+  std::atomic<std::int64_t> lease_clock_ms_{0};  // The member's own time, by which promises age.
+  std::atomic<int> responses_to_lose_{0};        // The results of this many commands are dropped.
+  std::function<void()> after_loss_;             // On the group's thread; set before.
   CorruptionState corruption_state_;
   std::shared_ptr<const Members> others_;  // A larger cluster's members. Null: a single member.
   MemoryStoreDirectory store_directory_;

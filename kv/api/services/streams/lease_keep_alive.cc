@@ -29,7 +29,7 @@ struct Renewal {
 
 // Responds in request order, whatever the order in which renewals complete.
 class KeepAliveDriver final : public StreamDriver,
-                              private OrderedRequests<Renewal, absl::StatusOr<std::int64_t>> {
+                              private OrderedRequests<Renewal, absl::StatusOr<LeasePromise>> {
  public:
   explicit KeepAliveDriver(ServerCall& call) : OrderedRequests(call.poller().completions()), call_(call) {}
 
@@ -52,10 +52,7 @@ class KeepAliveDriver final : public StreamDriver,
           return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
         });
     if (!permitted.ok()) return Add(renewal)(permitted);
-    const auto renew = [&backend, id = LeaseId{request.id()}](LeaseRenewals::Done done) {
-      backend.lease_renewals.Renew(id, std::move(done));
-    };
-    backend.leader_wait.Retry(call_.leader_limit(), renew, Add(renewal));
+    Renew(renewal.id, Add(renewal));
     MaybeRead();
   }
 
@@ -70,6 +67,13 @@ class KeepAliveDriver final : public StreamDriver,
   [[nodiscard]] bool TryDetach() override { return idle(); }
 
  private:
+  void Renew(std::int64_t id, LeasePromises::Done done) {
+    const auto renew = [&promises = call_.backend().lease_promises, id](LeasePromises::Done attempted) {
+      promises.Renew(LeaseId{id}, std::move(attempted));
+    };
+    call_.backend().leader_wait.Retry(call_.leader_limit(), renew, std::move(done));
+  }
+
   void OnResults() override {
     Pump();
     MaybeRead();
@@ -83,13 +87,16 @@ class KeepAliveDriver final : public StreamDriver,
       if (call_.half_closed()) call_.Finish(absl::OkStatus());
       return;
     }
-    const auto& [renewal, ttl] = front();
-    if (!ttl) return;
-    if (!ttl->ok()) return call_.Finish(ErrorOf(ttl->status()));
+    const auto& [renewal, promise] = front();
+    if (!promise) return;
+    if (!promise->ok()) return call_.Finish(ErrorOf(promise->status()));
+    // The promise may have aged behind earlier responses.
+    const std::int64_t ttl = (*promise)->SecondsAt(call_.backend().options.lease_clock());
+    if (ttl == 0 && (*promise)->ttl_seconds > 0) return Renew(renewal.id, RepeatFront());
     etcdserverpb::LeaseKeepAliveResponse response;
     FillHeader(call_.backend(), renewal.revision, response);
     response.set_id(renewal.id);
-    response.set_ttl(**ttl);
+    response.set_ttl(ttl);
     Pop();
     writing_ = true;
     call_.Write(EncodeMessage(response));

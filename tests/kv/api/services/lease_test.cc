@@ -6,6 +6,7 @@
 #include <limits>
 #include <set>
 #include <string>
+#include <thread>
 
 #include "kv/api/services/lease_service.h"
 #include "raft/base/status.h"
@@ -57,6 +58,43 @@ TEST_F(LeaseApi, GrantsWhatWasAskedFor) {
   EXPECT_EQ(response.header().revision(), 1);
   EXPECT_EQ(response.header().member_id(), 1U);
   EXPECT_EQ(Rejected(0x1abc, 60), "9 etcdserver: lease already exists");
+}
+
+TEST_F(LeaseApi, ALateGrantIsRenewedBeforeItsResponse) {
+  group_->Hold();
+  etcdserverpb::LeaseGrantResponse response;
+  std::thread client([&] { EXPECT_TRUE(Grant(5, 60, response).ok()); });
+  group_->AwaitHeld(1);
+  lease_clock_ms_ = 20'000;
+  const std::size_t before = group_->proposals();
+  group_->Release();
+  client.join();
+  EXPECT_EQ(response.ttl(), 60);
+  EXPECT_EQ(group_->proposals() - before, 1U);
+}
+
+TEST_F(LeaseApi, AGrantFailsIfNoTimeIsCertainAtItsResponse) {
+  group_->Hold();
+  std::thread client([&] { EXPECT_EQ(Rejected(5, 60), "14 etcdserver: request timed out"); });
+  group_->AwaitHeld(1);
+  lease_clock_ms_ = 60'000;
+  // The grant succeeds, and the renewal after it fails.
+  group_->ReadBarrier([this](const absl::Status& /*status*/) {
+    group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
+  });
+  group_->Release();
+  client.join();
+  EXPECT_TRUE(database_->leases().leases->Find(LeaseId{5}).has_value());
+}
+
+TEST_F(LeaseApi, ALateTimeToLiveHasOnlyTheTimeThatIsLeft) {
+  MustGrant(5, 60);
+  group_->Hold();
+  std::thread client([&] { EXPECT_EQ(TimeToLive(5).ttl(), 39); });
+  group_->AwaitHeld(1);
+  lease_clock_ms_ = 20'000;
+  group_->Release();
+  client.join();
 }
 
 class LeaseLimit : public ApiOnDatabase {

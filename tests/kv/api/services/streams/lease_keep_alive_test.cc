@@ -145,6 +145,16 @@ TEST_F(KeepAlive, IsAcknowledgedOnlyWhenItIsCommitted) {
   EXPECT_EQ(DeadlineOf(5), ClusterTime{61'000});
 }
 
+TEST_F(KeepAlive, ALateResponseHasOnlyTheTimeThatIsLeft) {
+  Grant(5, 60);
+  group_->Hold();
+  Send(5);
+  group_->AwaitHeld(1);
+  lease_clock_ms_ = 20'000;
+  group_->Release();
+  EXPECT_EQ(Next(), "5 40@1");
+}
+
 TEST_F(KeepAlive, WithoutAQuorumEndsAsWithoutALeader) {
   group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
   Send(5);

@@ -1,0 +1,83 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/functional/any_invocable.h>
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "kv/model/revision.h"
+
+namespace cairn::kv {
+
+// The time until which a lease is certain to exist, unless it is revoked.
+struct LeasePromise {
+  using Time = std::chrono::steady_clock::time_point;
+
+  // For a lease whose TTL began at `start` or later.
+  static LeasePromise From(Time start, std::int64_t ttl_seconds);
+
+  // The TTL for a response that is sent at `now`: the whole seconds left, and at most the granted TTL.
+  [[nodiscard]] std::int64_t SecondsAt(Time now) const;
+
+  std::int64_t ttl_seconds = 0;  // As granted; 0 if the lease does not exist.
+  // The end is `start + duration`, which the clock cannot represent for the longest TTLs.
+  Time start = {};
+  std::chrono::milliseconds duration = {};
+};
+
+// Renews leases for a member's clients, and decides what they may be told (ADR 8).
+//
+// A client counts a TTL from the arrival of the response. So a promise is counted from the moment at which
+// this member asked, and every delay on the way shortens it. A client reads a TTL of 0 as "gone", so a
+// renewal with less than a second left is repeated instead of answered.
+//
+// Thread-safe. It must outlive the callbacks that it passes on.
+class LeasePromises {
+ public:
+  using Time = LeasePromise::Time;
+  // Called exactly once, on any thread; must not block.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<LeasePromise>)>;
+  // Proposes a renewal, and reports the granted TTL, or 0, once it is applied on this member.
+  using RenewInLog = std::function<void(LeaseId, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)>)>;
+
+  LeasePromises(RenewInLog renew_in_log, std::function<Time()> now)
+      : renew_in_log_(std::move(renew_in_log)), now_(std::move(now)) {}
+  LeasePromises(const LeasePromises&) = delete;
+  LeasePromises& operator=(const LeasePromises&) = delete;
+
+  // Yields a promise of at least a second, or one for a missing lease. Errors are those of raft::Group.
+  void Renew(LeaseId id, Done done);
+
+  // Call ten times a second: repeats the requests that had no usable result.
+  void Tick();
+  // Fails those requests instead, now and later.
+  void Stop();
+
+ private:
+  struct Request {
+    LeaseId id;
+    Done done;
+    Time began;
+  };
+
+  void Send(Request request);
+  void OnPromise(Request request, const LeasePromise& promise);
+  [[nodiscard]] bool IsUsable(const Request& request, const LeasePromise& promise);
+  void Repeat(Request request);
+
+  const RenewInLog renew_in_log_;
+  const std::function<Time()> now_;
+
+  absl::Mutex mu_;
+  std::vector<Request> repeated_ ABSL_GUARDED_BY(mu_);     // The callers bound their requests.
+  std::optional<Time> shortened_at_ ABSL_GUARDED_BY(mu_);  // The last promise of less than the granted TTL.
+  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace cairn::kv
