@@ -93,6 +93,7 @@ void TakeWrites(CoreState& state, Output& output) {
   if (!HasUnwritten(state)) return;
   if (HardStateOf(state) != state.written_hard_state) {
     state.written_hard_state = HardStateOf(state);
+    state.hard_state_write = state.writes.next();
     output.hard_state = state.written_hard_state;
   }
   const std::span<const Entry> entries = state.log.TakeUnwritten();
@@ -213,8 +214,13 @@ void Core::ForgetLeader() { raft::ForgetLeader(*state_); }
 
 void Core::StorageStalled() {
   state_->storage_stalled = true;
-  // A pre-candidate steps down too, since the election that follows needs the disk.
-  if (state_->as_follower() == nullptr) BecomeFollower(*state_, state_->term, std::nullopt);
+  // A pre-candidate gives up, since the election that follows needs the disk. A candidate has begun its
+  // write, and holds up nobody by waiting for it.
+  if (std::holds_alternative<PreCandidate>(state_->role)) BecomeFollower(*state_, state_->term, std::nullopt);
+}
+
+void Core::Resign() {
+  if (is_leader()) BecomeFollower(*state_, state_->term, std::nullopt);
 }
 
 void Core::StorageResumed() { state_->storage_stalled = false; }
@@ -290,6 +296,8 @@ std::optional<NodeId> Core::leader() const { return state_->known_leader(); }
 
 Term Core::term() const { return state_->term; }
 
+Index Core::commit() const { return state_->log.commit(); }
+Index Core::durable() const { return state_->writes.durable(); }
 const MemberConfig& Core::config() const { return state_->config(); }
 
 const CoreState& Inspect(const Core& core) { return *core.state_; }

@@ -112,8 +112,11 @@ class Core {
   // once.
   void ForgetLeader();
 
-  // Reports that a log write hangs. A leader steps down within its term. The member does not campaign until
-  // StorageResumed(), because it could not persist its own vote.
+  // Makes a leader step down within its term.
+  void Resign();
+
+  // Reports that a log write hangs. The member does not campaign until StorageResumed(), because it could not
+  // persist its own vote.
   void StorageStalled();
   void StorageResumed();
 
@@ -129,6 +132,8 @@ class Core {
   [[nodiscard]] bool is_leader() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
   [[nodiscard]] Term term() const;
+  [[nodiscard]] Index commit() const;
+  [[nodiscard]] Index durable() const;
   [[nodiscard]] const MemberConfig& config() const;
 
  private:

@@ -39,6 +39,8 @@ struct PreCandidate {
 struct Candidate {
   std::map<NodeId, bool> votes;   // Includes the candidate's own vote only once that is durable.
   WriteNumber self_vote_write{};  // The write that persists its own vote.
+  // After a timeout it asks for pre-votes for the next term, and late votes still count meanwhile.
+  std::optional<PreCandidate> next = std::nullopt;
 };
 
 struct Transfer {
@@ -61,15 +63,18 @@ struct Leader {
 using Role = std::variant<Follower, PreCandidate, Candidate, Leader>;
 
 // The election timer, in ticks. Each election draws a new timeout from [T, 2T), where T is `election_ticks`,
-// so that two members rarely time out together (Raft §5.2).
+// so that two members rarely time out together (Raft §5.2). A backoff doubles T that many times.
 class ElectionTimer {
  public:
+  static constexpr int kMaxBackoff = 3;
+
   ElectionTimer(int election_ticks, Rng& rng) : election_ticks_(election_ticks) { RestartRandomized(rng); }
 
   void Restart() { elapsed_ = 0; }
-  void RestartRandomized(Rng& rng) {
+  void RestartRandomized(Rng& rng, int backoff = 0) {
+    const int least = election_ticks_ << backoff;
     elapsed_ = 0;
-    timeout_ = election_ticks_ + static_cast<int>(rng.Below(static_cast<std::uint64_t>(election_ticks_)));
+    timeout_ = least + static_cast<int>(rng.Below(static_cast<std::uint64_t>(least)));
   }
 
   // Returns whether the timeout has passed.
@@ -83,7 +88,7 @@ class ElectionTimer {
  private:
   int election_ticks_;
   int elapsed_ = 0;
-  int timeout_ = 0;  // Invariant: T <= timeout_ < 2T.
+  int timeout_ = 0;  // Invariant: T <= timeout_ < 2T << kMaxBackoff.
 };
 
 // The whole state of a Core. The rules of Raft are functions over it, one file per subject (see the README).
@@ -97,6 +102,7 @@ struct CoreState {
   Term term;                     // The paper's currentTerm. Never decreases.
   std::optional<NodeId> vote;    // The paper's votedFor. Set at most once per term.
   HardState written_hard_state;  // As last passed to the disk in an Output.
+  WriteNumber hard_state_write;  // That Output's write.
 
   LogView log;
   ConfigHistory configs;  // Follows the log entry by entry.
@@ -106,11 +112,12 @@ struct CoreState {
 
   Role role;
   ElectionTimer timer;  // Unused on a leader.
+  int backoff = 0;      // For the next election: this member's elections since it last knew a leader, capped.
   // The term of the last early pre-vote (election.h). One per term suffices for a fast failover, and keeps a
   // flapping network from causing repeated elections.
   std::optional<Term> early_pre_vote_term;
 
-  bool storage_stalled = false;  // A log write hangs; the member neither leads nor campaigns.
+  bool storage_stalled = false;  // A log write hangs; the member does not campaign.
 
   ForwardedReads forwarded_reads;          // Empty except on a follower that knows its leader.
   std::optional<SnapshotMeta> installing;  // The snapshot being installed. Appends are ignored meanwhile.

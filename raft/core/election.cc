@@ -38,6 +38,20 @@ bool IsSoleVoter(const CoreState& state) {
          config.voters.front() == state.self() && state.configs.last_changed() <= state.log.commit();
 }
 
+bool IsWritingHardState(const CoreState& state) { return !state.writes.IsPersisted(state.hard_state_write); }
+
+// Null unless this member is asking for pre-votes.
+PreCandidate* PreVoteOf(CoreState& state) {
+  if (auto* candidate = std::get_if<Candidate>(&state.role))
+    return candidate->next ? &*candidate->next : nullptr;
+  return std::get_if<PreCandidate>(&state.role);
+}
+
+void EndPreVote(CoreState& state) {
+  if (auto* candidate = std::get_if<Candidate>(&state.role)) return candidate->next.reset();
+  BecomeFollower(state, state.term, std::nullopt);
+}
+
 template <typename Send>
 void ForEachOtherVoter(const CoreState& state, Send send) {
   for (const NodeId id : state.config().All()) {
@@ -64,7 +78,6 @@ bool HasLiveLeader(const CoreState& state, const VoteRequest& request) {
 // Whether to abandon this member's pre-vote after granting one to `other`. Both could win and then split the
 // real vote, so the one with the older log yields, or the higher ID if the logs are equal.
 bool ShouldYieldTo(const CoreState& state, NodeId other, const EntryId& other_last) {
-  if (!std::holds_alternative<PreCandidate>(state.role)) return false;
   return other_last != state.log.last() || other < state.self();
 }
 
@@ -75,6 +88,7 @@ void BecomeLeader(CoreState& state) {
     leader.uncommitted_bytes += state.log.At(index).payload.size();
   }
   state.role = std::move(leader);
+  state.backoff = 0;
   SyncPeersWithConfig(state);
   // Append a no-op: entries of earlier terms commit only through one of the current term (Raft §5.4.2, §8).
   AppendAsLeader(state, EntryKind::kEmpty, {.sequence = state.options.nonce}, {}, state.log.last_time());
@@ -84,7 +98,8 @@ void BecomeLeader(CoreState& state) {
 void StartElection(CoreState& state, CampaignReason reason) {
   BecomeFollower(state, Next(state.term), std::nullopt);
   state.vote = state.self();
-  state.timer.RestartRandomized(state.rng);
+  state.timer.RestartRandomized(state.rng, state.backoff);
+  state.backoff = std::min(state.backoff + 1, ElectionTimer::kMaxBackoff);
   state.role = Candidate{.votes = {}, .self_vote_write = state.writes.next()};
   // Requests wait until the new term is durable. Otherwise this member could crash and campaign again in the
   // same term with a shorter log, and win with votes that were granted for the longer one.
@@ -95,9 +110,14 @@ void StartElection(CoreState& state, CampaignReason reason) {
 }
 
 void StartPreVote(CoreState& state, CampaignReason reason) {
-  BecomeFollower(state, state.term, std::nullopt);
+  PreCandidate pre_vote{.votes = {{state.self(), true}}};
+  if (auto* candidate = std::get_if<Candidate>(&state.role)) {
+    candidate->next = std::move(pre_vote);
+  } else {
+    BecomeFollower(state, state.term, std::nullopt);
+    state.role = std::move(pre_vote);
+  }
   state.timer.RestartRandomized(state.rng);
-  state.role = PreCandidate{.votes = {{state.self(), true}}};
   const VoteRequest request{.pre_vote = true,
                             .last_log = state.log.last(),
                             .broken_stream = reason == CampaignReason::kBrokenStream};
@@ -106,14 +126,13 @@ void StartPreVote(CoreState& state, CampaignReason reason) {
 }
 
 void TallyPreVotes(CoreState& state) {
-  const auto& votes = std::get<PreCandidate>(state.role).votes;
-  switch (CountVotes(state.config(), votes)) {
+  switch (CountVotes(state.config(), PreVoteOf(state)->votes)) {
     case VoteOutcome::kPending:
       return;
     case VoteOutcome::kWon:
       return StartElection(state, CampaignReason::kTimeout);
     case VoteOutcome::kLost:
-      return BecomeFollower(state, state.term, std::nullopt);
+      return EndPreVote(state);
   }
 }
 
@@ -135,7 +154,7 @@ void RejectVote(CoreState& state, NodeId to, bool pre_vote) {
 
 void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) {
   if (!granted && term > state.term) return BecomeFollower(state, term, std::nullopt);
-  auto* candidate = std::get_if<PreCandidate>(&state.role);
+  PreCandidate* const candidate = PreVoteOf(state);
   // Ignore stale replies. A grant carries the requested term, a rejection the voter's term.
   if (candidate == nullptr || term != (granted ? Next(state.term) : state.term)) return;
   candidate->votes.emplace(from, granted);
@@ -167,8 +186,10 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
     if (HasLiveLeader(state, request)) return RejectVote(state, from, request.pre_vote);
     if (!request.pre_vote) BecomeFollower(state, term, std::nullopt);
   }
-  // This member could not persist the real vote, so the candidate would raise the term in vain.
-  if (request.pre_vote && state.storage_stalled) return RejectVote(state, from, request.pre_vote);
+  // A stalled disk could not persist the real vote, so the candidate would raise the term in vain. And a term
+  // or vote that is being written belongs to an election that a new term would end.
+  if (request.pre_vote && (state.storage_stalled || IsWritingHardState(state)))
+    return RejectVote(state, from, request.pre_vote);
   // One vote per term (Raft §5.2), and no new one once the term has a leader. Pre-votes are not limited.
   const bool can_vote = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader());
   // The election restriction (Raft §5.4.1): a candidate that lacks a committed entry gets no majority.
@@ -178,7 +199,7 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
   }
   const VoteReply granted{.pre_vote = request.pre_vote, .granted = true};
   if (request.pre_vote) {
-    if (ShouldYieldTo(state, from, request.last_log)) BecomeFollower(state, state.term, std::nullopt);
+    if (PreVoteOf(state) != nullptr && ShouldYieldTo(state, from, request.last_log)) EndPreVote(state);
     return state.outbox.SendNow(from, term, granted);
   }
   CAIRN_ASSERT(term == state.term, "voting in term {} for a candidate of term {}", state.term, term);
@@ -213,6 +234,7 @@ void TickElection(CoreState& state) {
     return Campaign(state, CampaignReason::kBrokenStream);
   }
   RetryForwardedReads(state);
+  if (!state.known_leader() && IsWritingHardState(state)) return;
   if (!state.timer.Tick() && !(IsSoleVoter(state) && MayCampaign(state))) return;
   if (MayCampaign(state)) return Campaign(state, CampaignReason::kTimeout);
   // A member that cannot campaign still forgets the leader, so that reads fail instead of hanging.

@@ -6,7 +6,7 @@
 #include "raft/core/core_state.h"
 #include "raft/core/message.h"
 
-// Leader election (Raft §5.2, §5.4.1): Follower -> PreCandidate -> Candidate -> Leader. There are four
+// Leader election (Raft §5.2, §5.4.1): Follower -> PreCandidate -> Candidate -> Leader. There are five
 // additions to the paper; "thesis" is Ongaro's dissertation.
 //
 // - Pre-vote (thesis 9.6). A member first asks whether it would win the next term. This changes no term and
@@ -16,6 +16,10 @@
 // - Early pre-vote. If the stream to the leader breaks and an immediate reconnect fails, the leader's process
 //   is probably dead. Followers then start a pre-vote without waiting for the election timeout.
 // - Leadership transfer (thesis 3.10). The leader sends TimeoutNow, and the receiver starts an election.
+// - Slow disks. An election waits for the candidate's sync and then for a voter's, which may take many
+//   timeouts. A member's timer stands still while its term or vote is being written, and it grants no
+//   pre-vote then. A candidate counts votes until it enters another term. Each failed election doubles its
+//   timeout.
 //
 // Disk writes are asynchronous. Where the paper persists state before responding, this code calls
 // Outbox::SendAfterSync().

@@ -64,6 +64,7 @@ void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
   }
   // A leader's timer was not running. Other roles keep their elapsed time unless the new leader is known.
   if (state.as_leader() != nullptr || leader) state.timer.RestartRandomized(state.rng);
+  if (leader) state.backoff = 0;
   state.role = Follower{.leader = leader};
 }
 

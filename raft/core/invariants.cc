@@ -126,7 +126,8 @@ void CheckRole(const CoreState& state) {
                  state.term);
   }
   CAIRN_ASSERT(state.timer.timeout() >= state.options.election_ticks, "timeout={}", state.timer.timeout());
-  CAIRN_ASSERT(state.timer.timeout() < 2 * state.options.election_ticks, "timeout={}", state.timer.timeout());
+  CAIRN_ASSERT(state.timer.timeout() < (2 * state.options.election_ticks << ElectionTimer::kMaxBackoff),
+               "timeout={}", state.timer.timeout());
   if (state.installing) {
     // An older snapshot would discard committed entries.
     CAIRN_ASSERT(state.installing->last.index > state.log.commit(), "snapshot={} commit={}",

@@ -30,6 +30,7 @@ class WriteTracker {
   [[nodiscard]] Index durable() const { return durable_; }  // The end of the durable prefix.
   [[nodiscard]] WriteNumber last_begun() const { return last_begun_; }
   [[nodiscard]] WriteNumber next() const { return Next(last_begun_); }
+  [[nodiscard]] bool IsPersisted(WriteNumber write) const { return write <= persisted_; }
   [[nodiscard]] bool idle() const { return persisted_ == last_begun_; }
 
  private:

@@ -83,7 +83,7 @@ struct GroupStatus {
   // Leader only: followers that lost acknowledged entries. Their disks cannot be trusted.
   std::vector<NodeId> lost_acknowledged;
   std::vector<FollowerStatus> followers = {};  // On the leader; else empty.
-  bool disk_stalled = false;  // A log write has hung for so long that this member will not lead.
+  bool disk_stalled = false;  // A log write has hung for so long that this member will not campaign.
   Term last_term = {};        // Of the entry at `last`.
   Index durable = {};         // The log is on disk up to here.
   // The tick since which the log has completed none of its pending writes.

@@ -1,6 +1,7 @@
 #include "raft/replica/leadership_transfer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
@@ -45,24 +46,24 @@ bool LeadershipTransfer::transferring(std::uint64_t tick) const {
 }
 
 void LeadershipTransfer::CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
-  const bool stalled = waits_since && tick - *waits_since >= kDiskStallTimeouts * election_ticks_;
-  if (!stalled) {
-    if (disk_ == Disk::kStalled) core_.StorageResumed();
-    disk_ = Disk::kHealthy;
-    return;
-  }
-  if (disk_ == Disk::kStalled) return;
-  if (disk_ == Disk::kHealthy && TransferTo(std::nullopt).ok()) {
+  const std::uint64_t stall_ticks = kDiskStallTimeouts * election_ticks_;
+  const bool stalled = waits_since && tick - *waits_since >= stall_ticks;
+  if (stalled != std::exchange(stalled_, stalled)) stalled ? core_.StorageStalled() : core_.StorageResumed();
+
+  const bool outrun = waits_since && core_.is_leader() && core_.commit() > core_.durable();
+  outrun_since_ = outrun ? std::optional(outrun_since_.value_or(tick)) : std::nullopt;
+  if (stalled && outrun && tick - *outrun_since_ >= stall_ticks) return HandOver(tick);
+  resign_at_.reset();
+}
+
+void LeadershipTransfer::HandOver(std::uint64_t tick) {
+  if (!resign_at_ && TransferTo(std::nullopt).ok()) {
     CAIRN_PROBE("replica_disk_stalled_hands_over");
-    disk_ = Disk::kTransferring;
     resign_at_ = tick + kTransferTimeouts * election_ticks_;
-  } else if (disk_ == Disk::kTransferring && core_.is_leader() && tick < resign_at_) {
-    return;
-  } else {
-    if (core_.is_leader()) CAIRN_PROBE("replica_disk_stalled_resigns");
-    core_.StorageStalled();
-    disk_ = Disk::kStalled;
   }
+  if (resign_at_ && tick < *resign_at_) return;
+  CAIRN_PROBE("replica_disk_stalled_resigns");
+  core_.Resign();
 }
 
 }  // namespace cairn::raft

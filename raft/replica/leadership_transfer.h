@@ -15,6 +15,9 @@ namespace cairn::raft {
 // A leader whose fdatasync hangs keeps sending heartbeats and commits through its followers. But it can
 // persist neither entries nor a vote, so one more failure can stop the cluster. After a timeout it therefore
 // transfers leadership, and steps down if that fails. It does not campaign until the disk recovers.
+//
+// The timeout runs only while the others commit without this disk. Otherwise no successor could be elected or
+// do better, and the leader still serves reads and renews leases.
 class LeadershipTransfer {
  public:
   // `core` must outlive it.
@@ -36,17 +39,17 @@ class LeadershipTransfer {
 
   // Call once per tick with LogQueue::waits_since().
   void CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
-  [[nodiscard]] bool disk_stalled() const { return disk_ != Disk::kHealthy; }
+  [[nodiscard]] bool disk_stalled() const { return stalled_; }
 
  private:
-  // kTransferring: `resign_at_` is set. kStalled: the stall has been reported to the core.
-  enum class Disk : std::uint8_t { kHealthy, kTransferring, kStalled };
+  void HandOver(std::uint64_t tick);
 
   Core& core_;
   const std::uint64_t election_ticks_;
   std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
-  Disk disk_ = Disk::kHealthy;
-  std::uint64_t resign_at_ = 0;  // The tick at which to step down.
+  bool stalled_ = false;
+  std::optional<std::uint64_t> outrun_since_;  // The tick since which the commit index is beyond this disk.
+  std::optional<std::uint64_t> resign_at_;     // The tick at which a stalled leader's transfer has failed.
 };
 
 }  // namespace cairn::raft

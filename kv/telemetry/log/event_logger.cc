@@ -10,7 +10,7 @@ void EventLogger::LogChanges(const raft::GroupStatus& status, std::uint64_t snap
   if (status.disk_stalled != disk_stalled_) {
     disk_stalled_ = status.disk_stalled;
     if (disk_stalled_) {
-      LogWarning("writes to the Raft log are stalled; this member will not lead until they complete");
+      LogWarning("writes to the Raft log are stalled; this member will not campaign until they complete");
     } else {
       LogInfo("writes to the Raft log complete again");
     }
