@@ -26,7 +26,7 @@ cairn_library(cairn_kv_model
 cairn_library(cairn_store
   SOURCES auth/change.cc auth/errors.cc auth/jwt_signer.cc auth/password.cc auth/password_queue.cc auth/rights.cc auth/state.cc
           auth/tokens.cc
-          lease/expiry.cc lease/lease_table.cc lease/promises.cc lease/session_table.cc
+          lease/expiry.cc lease/lease_table.cc lease/lease_tail.cc lease/lessor.cc lease/promises.cc lease/session_table.cc
           store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
           store/range/scratch_file.cc store/range/sorted_runs.cc
           store/response/response_memory.cc store/response/spill_files.cc

@@ -44,6 +44,8 @@ using std::chrono::steady_clock;
 
 namespace {
 
+// Near a deadline, cluster time lags by this and the wait for the next Step().
+constexpr std::chrono::milliseconds kMinClockInterval{75};
 // A leader change or a restart loses the time since the last entry. These two bound that (ADR 8).
 constexpr std::chrono::milliseconds kMaxClockInterval{5000};
 constexpr std::uint64_t kClockIntervalsUntilDeadline = 50;
@@ -86,7 +88,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
 
  private:
   [[nodiscard]] Due FindDue(const LeaseState& state) {
-    const auto grace = static_cast<std::uint64_t>(std::max(options_.election_timeout, kLeaseGrace).count());
+    const auto grace = static_cast<std::uint64_t>(kLeaseGrace.count());
     if (state.expiry_suspended || state.time.value() < grace) return {};
     const ClusterTime by{state.time.value() - grace};
     absl::MutexLock lock(&mu_);
@@ -101,10 +103,11 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
       seen_at_ = now;
     }
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - *seen_at_);
-    // Near a deadline, cluster time lags by at most half a timeout, including the wait for the next Step().
-    if (age < options_.election_timeout / 4) return false;
+    if (age < std::min(kMinClockInterval, options_.election_timeout / 4)) return false;
+    // Without idle time, the clock stops an election timeout after the last entry.
+    if (!options_.has_idle_time() && age >= options_.election_timeout / 4) return true;
     // The interval doubles after an election, so that time also passes under short-lived leaders.
-    if (!options_.has_idle_time() || age >= kMaxClockInterval || age >= *seen_at_ - elected_at_) return true;
+    if (age >= kMaxClockInterval || age >= *seen_at_ - elected_at_) return true;
     const auto after = [&](std::uint64_t ages) {
       return ClusterTime{state.time.value() + ages * static_cast<std::uint64_t>(age.count())};
     };

@@ -39,7 +39,7 @@ class LeaseExpiry {
   LeaseExpiry(const LeaseExpiry&) = delete;
   LeaseExpiry& operator=(const LeaseExpiry&) = delete;
 
-  // Call several times per election timeout, from one thread. At most one entry is in flight; if more leases
+  // Call ten times a second, from one thread. At most one entry is in flight; if more leases
   // are due when it is applied, the next is proposed immediately.
   void Step(std::chrono::steady_clock::time_point now);
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cairn/command.pb.h"
 #include "kv/lease/expiry.h"
-#include "raft/replica/group.h"
 
 namespace cairn::kv {
 namespace {
@@ -31,21 +31,57 @@ std::int64_t LeasePromise::SecondsAt(Time now) const {
 }
 
 void LeasePromises::Renew(LeaseId id, Done done) {
-  Send({.id = id, .done = std::move(done), .began = now_()});
+  Send({.id = id, .renews = true, .done = std::move(done), .began = now_()});
+}
+
+void LeasePromises::Inspect(LeaseId id, Done done) {
+  Send({.id = id, .renews = false, .done = std::move(done), .began = now_()});
 }
 
 void LeasePromises::Send(Request request) {
+  v1::LeaseCall call;
+  call.set_id(request.id.value());
+  call.set_renew(request.renews);
+  group_.CallLeader(call.SerializeAsString(), [this, sent = now_(), request = std::move(request)](
+                                                  const absl::StatusOr<std::string>& body) mutable {
+    OnResponse(std::move(request), sent, body);
+  });
+}
+
+void LeasePromises::OnResponse(Request request, Time sent, const absl::StatusOr<std::string>& body) {
+  if (absl::IsUnimplemented(body.status())) return SendThroughLog(std::move(request));
+  if (raft::RaftErrorOf(body.status()) == raft::RaftError::kLost && now_() - request.began < kPromiseTimeout)
+    return Send(std::move(request));
+  if (!body.ok()) return request.done(body.status());
+  v1::LeaseCallResponse response;
+  if (!response.ParseFromString(*body))
+    return request.done(absl::InternalError("the leader's response about a lease cannot be decoded"));
+  if (response.result() == v1::LeaseCallResponse::USE_LOG) return SendThroughLog(std::move(request));
+  if (response.result() == v1::LeaseCallResponse::MISSING) return request.done(LeasePromise());
+  if (response.result() != v1::LeaseCallResponse::EXISTS) return Repeat(std::move(request));
+
+  LeasePromise promise{.ttl_seconds = response.ttl(),
+                       .start = sent,
+                       .duration = std::chrono::milliseconds(response.certain_ms())};
+  if (!request.renews) {
+    promise.duration -= std::chrono::milliseconds(1);  // As in etcd, even a new lease has less than its TTL.
+    return request.done(promise);
+  }
+  promise.duration += kLeaseGrace;
+  if (!IsUsable(request, promise)) return Repeat(std::move(request));
+  ++renewed_by_calls_;
+  request.done(promise);
+}
+
+void LeasePromises::SendThroughLog(Request request) {
+  if (!request.renews) return request.done(absl::UnimplementedError("the leader does not keep the leases"));
   const LeaseId id = request.id;
   renew_in_log_(
       id, [this, sent = now_(), request = std::move(request)](absl::StatusOr<std::int64_t> ttl) mutable {
         if (!ttl.ok()) return request.done(std::move(ttl).status());
-        OnPromise(std::move(request), LeasePromise::From(sent, *ttl));
+        const LeasePromise promise = LeasePromise::From(sent, *ttl);
+        IsUsable(request, promise) ? request.done(promise) : Repeat(std::move(request));
       });
-}
-
-void LeasePromises::OnPromise(Request request, const LeasePromise& promise) {
-  if (IsUsable(request, promise)) return request.done(promise);
-  Repeat(std::move(request));
 }
 
 // etcd always responds with the granted TTL, and one slow commit is no reason to differ. So a renewal whose

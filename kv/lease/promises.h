@@ -5,13 +5,16 @@
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "kv/model/revision.h"
+#include "raft/replica/group.h"
 
 namespace cairn::kv {
 
@@ -31,7 +34,7 @@ struct LeasePromise {
   std::chrono::milliseconds duration = {};
 };
 
-// Renews leases for a member's clients, and decides what they may be told (ADR 8).
+// Renews leases at the leader's Lessor for a member's clients, and decides what they may be told (ADR 8).
 //
 // A client counts a TTL from the arrival of the response. So a promise is counted from the moment at which
 // this member asked, and every delay on the way shortens it. A client reads a TTL of 0 as "gone", so a
@@ -46,13 +49,20 @@ class LeasePromises {
   // Proposes a renewal, and reports the granted TTL, or 0, once it is applied on this member.
   using RenewInLog = std::function<void(LeaseId, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)>)>;
 
-  LeasePromises(RenewInLog renew_in_log, std::function<Time()> now)
-      : renew_in_log_(std::move(renew_in_log)), now_(std::move(now)) {}
+  // `group` outlives it. `renew_in_log` is for a leader without a Lessor: one of an earlier release, or one
+  // that follows etcd.
+  LeasePromises(raft::Group& group, RenewInLog renew_in_log, std::function<Time()> now)
+      : group_(group), renew_in_log_(std::move(renew_in_log)), now_(std::move(now)) {}
   LeasePromises(const LeasePromises&) = delete;
   LeasePromises& operator=(const LeasePromises&) = delete;
 
   // Yields a promise of at least a second, or one for a missing lease. Errors are those of raft::Group.
   void Renew(LeaseId id, Done done);
+  // Yields the time until the lease's deadline, without the grace period. Unimplemented without a Lessor.
+  void Inspect(LeaseId id, Done done);
+
+  // The renewals that no entry of this member's carried.
+  [[nodiscard]] std::uint64_t renewed_by_calls() const { return renewed_by_calls_; }
 
   // Call ten times a second: repeats the requests that had no usable result.
   void Tick();
@@ -62,17 +72,22 @@ class LeasePromises {
  private:
   struct Request {
     LeaseId id;
+    bool renews = false;
     Done done;
     Time began;
   };
 
   void Send(Request request);
+  void OnResponse(Request request, Time sent, const absl::StatusOr<std::string>& body);
+  void SendThroughLog(Request request);
   void OnPromise(Request request, const LeasePromise& promise);
   [[nodiscard]] bool IsUsable(const Request& request, const LeasePromise& promise);
   void Repeat(Request request);
 
+  raft::Group& group_;
   const RenewInLog renew_in_log_;
   const std::function<Time()> now_;
+  std::atomic<std::uint64_t> renewed_by_calls_{0};
 
   absl::Mutex mu_;
   std::vector<Request> repeated_ ABSL_GUARDED_BY(mu_);     // The callers bound their requests.

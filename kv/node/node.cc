@@ -20,6 +20,7 @@
 #include "kv/datadir/identity.h"
 #include "kv/datadir/storage_guard.h"
 #include "kv/etcd/format/export_store.h"
+#include "kv/lease/lessor.h"
 #include "kv/membership/force_new_cluster.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"
@@ -133,6 +134,7 @@ class RunningNode final : public Node {
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<StorageGuard> storage_guard_;
   std::optional<MembershipMonitor> membership_;
+  Lessor lessor_{[this] { return database().leases(); }};
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<MemberChanges> member_changes_;
   std::unique_ptr<Hub> hub_;
@@ -190,6 +192,7 @@ void RunningNode::MakeReplica(raft::RestoredState restored) {
   const raft::NodeId self = storage_.identity().member;
   raft::ReplicaOptions options = ReplicaOptionsOf(settings_, resources_, storage_.identity());
   options.lineage = &storage_.lineage();
+  options.service = &lessor_;
   replica_ = std::make_unique<raft::ReplicaRuntime>(
       options, std::move(restored), storage_.TakeLog(), database().state_machine(),
       [this, self](const raft::Membership& membership) {

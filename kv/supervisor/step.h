@@ -12,6 +12,7 @@
 
 #include "cairn/peer_report.pb.h"
 #include "kv/model/alarm.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/member_health.h"
 #include "kv/supervisor/peer_view.h"
 #include "raft/lineage/lineage.h"
@@ -48,6 +49,7 @@ struct Facts {
   bool is_stopping = false;
   bool lacks_follow_flag = false;
   bool may_manage = true;  // No takeover from etcd is in progress.
+  ClusterVersion cluster_version = kFirstClusterVersion;
   std::uint64_t store_bytes = 0;
   std::uint32_t secret_fingerprint = 0;
   std::string secret_error = {};

@@ -301,11 +301,14 @@ void Supervisor::RunMember(const Step& step, bool has_health_reports) {
   const std::vector<raft::NodeId> staying =
       options_.self_managed ? duties_.Run(step) : std::vector<raft::NodeId>();
   leadership_.Run(step, health_, has_health_reports, staying);
-  // An earlier release would keep the idle time of an entry that it discards (ADR 8).
+  // Releases up to 0.3.0 would keep the idle time of an entry that they discard (ADR 8). The cluster version
+  // rules them out also while a member is down.
+  const auto is_later_release = [&](raft::NodeId id) {
+    return id == status.self || step.facts.cluster_version >= kClusterVersionWithQuotas ||
+           view_.Find(id) != nullptr;
+  };
   step.acts.allows_idle_time =
-      status.is_leader() && std::ranges::all_of(status.config.All(), [&](raft::NodeId id) {
-        return id == status.self || view_.Find(id) != nullptr;
-      });
+      status.is_leader() && std::ranges::all_of(status.config.All(), is_later_release);
   Announce(step);
   if (options_.self_managed) ProbeAbsentMembers(step);
 }

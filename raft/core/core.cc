@@ -262,6 +262,10 @@ std::vector<Entry> Core::CommittedEntries(Index from, std::size_t max_bytes) con
   return {page.begin(), page.end()};
 }
 
+std::span<const Entry> Core::unapplied() const { return state_->log.After(state_->applied); }
+
+bool Core::has_current_commit() const { return is_leader() && HasCommittedInOwnTerm(*state_); }
+
 CoreStatus Core::status() const {
   const CoreState& state = *state_;
   CoreStatus status{.role = static_cast<RoleName>(state.role.index()),

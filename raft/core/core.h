@@ -128,6 +128,12 @@ class Core {
   // About `max_bytes` of committed entries, beginning at `from`. Empty if that is compacted or not committed.
   [[nodiscard]] std::vector<Entry> CommittedEntries(Index from, std::size_t max_bytes) const;
 
+  // The entries after the last Applied(), committed or not. Valid until the next non-const call.
+  // REQUIRES: is_leader().
+  [[nodiscard]] std::span<const Entry> unapplied() const;
+  // Whether this member leads, and knows every entry that has ever been committed to be so (Raft §8).
+  [[nodiscard]] bool has_current_commit() const;
+
   [[nodiscard]] CoreStatus status() const;
   [[nodiscard]] bool is_leader() const;
   [[nodiscard]] std::optional<NodeId> leader() const;

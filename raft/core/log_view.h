@@ -41,6 +41,11 @@ class LogView {
   // is one. REQUIRES: base().index < from.
   [[nodiscard]] std::span<const Entry> From(Index from, std::size_t max_entries, std::size_t max_bytes) const;
 
+  // All entries after `index`. REQUIRES: base().index <= index <= last().index.
+  [[nodiscard]] std::span<const Entry> After(Index index) const {
+    return std::span(entries_).subspan(OffsetOf(Next(index)));
+  }
+
   // The last entry at or below `index` whose term is at most `term`, or the base. Lets a rejected append skip
   // whole terms (Raft §5.3).
   [[nodiscard]] EntryId LastAtOrBelow(Index index, Term term) const;

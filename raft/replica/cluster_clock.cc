@@ -14,14 +14,10 @@ void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
 
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
 
-void ClusterClock::Idle(MonotonicTime now) {
-  idle_ = std::min(TimeForProposal(now), ClusterTime{applied_.value() + kMaxIdleMs});
-}
-
 // The time for the next entry, by which every member expires leases and sessions. Cluster time follows the
 // leader's monotonic clock, but advances at most one election timeout beyond the last applied entry or the
-// last moment at which the leader was idle. A longer gap means that the leader was paused or could not
-// commit, so no client could renew. Counting that gap would expire the leases of live clients.
+// last moment at which leases could be renewed. A longer gap means that the leader was paused or had no
+// quorum. Counting that gap would expire the leases of live clients.
 ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const std::uint64_t elapsed = now > anchor_now_ ? now.value() - anchor_now_.value() : 0;
   const ClusterTime limit{std::max(applied_, idle_).value() + election_timeout_ms_};

@@ -10,12 +10,12 @@ namespace cairn::raft {
 using MonotonicTime = Strong<struct MonotonicTimeTag>;
 
 // Computes the cluster time for a leader's new entries. It continues from the cluster time at the election,
-// advances with the leader's monotonic clock, never decreases, and is capped at one election timeout past the
-// last applied entry. Time lost to the cap is not made up. So a paused process, stalled disks or a slow apply
-// do not expire leases that clients had no chance to renew.
+// advances with the leader's monotonic clock, and never decreases. It is capped at one election timeout past
+// the last applied entry or the last call of Run(), and time lost to the cap is not made up. So time in which
+// clients had no chance to renew their leases does not count.
 class ClusterClock {
  public:
-  // How far Idle() can move the time past the last applied entry.
+  // How long the replica calls Run() while its log makes no progress.
   static constexpr std::uint64_t kMaxIdleMs = 6000;
 
   explicit ClusterClock(std::uint64_t election_timeout_ms) : election_timeout_ms_(election_timeout_ms) {}
@@ -26,9 +26,9 @@ class ClusterClock {
   // Records the time of a locally applied entry.
   void Applied(ClusterTime time);
 
-  // Call while a leader has applied its whole log. No renewal is then delayed, so the cap moves on as if an
-  // entry had been applied.
-  void Idle(MonotonicTime now);
+  // Call while clients can renew their leases. The cap moves on as if an entry had been applied.
+  void Run(MonotonicTime now) { idle_ = TimeForProposal(now); }
+
   // The time for an entry proposed now.
   [[nodiscard]] ClusterTime TimeForProposal(MonotonicTime now);
 
@@ -37,7 +37,7 @@ class ClusterClock {
   ClusterTime anchor_time_;  // Cluster time at anchor_now_; a lower bound of proposed times.
   MonotonicTime anchor_now_;
   ClusterTime applied_;
-  ClusterTime idle_;  // At the last Idle() of this term.
+  ClusterTime idle_;  // At the last Run() of this term.
 };
 
 }  // namespace cairn::raft

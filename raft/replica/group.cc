@@ -38,6 +38,10 @@ absl::Status MakeRaftError(RaftError error, std::string_view detail) {
   return status;
 }
 
+void Group::CallLeader(std::string /*request*/, CallDone done) {
+  done(absl::UnimplementedError("the leader takes no calls"));
+}
+
 void Group::Submit(Requests requests) {
   for (Requests::Proposal& proposal : requests.proposals) {
     Propose(std::move(proposal.command), std::move(proposal.done));

@@ -9,6 +9,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -50,6 +51,9 @@ using ProposeDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<Apply
 // Called exactly once, in a turn of the replica, on any thread: OK when everything acknowledged anywhere
 // before the call of ReadBarrier() has been applied here. Must not block.
 using ReadDone = absl::AnyInvocable<void(absl::Status)>;
+
+// Called exactly once, with the response of the leader's LeaderService. Must not block.
+using CallDone = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
 
 // A batch of requests for Group::Submit().
 struct Requests {
@@ -102,6 +106,11 @@ class Group {
 
   // Calls `done` once a local read is linearizable (Raft thesis §6.4). Works on any member.
   virtual void ReadBarrier(ReadDone done) = 0;
+
+  // Passes a small request to the LeaderService (ports.h) of a member that a quorum confirms as its leader
+  // after this call. It waits for no log and no applier on the way, and may be executed more than once.
+  // kLost: the leader has changed. Unimplemented: the leader has no such service.
+  virtual void CallLeader(std::string request, CallDone done);
 
   // Batched Propose() and ReadBarrier(): one enqueue and at most one wake-up.
   virtual void Submit(Requests requests);

@@ -11,6 +11,7 @@
 
 namespace cairn::raft {
 
+class LeaderService;
 class LineageTracker;
 
 // Sizes and intervals of one replica. The defaults suit production; tests make them small.
@@ -24,6 +25,7 @@ struct ReplicaOptions {
 
   // Made from the same restored state as the replica, and outlives it. Null: lost disks go unnoticed.
   LineageTracker* lineage = nullptr;
+  LeaderService* service = nullptr;  // Outlives the replica. Null: Group::CallLeader() is unimplemented.
 
   std::chrono::milliseconds tick{10};  // Duration of one tick of `core`.
 
@@ -36,7 +38,8 @@ struct ReplicaOptions {
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.
   std::size_t max_pending_bytes = 64 << 20;   // The payload bytes of local proposals.
-  std::size_t max_pending_reads = 65536;      // Local reads; more fail with kOverloaded.
+  std::size_t max_pending_reads =
+      65536;  // Local reads; more fail with kOverloaded. Likewise calls to the leader.
   // Limits local proposals sent to the leader (possibly this member) and not yet committed. The rest stay
   // queued, where urgent proposals and quiet flows can overtake them.
   std::size_t max_sent_bytes = 8 << 20;

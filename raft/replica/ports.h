@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
@@ -19,6 +20,7 @@
 #include "raft/core/member_config.h"
 #include "raft/core/message.h"
 #include "raft/log/segmented_log.h"
+#include "raft/replica/cluster_clock.h"
 #include "raft/replica/group.h"
 
 // The replica's I/O interfaces. In production each port is a thread or a set of streams that reports
@@ -107,6 +109,37 @@ class SnapshotSink {
   virtual absl::Status Finish() = 0;
 };
 
+// The part of the state machine's owner that responds to Group::CallLeader(). It runs in the turns of a
+// leader that has committed an entry of its term, and must not block.
+class LeaderService {
+ public:
+  struct Call {
+    std::string body;  // The service replaces the request with its response.
+    NodeId from;
+    std::uint64_t token = 0;
+    std::uint64_t round = 0;  // The response leaves once a quorum has confirmed this round.
+  };
+  struct Turn {
+    MonotonicTime now;
+    ClusterTime time;  // Of an entry that is appended now.
+    Index commit;
+    Index applied;                     // The state has at least the entries up to here.
+    std::span<const Entry> unapplied;  // The rest of the log. Valid until `append` is called.
+    std::vector<Call> calls;           // Those that have arrived since the last turn.
+    // Appends a command ahead of all waiting proposals, and returns its index; nullopt if the log takes none.
+    absl::FunctionRef<std::optional<Index>(Payload)> append;
+  };
+
+  virtual ~LeaderService() = default;
+
+  // Returns the calls that have their response, each once. Called when there are new calls, and in every turn
+  // until idle().
+  virtual std::vector<Call> Serve(Turn turn) = 0;
+  [[nodiscard]] virtual bool idle() const = 0;
+  // Drops all calls and all knowledge of the log, because the term or the leader has changed.
+  virtual void Reset() = 0;
+};
+
 // Log storage. Writes complete in order, with ReplicaEvents::OnLogPersisted().
 class LogPort {
  public:
@@ -143,7 +176,17 @@ struct ForwardRejected {
   std::vector<ProposalId> proposals;  // Certainly not in the log, and never will be.
   bool overloaded = false;
 };
-using PeerMessage = std::variant<RaftMessage, ForwardedProposals, ForwardRejected>;
+// Requests of Group::CallLeader(), or the responses to them. They overtake bulk data.
+struct LeaderCalls {
+  struct Call {
+    std::uint64_t token = 0;  // Chosen by the caller, and not reused after a restart.
+    std::string body;
+  };
+  bool are_responses = false;
+  std::vector<Call> calls;
+};
+
+using PeerMessage = std::variant<RaftMessage, ForwardedProposals, ForwardRejected, LeaderCalls>;
 
 // The streams to the other members. Best effort: messages that cannot be sent are dropped and reported.
 class PeerPort {
@@ -158,6 +201,8 @@ class PeerPort {
     std::optional<std::size_t> budget = {};
     // Bulk data queues in either direction, and has recently moved from end to end.
     bool congested = false;
+    // Whether the peer's release knows LeaderCalls. Empty: no stream.
+    std::optional<bool> knows_calls = {};
   };
   [[nodiscard]] virtual Link LinkTo(NodeId /*peer*/) const { return {}; }
   virtual void SendSnapshot(NodeId to, Term term) = 0;  // Completes with OnSnapshotSent().

@@ -63,6 +63,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                   .peers = ports.peers,
                   .metrics = metrics},
                  timeout_ticks_),
+      served_(options.service, core_, clock_, options.max_pending_reads),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "the origin must not be 0");
   clock_.Applied(restored.base.time);
@@ -100,6 +101,14 @@ void Replica::ReadBarrier(ReadDone done) {
     return clients_.reads.Reject(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
   }
   clients_.reads.Add(std::move(done), request_tick_ + timeout_ticks_);
+}
+
+void Replica::CallLeader(std::string request, CallDone done) {
+  if (IsRejecting()) return clients_.calls.Reject(std::move(done), RejectionReason());
+  if (LeaderlessForLong()) {
+    return clients_.calls.Reject(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
+  }
+  clients_.calls.Add(std::move(request), std::move(done), request_tick_ + timeout_ticks_);
 }
 
 void Replica::TransferLeadership(std::optional<NodeId> to, TransferDone done) {
@@ -165,7 +174,7 @@ bool Replica::ReportCongestion() {
 
 int Replica::deferrable_ticks() const {
   const bool work_awaits_tick = throttle_.active() || admission_.IsPaused(request_tick_) ||
-                                clients_.reads.awaits_retry() || !snapshots_.idle();
+                                clients_.reads.awaits_retry() || !snapshots_.idle() || !served_.idle();
   if (IsRejecting() || work_awaits_tick) return 0;
   const bool idle = tick_ - busy_tick_ >= kTicksUntilIdle;
   return std::min(core_.deferrable_ticks(), idle ? kMaxDeferredTicks : kMaxDeferredBusyTicks);
@@ -212,6 +221,7 @@ void Replica::OnLogPersisted(WriteNumber number) {
 void Replica::OnApplied(Index index) {
   if (!failure_.ok()) return;
   backlog_.Applied(index, tick_);
+  progress_tick_ = tick_;
   clock_.Applied(backlog_.applied_time());
   core_.Applied(backlog_.applied());
   retention_.Applied(backlog_.applied());
@@ -245,6 +255,7 @@ void Replica::OnFlushed(EntryId flushed) {
 
 void Replica::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   if (!failure_.ok()) return;
+  if (leader_ == self_ && std::ranges::count(heard_, from) == 0) heard_.push_back(from);
   for (PeerMessage& message : messages) HandlePeerMessage(from, std::move(message));
 }
 
@@ -263,7 +274,14 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
     admission_.Forwarded(from, std::move(*forwarded), request_tick_);
   } else if (auto* rejected = std::get_if<ForwardRejected>(&message)) {
     admission_.Rejected(*rejected, from == leader_, request_tick_);
+  } else {
+    HandleCalls(from, std::get<LeaderCalls>(std::move(message)));
   }
+}
+
+void Replica::HandleCalls(NodeId from, LeaderCalls message) {
+  if (!message.are_responses) return served_.Add(from, std::move(message.calls));
+  for (LeaderCalls::Call& response : message.calls) clients_.calls.Responded(std::move(response));
 }
 
 bool Replica::IsBarredCandidacy(const RaftMessage& message) const {
@@ -352,20 +370,47 @@ void Replica::Run(MonotonicTime now) {
     ProposeWaiting(now);
     ChangeMembershipNow(now);
     StartReadRound();
+    SendCalls();
+    served_.Serve(now, backlog_.applied(), /*may_append=*/!TooFarBehind());
     while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
     UpdateLeader(now);
+    RespondToCalls();
     if (std::exchange(sent_, false)) ports_.peers.Flush();
-    NoteIdleness(now);
+    RunClock(now);
+    NoteIdleness();
   }
   UpdateMetrics();
   clients_.DeliverResponses(metrics_);
 }
 
-void Replica::NoteIdleness(MonotonicTime now) {
+// Decides whether time counts against leases (ADR 8). It does while a client could renew: either no entry
+// waits, or the leader responds to calls without its log. A log that has made no progress for seconds stops
+// the clock all the same, because sessions need a commit to be renewed, and so do clients that write first.
+void Replica::RunClock(MonotonicTime now) {
+  if (!allows_idle_time_ || leader_ != self_) return;
+  if ((tick_ - progress_tick_) * static_cast<std::uint64_t>(options_.tick.count()) > ClusterClock::kMaxIdleMs)
+    return;
+  const bool serves_calls = std::exchange(clock_tick_, tick_) != tick_ && CanServeCalls();
+  if (serves_calls || backlog_.applied() == log_end_) clock_.Run(now);
+}
+
+// Each result of true needs new messages from a quorum.
+bool Replica::CanServeCalls() {
+  const auto was_heard = [this](NodeId id) { return id == self_ || std::ranges::count(heard_, id) > 0; };
+  if (!QuorumAgrees(core_.config(), was_heard)) return false;
+  heard_.clear();
+  // The clients of an earlier release renew only through the log.
+  const auto needs_log = [this](NodeId id) {
+    return id != self_ && ports_.peers.LinkTo(id).knows_calls == false;
+  };
+  return options_.service != nullptr && core_.has_current_commit() && !TooFarBehind() &&
+         std::ranges::none_of(core_.config().All(), needs_log);
+}
+
+void Replica::NoteIdleness() {
   const bool all_applied = backlog_.applied() == log_end_;
-  if (allows_idle_time_ && leader_ == self_ && all_applied) clock_.Idle(now);
   if (!all_applied || !clients_.empty() || log_.waits_since() || !snapshots_.idle()) busy_tick_ = tick_;
 }
 
@@ -378,20 +423,26 @@ void Replica::UpdateLeader(MonotonicTime now) {
     if (leader == self_) clock_.StartLeading(core_.status().time, now);
     clients_.transfers.LeaderIs(*leader);
     clients_.reads.Retry();
+    // Their results would be as old as the election.
+    clients_.calls.FailAll(MakeRaftError(RaftError::kLost, "the leader changed"));
   }
   admission_.NewLeader();
+  served_.NewLeader();
+  heard_.clear();
   if (!leader && leader_) leaderless_since_ = tick_;
   leader_ = leader;
   term_ = term;
 }
 
 void Replica::ProposeWaiting(MonotonicTime now) {
+  // The service's entries pass the apply window, and would keep a small one full.
+  const Index window_end{log_end_.value() - served_.EntriesAfter(backlog_.applied())};
   sent_ |= admission_.Admit({.now = now,
                              .tick = request_tick_,
                              .committed = backlog_.committed(),
                              .applied = backlog_.applied(),
                              .log_end = log_end_,
-                             .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),
+                             .budget = throttle_.Budget(backlog_.EntryBudget(window_end)),
                              .too_far_behind = TooFarBehind()});
 }
 
@@ -415,6 +466,27 @@ void Replica::StartReadRound() {
   }
 }
 
+void Replica::SendCalls() {
+  if (!leader_ || !clients_.calls.has_unsent()) return;
+  const std::optional<bool> known = leader_ == self_ ? std::optional(options_.service != nullptr)
+                                                     : ports_.peers.LinkTo(*leader_).knows_calls;
+  if (!known) return;
+  if (!*known) return clients_.calls.FailAll(absl::UnimplementedError("the leader takes no calls"));
+  while (clients_.calls.has_unsent())
+    SendCallsTo(*leader_, {.are_responses = false, .calls = clients_.calls.TakeUnsent()});
+}
+
+void Replica::RespondToCalls() {
+  for (auto& [to, responses] : served_.TakeResponses())
+    SendCallsTo(to, {.are_responses = true, .calls = std::move(responses)});
+}
+
+void Replica::SendCallsTo(NodeId to, LeaderCalls message) {
+  if (to == self_) return HandleCalls(self_, std::move(message));
+  sent_ = true;
+  ports_.peers.Send(to, std::move(message));
+}
+
 // ---- Core output ----
 
 void Replica::ProcessOutput(Output output) {
@@ -431,6 +503,7 @@ void Replica::ProcessOutput(Output output) {
   }
   if (!output.committed.empty()) Apply(std::move(output.committed));  // 5.
   for (const ReadReady& ready : output.reads) {                       // 6.
+    if (served_.Ready(ready)) continue;
     if (!ready.confirmed) metrics_.failed_read_indexes.fetch_add(1, std::memory_order_relaxed);
     clients_.reads.Ready(ready, backlog_.applied());
   }
@@ -456,6 +529,7 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
+  if (backlog_.applied() == log_end_) progress_tick_ = tick_;
   if (!entries.empty()) log_end_ = entries.back().id.index;
   ++log_changes_;
   if (options_.lineage != nullptr) options_.lineage->Appended(entries);

@@ -58,6 +58,7 @@ class Replica final : public ReplicaEvents {
   // Client requests. A later Run() or the applier calls `done`.
   void Propose(Payload command, ProposeDone done, Flow flow = {});
   void ReadBarrier(ReadDone done);
+  void CallLeader(std::string request, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, TransferDone done);
   void ChangeMembership(MembershipChange change, ProposeDone done);
 
@@ -108,7 +109,10 @@ class Replica final : public ReplicaEvents {
   void ProposeWaiting(MonotonicTime now);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
-  void NoteIdleness(MonotonicTime now);
+  void SendCalls();
+  void RespondToCalls();
+  void RunClock(MonotonicTime now);
+  void NoteIdleness();
   void UpdateMetrics();
 
   // Processes one core output, in the order that raft/core/output.h specifies.
@@ -120,6 +124,8 @@ class Replica final : public ReplicaEvents {
   void Apply(std::vector<Entry> committed);
 
   void HandlePeerMessage(NodeId from, PeerMessage message);
+  void SendCallsTo(NodeId to, LeaderCalls message);
+  void HandleCalls(NodeId from, LeaderCalls message);
   [[nodiscard]] bool MayStep(const RaftMessage& message) const;
   [[nodiscard]] bool IsBarredCandidacy(const RaftMessage& message) const;
   [[nodiscard]] bool IsOfAnotherHistory(NodeId from, const RaftMessage& message);
@@ -132,6 +138,7 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool IsRejecting() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RejectionReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
+  [[nodiscard]] bool CanServeCalls();
   [[nodiscard]] bool Advances(const AppendRequest& append) const;  // The log or the commit index.
   // Whether the applier or disk lags so far that new entries would only accumulate in memory.
   [[nodiscard]] bool TooFarBehind() const {
@@ -158,6 +165,7 @@ class Replica final : public ReplicaEvents {
   ApplyBacklog backlog_;
   Throttle throttle_;
   Admission admission_;
+  ServedCalls served_;
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.
 
   Index log_end_;  // The last entry that was given to the log.
@@ -168,8 +176,12 @@ class Replica final : public ReplicaEvents {
       0;                         // The clock of clients_ and admission_. It slows while a link is congested.
   std::uint64_t busy_tick_ = 0;  // Of the last turn that had work.
   bool allows_idle_time_ = false;
-  std::optional<NodeId> leader_;        // As of the last turn.
-  Term term_;                           // As of the last turn.
+  std::uint64_t progress_tick_ =
+      0;  // When an entry was last applied, or appended to a log that was all applied.
+  std::uint64_t clock_tick_ = 0;  // Of the last CanServeCalls().
+  std::vector<NodeId> heard_;     // On a leader: the peers heard since it last found a quorum among them.
+  std::optional<NodeId> leader_;  // As of the last turn.
+  Term term_;                     // As of the last turn.
   std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.
 
   std::pair<NodeId, Term> foreign_leader_;  // The last one whose log contradicted this member's.

@@ -109,6 +109,15 @@ class FrameWriter {
     for (const ProposalId& id : message.proposals) ids.Add(id);
   }
 
+  static void Write(const LeaderCalls& message, wire::PeerMessage& out) {
+    wire::LeaderCalls& body = *out.mutable_leader_calls();
+    body.set_are_responses(message.are_responses);
+    for (const LeaderCalls::Call& call : message.calls) {
+      body.add_tokens(call.token);
+      body.add_bodies(call.body);
+    }
+  }
+
   void WriteBody(const VoteRequest& in, wire::PeerMessage& out) {
     wire::VoteRequest& body = *out.mutable_vote_request();
     body.set_pre_vote(in.pre_vote);
@@ -234,6 +243,8 @@ class PeerMessageReader {
         return Forwarded(in_.forwarded_proposals());
       case wire::PeerMessage::kForwardRefused:
         return Rejected(in_.forward_refused());
+      case wire::PeerMessage::kLeaderCalls:
+        return Calls(in_.leader_calls());
       case wire::PeerMessage::BODY_NOT_SET:
         break;
     }
@@ -342,6 +353,15 @@ class PeerMessageReader {
     return ForwardRejected{.term = term(), .proposals = std::move(ids), .overloaded = in.overloaded()};
   }
 
+  static absl::StatusOr<PeerMessage> Calls(const wire::LeaderCalls& in) {
+    if (in.tokens_size() != in.bodies_size()) return Malformed("the numbers of tokens and calls differ");
+    LeaderCalls out{.are_responses = in.are_responses(), .calls = {}};
+    out.calls.reserve(static_cast<std::size_t>(in.tokens_size()));
+    for (int i = 0; i < in.tokens_size(); ++i)
+      out.calls.push_back({.token = in.tokens(i), .body = in.bodies(i)});
+    return out;
+  }
+
   const wire::PeerMessage& in_;
   FrameReader& frame_;
 };
@@ -419,6 +439,9 @@ std::size_t EstimateBytes(const PeerMessage& message) {
     for (const auto& [id, payload] : forwarded->proposals) bytes += kProposal + payload.size();
   } else if (const auto* rejected = std::get_if<ForwardRejected>(&message)) {
     bytes += kProposal * rejected->proposals.size();
+  } else if (const auto* calls = std::get_if<LeaderCalls>(&message)) {
+    constexpr std::size_t kCall = 16;
+    for (const LeaderCalls::Call& call : calls->calls) bytes += kCall + call.body.size();
   }
   return bytes;
 }

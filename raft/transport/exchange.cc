@@ -176,7 +176,7 @@ void Exchange::Establish() {
   established_at_ = CompletionLoop::Clock::now();
   const bool paced = environment_.self.paces && hello_->paces;
   if (paced) ScheduleSilenceCheck();
-  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, hello_->run, paced));
+  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, *hello_, paced));
 }
 
 void Exchange::ScheduleSilenceCheck() {

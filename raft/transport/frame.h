@@ -26,6 +26,7 @@ struct Hello {
   // These two fields are for TransportHooks::admits_run, and 0 from earlier releases.
   Index last = {};  // Of the sender's log.
   std::uint64_t token_checksum = 0;
+  bool knows_calls = false;  // See PeerPort::Link.
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -27,7 +27,8 @@ Hello MakeHello(const HandshakeIdentity& self, NodeId receiver) {
           .run = self.run,
           .paces = self.paces,
           .last = self.lineage != nullptr ? self.lineage->last_index() : Index{},
-          .token_checksum = self.token_checksum};
+          .token_checksum = self.token_checksum,
+          .knows_calls = self.knows_calls};
 }
 
 absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known) {

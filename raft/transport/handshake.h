@@ -21,6 +21,7 @@ struct HandshakeIdentity {
   RunId run = {};
   bool paces = false;
   std::uint64_t token_checksum = 0;
+  bool knows_calls = false;
 };
 
 // The local record of the member that a hello names. An unknown member is not rejected: it may have joined

@@ -51,7 +51,9 @@ void PeerLink::Send(PeerMessage message) {
   Lost lost;
   {
     absl::MutexLock lock(&mu_);
-    const SendQueue::Pushed pushed = stream_ == nullptr ? SendQueue::Pushed::kFull : queue_.Push(message);
+    // A message of an unknown kind would end the stream.
+    const bool sends = stream_ != nullptr && (knows_calls_ || !std::holds_alternative<LeaderCalls>(message));
+    const SendQueue::Pushed pushed = sends ? queue_.Push(message) : SendQueue::Pushed::kFull;
     if (pushed == SendQueue::Pushed::kReplaced) Add(messages_replaced_);
     if (pushed != SendQueue::Pushed::kFull) return;
     Drop(std::move(message), lost);
@@ -129,7 +131,8 @@ void PeerLink::Written() {
   Flush();
 }
 
-std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, RunId run, bool paced) {
+std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, const Hello& peer,
+                                             bool paced) {
   Add(opened_);
   round_trip_.Restart();
   Lost lost{.unreachable = true, .rejections = {}};
@@ -140,7 +143,8 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream,
     unreachable_reported_ = false;
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
-    run_ = run;
+    run_ = peer.run;
+    knows_calls_ = peer.knows_calls;
     last_write_ = doubted_until_ = StreamPacer::Clock::now();
     if (paced) pacer_.emplace(queue_, environment_.options.queue_delay);
   }
@@ -228,10 +232,12 @@ bool PeerLink::WasSilent(StreamPacer::Clock::time_point now) const {
 PeerPort::Link PeerLink::load() const {
   absl::MutexLock lock(&mu_);
   if (stream_ == nullptr) return {};
-  if (!pacer_) return {.budget = environment_.options.max_queue_bytes};
+  if (!pacer_) return {.budget = environment_.options.max_queue_bytes, .knows_calls = knows_calls_};
   const auto now = StreamPacer::Clock::now();
   const bool is_doubted = now < doubted_until_ || WasSilent(now);
-  return {.budget = is_doubted ? 0 : pacer_->budget(), .congested = pacer_->IsCongested(now)};
+  return {.budget = is_doubted ? 0 : pacer_->budget(),
+          .congested = pacer_->IsCongested(now),
+          .knows_calls = knows_calls_};
 }
 
 PeerStats PeerLink::stats() const {

@@ -87,7 +87,8 @@ struct Transport::State {
                         .lineage = own.lineage,
                         .run = own.run,
                         .paces = own.paces,
-                        .token_checksum = own.token_checksum};
+                        .token_checksum = own.token_checksum,
+                        .knows_calls = own.paces};
   }
 
   Environment environment;

@@ -84,6 +84,7 @@ void ToWire(const Hello& hello, wire::Hello& out) {
   out.set_paces(hello.paces);
   out.set_last_index(hello.last.value());
   out.set_token_checksum(hello.token_checksum);
+  out.set_knows_calls(hello.knows_calls);
   if (hello.lineage != Lineage()) ToWire(hello.lineage, *out.mutable_lineage());
 }
 
@@ -97,7 +98,8 @@ Hello FromWire(const wire::Hello& in) {
           .run = RunId{in.run()},
           .paces = in.paces(),
           .last = Index{in.last_index()},
-          .token_checksum = in.token_checksum()};
+          .token_checksum = in.token_checksum(),
+          .knows_calls = in.knows_calls()};
 }
 
 void ToWire(const EntryId& id, wire::EntryId& out) {

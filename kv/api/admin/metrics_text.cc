@@ -294,7 +294,7 @@ void AddLeases(const Backend& backend, MetricFamilies& out) {
       backend.deps.metrics.lease_counts != nullptr ? *backend.deps.metrics.lease_counts : kNothing;
   out.Counter("etcd_debugging_lease_granted_total", "Leases granted.", counts.granted);
   out.Counter("etcd_debugging_lease_renewed_total", "Lease renewals that this member served.",
-              counts.renewed);
+              counts.renewed + backend.lease_promises.renewed_by_calls());
   out.Counter("etcd_debugging_lease_revoked_total", "Leases ended, expired ones included.", counts.revoked);
   out.Counter("etcd_debugging_server_lease_expired_total", "Leases that this member expired as the leader.",
               counts.expired);

@@ -91,7 +91,8 @@ struct Backend {
   const std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   const std::shared_ptr<StartGate> start_gate = std::make_shared<StartGate>(deps.cluster.confirm_start);
   LeaseRenewals lease_renewals{deps.group};
-  LeasePromises lease_promises{std::bind_front(&LeaseRenewals::Renew, &lease_renewals), options.lease_clock};
+  LeasePromises lease_promises{deps.group, std::bind_front(&LeaseRenewals::Renew, &lease_renewals),
+                               options.lease_clock};
   BlockingPool history_worker{16};  // For calls that scan the whole history and may run for seconds.
   // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();

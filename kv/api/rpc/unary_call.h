@@ -28,12 +28,12 @@ class RaftSubmitter {
 
   Awaitable Propose(Payload command);
   Awaitable ReadBarrier();
+  [[nodiscard]] LeaderWait::Limit RetryLimit() const;
 
  private:
   void OnApplied(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
   void OnConfirmed(absl::Status status);
   [[nodiscard]] bool ShouldRetry(const absl::Status& status) const;
-  [[nodiscard]] LeaderWait::Limit RetryLimit() const;
 
   CallState& call_;
   CallWaiter& waiter_;
@@ -102,6 +102,7 @@ class UnaryCall {
   Awaitable RunOn(BlockingPool& worker, absl::FunctionRef<absl::StatusOr<KvResult>(Backend&)> job);
   [[nodiscard]] KvResult& result() { return *state_.result; }
   [[nodiscard]] CallWaiter& waiter() { return waiter_; }  // To wait for any other callback.
+  [[nodiscard]] LeaderWait::Limit retry_limit() const { return raft_.RetryLimit(); }
   [[nodiscard]] FrameStack& frames() { return frames_; }
 
   // --- The response ---

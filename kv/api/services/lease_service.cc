@@ -33,10 +33,15 @@ Awaitable ProposeGrant(UnaryCall& call, const LeaseGrantRequest& request) {
   return call.Propose(CommandKind::kLeaseGrant, grant.SerializeAsString());
 }
 
-// Awaits a renewal, and stores its result in `promise`.
-Awaitable AwaitPromise(UnaryCall& call, LeaseId id, LeasePromise& promise) {
-  call.backend().lease_promises.Renew(
-      id, [&waiter = call.waiter(), &promise](absl::StatusOr<LeasePromise> result) {
+using PromiseRequest = void (LeasePromises::*)(LeaseId, LeasePromises::Done);
+
+// Stores the result in `promise`.
+Awaitable AwaitPromise(UnaryCall& call, PromiseRequest request, LeaseId id, LeasePromise& promise) {
+  const auto send = [&promises = call.backend().lease_promises, request, id](LeasePromises::Done done) {
+    (promises.*request)(id, std::move(done));
+  };
+  call.backend().leader_wait.Retry<absl::StatusOr<LeasePromise>>(
+      call.retry_limit(), send, [&waiter = call.waiter(), &promise](absl::StatusOr<LeasePromise> result) {
         if (result.ok()) promise = *result;
         waiter.Wake(std::move(result).status());
       });
@@ -54,7 +59,7 @@ Task RespondToGrant(UnaryCall& call, steady_clock::time_point proposed) {
     co_return call.Respond(call.result());
   const Revision revision = call.result().revision;
   // If the renewal fails, the grant's own promise stands.
-  (co_await AwaitPromise(call, LeaseId{response.id()}, promise)).IgnoreError();
+  (co_await AwaitPromise(call, &LeasePromises::Renew, LeaseId{response.id()}, promise)).IgnoreError();
   response.set_ttl(promise.SecondsAt(call.backend().options.lease_clock()));
   if (response.ttl() == 0) co_return errors::Timeout();
   co_return call.Respond(ResultOf(response, revision));
@@ -67,9 +72,9 @@ absl::Status TooManyLeases(std::size_t limit) {
 
 bool CheckedByTheService(const auth::Rights& /*rights*/) { return true; }
 
-// The applied cluster time is that of `began` or later.
+// `left` comes from FindTimeLeft().
 absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const CallerIdentity& caller,
-                                        const LeaseTimeToLiveRequest& request, steady_clock::time_point began,
+                                        const LeaseTimeToLiveRequest& request, const LeasePromise& left,
                                         const ReadLimits& limits) {
   Reader& reader = backend.deps.reader;
   const Revision revision = reader.current_revision();
@@ -79,24 +84,36 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const CallerIdentity& 
   etcdserverpb::LeaseTimeToLiveResponse response;
   response.set_id(request.id());
   response.set_ttl(-1);  // etcd's value for a missing lease.
-  if (lease->has_value()) {
+  if (lease->has_value() && left.ttl_seconds > 0) {
     CAIRN_RETURN_IF_ERROR(
         backend.access.Check(caller, AccessLevel::kPermission, [&](const auth::Rights& rights) {
           return std::ranges::all_of((*lease)->keys, [&](const std::string& key) {
             return rights.Allows(auth::Access::kRead, key);
           });
         }));
-    response.set_ttl(
-        LeasePromise::From(began, (*lease)->remaining_ttl).SecondsAt(backend.options.lease_clock()));
+    response.set_ttl(left.SecondsAt(backend.options.lease_clock()));
     response.set_grantedttl((*lease)->granted_ttl);
     for (std::string& key : (*lease)->keys) response.add_keys(std::move(key));
   }
   return ResultOf(response, revision);
 }
 
-bool HasLease(Backend& backend, LeaseId id) {
-  const auto lease = backend.deps.reader.FindLease(id, Reader::LeaseKeys::kNone, {});
-  return lease.ok() && lease->has_value();
+// Leaves `left` as it is if the lease does not exist.
+Task FindTimeLeft(UnaryCall& call, LeaseId id, LeasePromise& left) {
+  Reader& reader = call.backend().deps.reader;
+  CAIRN_CO_ASSIGN_OR_RETURN(auto lease, reader.FindLease(id, Reader::LeaseKeys::kNone, {}));
+  if (!lease) co_return absl::OkStatus();
+  const absl::Status inspected = co_await AwaitPromise(call, &LeasePromises::Inspect, id, left);
+  if (!absl::IsUnimplemented(inspected)) co_return inspected;
+  // Without the leader's help, only a new entry shows the present cluster time.
+  const steady_clock::time_point proposed = call.backend().options.lease_clock();
+  CAIRN_CO_RETURN_IF_ERROR(
+      co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
+  CAIRN_CO_ASSIGN_OR_RETURN(lease, reader.FindLease(id, Reader::LeaseKeys::kNone, {}));
+  if (!lease) co_return absl::OkStatus();
+  left = LeasePromise::From(proposed, lease->remaining_ttl);
+  left.ttl_seconds = lease->granted_ttl;
+  co_return absl::OkStatus();
 }
 
 }  // namespace
@@ -131,21 +148,17 @@ Task ServeLeaseRevoke(UnaryCall& call) {
 
 Task ServeLeaseTimeToLive(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseTimeToLiveRequest>());
-  const auto began = call.backend().options.lease_clock();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   CAIRN_CO_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
-  // The last applied entry may be seconds old, in an idle cluster as on a slow disk.
-  if (HasLease(call.backend(), LeaseId{request->id()})) {
-    CAIRN_CO_RETURN_IF_ERROR(
-        co_await call.Propose(CommandKind::kLeaseExpire, std::string_view(""), ProposeAs::kServer));
-  }
+  LeasePromise left;
+  CAIRN_CO_RETURN_IF_ERROR(co_await FindTimeLeft(call, LeaseId{request->id()}, left));
   if (!request->keys()) {
     CAIRN_CO_ASSIGN_OR_RETURN(const KvResult result,
-                              ReadTimeToLive(call.backend(), call.caller(), *request, began, {}));
+                              ReadTimeToLive(call.backend(), call.caller(), *request, left, {}));
     co_return call.Respond(result);
   }
-  const auto read = [&call, request, began](Backend& backend) {
-    return ReadTimeToLive(backend, call.caller(), *request, began,
+  const auto read = [&call, request, left](Backend& backend) {
+    return ReadTimeToLive(backend, call.caller(), *request, left,
                           {.max_bytes = backend.options.max_response_bytes, .cancelled = &call.cancelled()});
   };
   CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().range_worker, read));

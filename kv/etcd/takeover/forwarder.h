@@ -88,6 +88,10 @@ class ForwardingGroup final : public raft::DelegatingGroup {
 
   void Propose(Payload command, raft::ProposeDone done) override;
   void ReadBarrier(raft::ReadDone done) override;
+  void CallLeader(std::string request, raft::CallDone done) override {
+    if (HasTakenOver(local_.phase())) return group_.CallLeader(std::move(request), std::move(done));
+    done(absl::UnimplementedError("etcd keeps the leases"));
+  }
   void Submit(raft::Requests requests) override {
     HasTakenOver(local_.phase()) ? group_.Submit(std::move(requests)) : Group::Submit(std::move(requests));
   }

@@ -163,6 +163,7 @@ Facts Supervision::TakeFacts() const {
   facts.alarms = member_.database().alarms();
   facts.raft = member_.replica.status();
   facts.is_corrupt = storage_.corruption_state().is_corrupt();
+  facts.cluster_version = member_.database().cluster_version();
   facts.lacks_follow_flag = phase == api::MemberPhase::kNoFlag;
   facts.may_manage = api::Runs(api::BackgroundJob::kSelfManagement, phase);
   return facts;

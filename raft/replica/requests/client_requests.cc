@@ -21,17 +21,20 @@ void ClientRequests::Tick(std::uint64_t tick, std::uint64_t election_ticks, std:
     metrics.slow_read_indexes.fetch_add(reads.PendingRoundsStartedAt(tick - election_ticks),
                                         std::memory_order_relaxed);
   }
+  calls.Tick(tick);
   transfers.Expire(tick);
 }
 
 void ClientRequests::FailWithoutLeader() {
   proposals.FailWithoutLeader();
   reads.FailWithoutLeader();
+  calls.FailAll(MakeRaftError(RaftError::kNoLeader, "no leader"));
 }
 
 void ClientRequests::FailAll(const absl::Status& reason) {
   proposals.FailAll(RaftError::kStopped, MessageOf(reason));
   reads.FailAll(RaftError::kStopped, MessageOf(reason));
+  calls.FailAll(reason);
   transfers.FailAll(RaftError::kStopped, MessageOf(reason));
   for (auto& [change, done] : std::exchange(changes, {})) proposals.Reject(std::move(done), reason);
 }
@@ -45,6 +48,7 @@ void ClientRequests::DeliverResponses(ReplicaMetrics& metrics) {
     if (!status.ok()) metrics.reads_failed.fetch_add(1, std::memory_order_relaxed);
     std::move(done)(std::move(status));
   }
+  for (auto& [done, response] : calls.TakeResponses()) std::move(done)(std::move(response));
   for (auto& [done, status] : transfers.TakeResponses()) std::move(done)(std::move(status));
 }
 

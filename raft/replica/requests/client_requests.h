@@ -13,6 +13,7 @@
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/options.h"
+#include "raft/replica/requests/leader_calls.h"
 #include "raft/replica/requests/pending_proposals.h"
 #include "raft/replica/requests/pending_reads.h"
 
@@ -78,7 +79,8 @@ struct ClientRequests {
   explicit ClientRequests(const ReplicaOptions& options)
       : proposals(options.origin,
                   {.count = options.max_pending_proposals, .bytes = options.max_pending_bytes}),
-        reads(options.max_pending_reads) {}
+        reads(options.max_pending_reads),
+        calls(options.origin, options.max_pending_reads) {}
 
   // Fails expired requests, retries unconfirmed reads and counts slow ReadIndex rounds.
   void Tick(std::uint64_t tick, std::uint64_t election_ticks, std::optional<NodeId> leader,
@@ -91,11 +93,13 @@ struct ClientRequests {
   void DeliverResponses(ReplicaMetrics& metrics);
 
   [[nodiscard]] bool empty() const {
-    return proposals.count() == 0 && reads.count() == 0 && transfers.empty() && changes.empty();
+    return proposals.count() == 0 && reads.count() == 0 && calls.empty() && transfers.empty() &&
+           changes.empty();
   }
 
   PendingProposals proposals;
   PendingReads reads;
+  PendingCalls calls;
   PendingTransfers transfers;
   std::vector<Change> changes;  // Arrived since the last turn.
 };

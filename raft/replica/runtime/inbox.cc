@@ -16,6 +16,8 @@ std::size_t SizeOf(const PeerMessage& message) {
     }
   } else if (const auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     for (const auto& [id, payload] : forwarded->proposals) size += kMessageOverhead + payload.size();
+  } else if (const auto* calls = std::get_if<LeaderCalls>(&message)) {
+    for (const LeaderCalls::Call& call : calls->calls) size += kMessageOverhead + call.body.size();
   }
   return size;
 }

@@ -61,6 +61,10 @@ struct ChangeMembership {
   MembershipChange change;
   ProposeDone done;
 };
+struct CallLeader {
+  std::string request;
+  CallDone done;
+};
 struct ReadCommitted {
   Index from;
   std::size_t max_bytes = 0;
@@ -78,7 +82,7 @@ using Event =
     std::variant<event::LogPersisted, event::Applied, event::Installed, event::Flushed, event::PeerMessages,
                  event::PeerUnreachable, event::StreamBroken, event::SnapshotSent, event::SnapshotArrived,
                  event::Fatal, event::TransferLeadership, event::ChangeMembership, event::PeersChanged,
-                 event::ReadCommitted, event::WakeUp, event::BeginStop>;
+                 event::CallLeader, event::ReadCommitted, event::WakeUp, event::BeginStop>;
 
 // The replica thread's bounded queue: many producers, and one consumer that takes everything at once. A
 // producer wakes the consumer only if it sleeps, so there are no wake-ups under load. A producer with an

@@ -84,6 +84,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   void Deliver(event::ChangeMembership& e) {
     replica->ChangeMembership(std::move(e.change), std::move(e.done));
   }
+  void Deliver(event::CallLeader& e) { replica->CallLeader(std::move(e.request), std::move(e.done)); }
   void Deliver(event::PeersChanged& /*e*/) { replica->PeersChanged(); }
   void Deliver(event::ReadCommitted& e) { e.done(replica->core().CommittedEntries(e.from, e.max_bytes)); }
   void Deliver(event::WakeUp& /*e*/) {}
@@ -247,6 +248,7 @@ void ReplicaRuntime::State::Reject(Inbox::Batch batch) {
   for (Event& event : batch.events) {
     if (auto* transfer = std::get_if<event::TransferLeadership>(&event)) transfer->done(Stopped());
     if (auto* change = std::get_if<event::ChangeMembership>(&event)) change->done(Stopped());
+    if (auto* call = std::get_if<event::CallLeader>(&event)) call->done(Stopped());
     if (auto* read = std::get_if<event::ReadCommitted>(&event)) read->done({});
     if (auto* peer = std::get_if<event::PeerMessages>(&event)) RejectForwards(peer->from, peer->messages);
   }
@@ -325,6 +327,11 @@ void ReplicaRuntime::ReadBarrier(ReadDone done) {
   Requests requests;
   requests.reads.push_back(std::move(done));
   Submit(std::move(requests));
+}
+
+void ReplicaRuntime::CallLeader(std::string request, CallDone done) {
+  Event call = event::CallLeader{.request = std::move(request), .done = std::move(done)};
+  if (!state_->inbox.Add(std::move(call))) std::get<event::CallLeader>(call).done(Stopped());
 }
 
 void ReplicaRuntime::Submit(Requests requests) {

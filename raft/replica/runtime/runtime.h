@@ -72,6 +72,7 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
   // Group.
   void Propose(Payload command, ProposeDone done) override;
   void ReadBarrier(ReadDone done) override;
+  void CallLeader(std::string request, CallDone done) override;
   void Submit(Requests requests) override;
   [[nodiscard]] GroupStatus status() const override;
   [[nodiscard]] bool has_leader() const override;

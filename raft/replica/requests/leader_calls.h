@@ -1,0 +1,107 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "raft/core/core.h"
+#include "raft/replica/cluster_clock.h"
+#include "raft/replica/group.h"
+#include "raft/replica/ports.h"
+
+namespace cairn::raft {
+
+// Tracks this member's requests of Group::CallLeader() from arrival to response. Responses accumulate until
+// TakeResponses(); no callback runs in here. Not thread-safe.
+class PendingCalls {
+ public:
+  using Response = std::pair<CallDone, absl::StatusOr<std::string>>;
+
+  // `origin` is random, so that a response from before a restart matches no call.
+  PendingCalls(std::uint64_t origin, std::size_t limit) : next_token_(origin / 2), limit_(limit) {}
+
+  // Queues the call, or fails it with kOverloaded. REQUIRES: deadlines, in ticks, never decrease.
+  void Add(std::string request, CallDone done, std::uint64_t deadline);
+  void Reject(CallDone done, absl::Status status) {
+    responses_.emplace_back(std::move(done), std::move(status));
+  }
+
+  [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
+  // The requests for one message.
+  [[nodiscard]] std::vector<LeaderCalls::Call> TakeUnsent();
+  // Ignores a response that no call awaits.
+  void Responded(LeaderCalls::Call response);
+
+  // Fails expired calls with kTimeout, and queues those again whose messages may be lost.
+  void Tick(std::uint64_t tick);
+  void FailAll(const absl::Status& status);
+
+  [[nodiscard]] std::vector<Response> TakeResponses() { return std::exchange(responses_, {}); }
+  [[nodiscard]] bool empty() const { return calls_.empty(); }
+
+ private:
+  struct Pending {
+    std::string request;
+    CallDone done;
+    std::uint64_t deadline = 0;
+  };
+
+  std::uint64_t next_token_;
+  const std::size_t limit_;
+  std::map<std::uint64_t, Pending> calls_;  // By token, which rises with time.
+  std::deque<std::uint64_t> unsent_;
+  std::uint64_t resend_below_ = 0;  // next_token_ at the last check for lost messages.
+  std::vector<Response> responses_;
+};
+
+// The leader's side of Group::CallLeader(). It passes the calls of all members to the LeaderService, and
+// holds each response until a quorum has confirmed this leader after the call's arrival, as for a read. So
+// what the service found in the log includes every write that had completed before the call began. Not
+// thread-safe.
+class ServedCalls {
+ public:
+  // The references must outlive this. With a null `service`, calls are dropped.
+  ServedCalls(LeaderService* service, Core& core, ClusterClock& clock, std::size_t limit)
+      : service_(service), core_(core), clock_(clock), limit_(limit) {}
+
+  // Drops the calls unless this member leads and has space for them. Their members send them again.
+  void Add(NodeId from, std::vector<LeaderCalls::Call> calls);
+
+  // Runs the service. It appends nothing unless `may_append`.
+  void Serve(MonotonicTime now, Index applied, bool may_append);
+
+  // Returns whether `ready` is the result of one of this object's rounds.
+  [[nodiscard]] bool Ready(const ReadReady& ready);
+
+  // The responses that may leave, by member.
+  [[nodiscard]] std::map<NodeId, std::vector<LeaderCalls::Call>> TakeResponses();
+
+  // Call when the term or the leader has changed.
+  void NewLeader();
+
+  // How many of the service's entries follow `applied`.
+  [[nodiscard]] std::size_t EntriesAfter(Index applied);
+  [[nodiscard]] bool idle() const { return count_ == 0 && (service_ == nullptr || service_->idle()); }
+
+ private:
+  LeaderService* const service_;
+  Core& core_;
+  ClusterClock& clock_;
+  const std::size_t limit_;
+
+  std::size_t count_ = 0;  // The calls in arrived_, in the service and in unconfirmed_.
+  std::vector<LeaderService::Call> arrived_;
+  std::vector<LeaderService::Call> unconfirmed_;  // With their responses.
+  std::uint64_t round_ = 0;                       // The latest one started.
+  std::uint64_t confirmed_round_ = 0;
+  std::deque<Index> appended_;
+};
+
+}  // namespace cairn::raft
