@@ -301,7 +301,6 @@ std::optional<NodeId> Core::leader() const { return state_->known_leader(); }
 Term Core::term() const { return state_->term; }
 
 Index Core::commit() const { return state_->log.commit(); }
-Index Core::durable() const { return state_->writes.durable(); }
 const MemberConfig& Core::config() const { return state_->config(); }
 
 const CoreState& Inspect(const Core& core) { return *core.state_; }

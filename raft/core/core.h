@@ -139,7 +139,6 @@ class Core {
   [[nodiscard]] std::optional<NodeId> leader() const;
   [[nodiscard]] Term term() const;
   [[nodiscard]] Index commit() const;
-  [[nodiscard]] Index durable() const;
   [[nodiscard]] const MemberConfig& config() const;
 
  private:

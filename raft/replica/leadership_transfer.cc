@@ -5,6 +5,7 @@
 
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
+#include "raft/core/quorum.h"
 
 namespace cairn::raft {
 namespace {
@@ -45,15 +46,33 @@ bool LeadershipTransfer::transferring(std::uint64_t tick) const {
   return core_.is_leader() && tick < stop_waits_until_;
 }
 
-void LeadershipTransfer::CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
+void LeadershipTransfer::CheckDisk(const LogQueue& log, std::uint64_t tick) {
+  const std::optional<std::uint64_t> waits_since = log.waits_since();
   const std::uint64_t stall_ticks = kDiskStallTimeouts * election_ticks_;
   const bool stalled = waits_since && tick - *waits_since >= stall_ticks;
   if (stalled != std::exchange(stalled_, stalled)) stalled ? core_.StorageStalled() : core_.StorageResumed();
 
-  const bool outrun = waits_since && core_.is_leader() && core_.commit() > core_.durable();
-  outrun_since_ = outrun ? std::optional(outrun_since_.value_or(tick)) : std::nullopt;
-  if (stalled && outrun && tick - *outrun_since_ >= stall_ticks) return HandOver(tick);
+  const bool outrun = waits_since && core_.is_leader() && IsOutrun();
+  outrun_since_ =
+      outrun ? std::optional(std::max(outrun_since_.value_or(tick - 1), *waits_since)) : std::nullopt;
+  // A disk whose last write took as long is slow, and a successor's may be no faster.
+  if (outrun && tick - *outrun_since_ >= std::max(stall_ticks, 2 * log.last_write_ticks()))
+    return HandOver(tick);
   resign_at_.reset();
+}
+
+// Whether a follower has synced more than this leader, and a quorum may be able to. A silent follower counts
+// for that quorum, because the others may reach it.
+bool LeadershipTransfer::IsOutrun() const {
+  const CoreStatus status = core_.status();
+  const auto is_ahead = [&](const PeerStatus& peer) { return peer.match > status.durable; };
+  return std::ranges::any_of(
+             status.peers,
+             [&](const PeerStatus& peer) { return status.config.IsVoter(peer.id) && is_ahead(peer); }) &&
+         QuorumAgrees(status.config, [&](NodeId id) {
+           const auto peer = std::ranges::find(status.peers, id, &PeerStatus::id);
+           return peer != status.peers.end() && (is_ahead(*peer) || !peer->recently_active);
+         });
 }
 
 void LeadershipTransfer::HandOver(std::uint64_t tick) {

@@ -7,6 +7,7 @@
 
 #include "raft/base/types.h"
 #include "raft/core/core.h"
+#include "raft/replica/log_queue.h"
 
 namespace cairn::raft {
 
@@ -16,8 +17,8 @@ namespace cairn::raft {
 // persist neither entries nor a vote, so one more failure can stop the cluster. After a timeout it therefore
 // transfers leadership, and steps down if that fails. It does not campaign until the disk recovers.
 //
-// The timeout runs only while the others commit without this disk. Otherwise no successor could be elected or
-// do better, and the leader still serves reads and renews leases.
+// The timeout runs only while the others may be able to commit without this disk. Otherwise no successor
+// could be elected, and the leader still serves reads and renews leases.
 class LeadershipTransfer {
  public:
   // `core` must outlive it.
@@ -37,18 +38,19 @@ class LeadershipTransfer {
   // Whether a stopping leader should keep waiting for its transfer.
   [[nodiscard]] bool transferring(std::uint64_t tick) const;
 
-  // Call once per tick with LogQueue::waits_since().
-  void CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
+  // Call once per tick.
+  void CheckDisk(const LogQueue& log, std::uint64_t tick);
   [[nodiscard]] bool disk_stalled() const { return stalled_; }
 
  private:
+  [[nodiscard]] bool IsOutrun() const;
   void HandOver(std::uint64_t tick);
 
   Core& core_;
   const std::uint64_t election_ticks_;
   std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
   bool stalled_ = false;
-  std::optional<std::uint64_t> outrun_since_;  // The tick since which the commit index is beyond this disk.
+  std::optional<std::uint64_t> outrun_since_;  // The last tick before IsOutrun() began to hold.
   std::optional<std::uint64_t> resign_at_;     // The tick at which a stalled leader's transfer has failed.
 };
 

@@ -142,7 +142,7 @@ void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
   core_.Tick();
-  transfer_.CheckDisk(log_.waits_since(), tick_);
+  transfer_.CheckDisk(log_, tick_);
   if (!ReportCongestion() || tick_ % kCongestedTimeoutFactor == 0)
     clients_.Tick(++request_tick_, election_ticks_, leader_, metrics_);
   // A proposal sent just before its deadline would time out and still commit: wasted work, and an unknown

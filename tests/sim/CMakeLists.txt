@@ -5,10 +5,10 @@ cairn_library(cairn_toy_machine SOURCES toy_machine.cc DEPS cairn_replica cairn_
 
 # Whole members on simulated disks, network and clock.
 cairn_library(cairn_sim
-  SOURCES client.cc cluster.cc crash_loop.cc disaster.cc edge_workload.cc fault_schedule.cc fault_triggers.cc
+  SOURCES client.cc cluster.cc crash_loop.cc disaster.cc edge_workload.cc fault_schedule.cc fault_triggers.cc holder.cc
           knowledge_invariants.cc membership_faults.cc membership_invariants.cc oracle.cc reference_auth.cc reference_store.cc
           repairer.cc scenario.cc sim_member.cc sim_net.cc sim_peer_port.cc sim_process.cc sim_snapshot_transport.cc
-          storage_invariants.cc trace.cc watcher.cc
+          slow_run.cc storage_invariants.cc trace.cc watcher.cc
           managed/managed_cluster.cc managed/managed_host.cc
           supervised/bystander.cc supervised/sim_supervisor.cc supervised/supervised_cluster.cc
   DEPS cairn_memory_store cairn_apply cairn_store cairn_maintenance cairn_replica cairn_core cairn_log cairn_sim_disk

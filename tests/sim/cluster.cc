@@ -68,7 +68,7 @@ MemberOptions Cluster::SmallOptions() {
 
 Cluster::Cluster(const ClusterOptions& options)
     : rng_(options.seed),
-      oracle_(clock_, options.member.replica.core.election_ticks * options.member.replica.tick),
+      oracle_(clock_),
       net_(clock_, rng_,
            [this](NodeId from, NodeId to, raft::PeerMessage message) {
              const auto process = ProcessOf(to);

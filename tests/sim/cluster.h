@@ -54,6 +54,7 @@ class Cluster {
   [[nodiscard]] SimMember& member(std::uint64_t id) { return *members_.at(id - 1); }
   [[nodiscard]] SimProcess& process(std::uint64_t id) { return member(id).process(); }
   [[nodiscard]] std::uint64_t size() const { return members_.size(); }
+  [[nodiscard]] const MemberOptions& options() const { return options_; }
   [[nodiscard]] SimNet& net() { return net_; }
   [[nodiscard]] SimSnapshotTransport& snapshots() { return snapshots_; }
   [[nodiscard]] Oracle& oracle() { return oracle_; }

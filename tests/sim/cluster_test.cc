@@ -415,6 +415,19 @@ TEST(Simulation, ThreeMembersKeepInvariantsUnderFaultsWithMoreSeeds) { RunScenar
 TEST(Simulation, FiveMembersKeepInvariantsUnderFaults) { RunScenarios(5000, 1, 5); }
 TEST(Simulation, FiveMembersKeepInvariantsUnderFaultsWithMoreSeeds) { RunScenarios(5001, 5, 5); }
 
+void RunSlowScenarios(std::uint64_t first, std::uint64_t count, std::uint64_t members) {
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    fmt::print(stderr, "cairn-sim --slow --seed {} --members {}\n", seed, members);
+    EXPECT_GT(RunScenario({.seed = seed, .members = members, .slow = true}).requests, 10U);
+  }
+}
+
+TEST(SlowRuns, OneMemberMakesProgress) { RunSlowScenarios(1, 8, 1); }
+TEST(SlowRuns, ThreeMembersMakeProgress) { RunSlowScenarios(1, 40, 3); }
+TEST(SlowRuns, ThreeMembersMakeProgressWithMoreSeeds) { RunSlowScenarios(41, 200, 3); }
+TEST(SlowRuns, FiveMembersMakeProgress) { RunSlowScenarios(1, 10, 5); }
+TEST(SlowRuns, FiveMembersMakeProgressWithMoreSeeds) { RunSlowScenarios(11, 50, 5); }
+
 // A simulation that never meets the rare branches proves nothing about them.
 TEST(Simulation, ReachesTheRareBranchesWithMoreSeeds) {
   RunScenarios(300, 150, 3);

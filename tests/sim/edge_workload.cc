@@ -84,7 +84,7 @@ void EdgeWorkload::Pipeline() {
   }
 }
 
-// The renewals race with the leader's proposal to expire the leases, an election timeout after the deadline.
+// The renewals race with the leader's proposal to expire the leases, a grace period after the deadline.
 void EdgeWorkload::RenewLate() {
   for (int i = 0; i < 6; ++i) {
     etcdserverpb::LeaseGrantRequest grant;

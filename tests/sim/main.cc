@@ -51,6 +51,7 @@ struct Options {
   std::string trace;
   bool shrink = true;
   bool self_managed = false;
+  bool slow = false;
 };
 
 using Probes = std::map<std::string, std::uint64_t>;
@@ -114,13 +115,14 @@ std::string CommandFor(const Scenario& scenario) {
                                     static_cast<double>(scenario.duration) / kMinute);
   if (scenario.members != 3) command += fmt::format(" --members {}", scenario.members);
   if (scenario.self_managed) command += " --self-managed";
+  if (scenario.slow) command += " --slow";
   if (!scenario.without.empty()) command += fmt::format(" --without {}", JoinText(scenario.without, ","));
   return command;
 }
 
 void ReportFailure(const Scenario& scenario, bool shrink) {
   fmt::print("FAILED: seed {}. Again with: {}\n", scenario.seed, CommandFor(scenario));
-  if (!shrink) return;
+  if (!shrink || scenario.slow) return;
   const std::vector<Fault> faults = FaultsOf(scenario);
   const steady_clock::time_point end = steady_clock::now() + kShrinkFor;
   Scenario fewer = scenario;
@@ -187,7 +189,8 @@ int Run(const Options& options) {
                             .duration = static_cast<SimClock::Micros>(options.minutes * kMinute),
                             .without = {options.without.begin(), options.without.end()},
                             .trace = options.trace,
-                            .self_managed = options.self_managed};
+                            .self_managed = options.self_managed,
+                            .slow = options.slow};
     const double before = ProcessorSeconds();
     const std::optional<ScenarioResult> played = RunInChild(scenario, Output::kShown, probes);
     if (!played) {
@@ -225,6 +228,8 @@ int main(int argc, char** argv) {
   app.add_option("--trace", options.trace, "A file for everything that happens, a line each");
   app.add_flag("--self-managed", options.self_managed,
                "The members found, join and resize the cluster by themselves");
+  app.add_flag("--slow", options.slow,
+               "Disks, appliers and lines stay slow, and the cluster must work all the same");
   app.add_flag("!--no-shrink", options.shrink, "Do not look for the faults that a failure needs");
   CLI11_PARSE(app, argc, argv);
   // As cairnd does: where a library was built with it, it costs more than the locks.

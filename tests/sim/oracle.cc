@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/apply/kv_result.h"
+#include "kv/lease/expiry.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
@@ -14,10 +15,11 @@ namespace {
 // How early a lease may expire for an outside observer: members' clocks drift, and a clock jump advances
 // cluster time by at most an election timeout (raft/replica/cluster_clock.h).
 constexpr SimClock::Micros kClockJumpAllowance = 1'000'000;
+constexpr SimClock::Micros kClockRounding = 2 * kMillisecond;
 constexpr SimClock::Micros kMicrosPerSecond = 1'000'000;
-SimClock::Micros MinLeaseLifetime(std::int64_t ttl) {
+SimClock::Micros MinLeaseLifetime(std::int64_t ttl, bool exact_clocks) {
   const SimClock::Micros whole = static_cast<SimClock::Micros>(ttl) * kMicrosPerSecond;
-  return whole - whole / 20 - kClockJumpAllowance;
+  return whole - (exact_clocks ? kClockRounding : std::min(whole, whole / 20 + kClockJumpAllowance));
 }
 
 std::uint64_t Everything(const raft::Entry& entry) {
@@ -95,8 +97,9 @@ void Oracle::Applying(const raft::Entry& entry) {
   }
   for (const std::int64_t lease : store_.expired()) {
     // Later deadlines do not count: the expiry may have been proposed before the renewal.
-    CAIRN_ASSERT(entry.time.value() >= store_.FirstDeadlineOf(lease) + lease_grace_ms_,
-                 "lease {} expires at {}, within an election timeout of its deadline {}", lease,
+    CAIRN_ASSERT(entry.time.value() >=
+                     store_.FirstDeadlineOf(lease) + static_cast<std::uint64_t>(kv::kLeaseGrace.count()),
+                 "lease {} expires at {}, within the grace period of its deadline {}", lease,
                  entry.time.value(), store_.FirstDeadlineOf(lease));
     expired_at_[lease] = clock_.now();
     CheckLease(lease);
@@ -208,7 +211,8 @@ void Oracle::CheckRead(const Read& read, raft::Index applied,
 }
 
 void Oracle::OnLeaseExtended(std::int64_t lease, std::int64_t ttl, SimClock::Micros start) {
-  lease_valid_until_[lease] = std::max(lease_valid_until_[lease], start + MinLeaseLifetime(ttl));
+  lease_valid_until_[lease] =
+      std::max(lease_valid_until_[lease], start + MinLeaseLifetime(ttl, exact_clocks_));
   if (expired_at_.contains(lease)) CheckLease(lease);
 }
 

@@ -33,8 +33,7 @@ namespace cairn::sim {
 // ordered before a change that was visible when it began. Both are checked as each response arrives.
 class Oracle {
  public:
-  Oracle(SimClock& clock, std::chrono::milliseconds election_timeout)
-      : clock_(clock), lease_grace_ms_(static_cast<std::uint64_t>(election_timeout.count())) {}
+  explicit Oracle(SimClock& clock) : clock_(clock) {}
 
   // For faults that break Raft's assumptions (disaster.h). Member events are then ignored, and client events
   // must not occur.
@@ -80,10 +79,13 @@ class Oracle {
   void CheckRead(const Read& read, raft::Index applied,
                  const absl::StatusOr<kv::EncodedResponse>& response) const;
 
-  // Records that a lease was granted or renewed for `ttl` seconds, by a request sent at `start`.
+  // For a run without drift and jumps, in which no lease may end early at all.
+  void AssumeExactClocks() { exact_clocks_ = true; }
+  // Records that a client relies on a lease for `ttl` seconds from `start`.
   void OnLeaseExtended(std::int64_t lease, std::int64_t ttl, SimClock::Micros start);
 
   [[nodiscard]] const ReferenceStore& store() const { return store_; }
+  [[nodiscard]] bool HasExpired(std::int64_t lease) const { return expired_at_.contains(lease); }
   [[nodiscard]] std::uint64_t applied() const { return outcomes_.size(); }
   [[nodiscard]] bool WasWritten(std::string_view value) const { return written_.contains(value); }
 
@@ -107,8 +109,8 @@ class Oracle {
   void CheckLease(std::int64_t lease) const;
 
   SimClock& clock_;
-  const std::uint64_t lease_grace_ms_;
   bool enabled_ = true;
+  bool exact_clocks_ = false;
   ReferenceStore store_;
   std::vector<Applied> outcomes_;  // Index 1 first.
   raft::ClusterInvariants raft_;

@@ -14,8 +14,10 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/disaster.h"
 #include "tests/sim/edge_workload.h"
+#include "tests/sim/holder.h"
 #include "tests/sim/managed/managed_cluster.h"
 #include "tests/sim/sim_clock.h"
+#include "tests/sim/slow_run.h"
 
 namespace cairn::sim {
 namespace {
@@ -52,6 +54,7 @@ void PrintFailureContext(int /*signal*/) {
 MemberOptions OptionsOf(std::uint64_t seed) {
   MemberOptions options = Cluster::SmallOptions();
   options.idle_time = seed % 7 != 0;
+  if (seed % 7 < 2) options.without_lessor = raft::NodeId{1};
   // With a small ring, watches catch up from the store.
   if (seed % 4 < 2) options.watch.ring_bytes = options.watch.idle_ring_bytes = 8 << 10;
   // Most transactions then span several batches, and a flush can fall between them.
@@ -76,10 +79,31 @@ void HealAndVerify(Cluster& cluster, const FaultSchedule& schedule, std::uint64_
   cluster.trace().Add(cluster.clock().now(), TraceEvent::kHealed, round);
 }
 
+using TraceFile = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
+
+TraceFile OpenTrace(const Scenario& scenario) {
+  return {scenario.trace.empty() ? nullptr : std::fopen(scenario.trace.c_str(), "w"), &std::fclose};
+}
+
+ScenarioResult RunSlowScenario(const Scenario& scenario) {
+  Cluster cluster(SlowRunOptions(scenario.seed, scenario.members));
+  const TraceFile file = OpenTrace(scenario);
+  cluster.trace().WriteTo(file.get());
+  g_playing = &cluster;
+  const auto before = std::signal(SIGABRT, &PrintFailureContext);
+  RunSlowly(cluster);
+  std::signal(SIGABRT, before);
+  g_playing = nullptr;
+  return {.hash = cluster.trace().hash(),
+          .duration = cluster.clock().now(),
+          .requests = cluster.oracle().counts().writes + cluster.oracle().counts().reads};
+}
+
 }  // namespace
 
 std::vector<Fault> FaultsOf(const Scenario& scenario) {
   std::vector<Fault> faults;
+  if (scenario.slow) return faults;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     const std::uint64_t round = begin / kRound;
     const std::vector<Fault> more = (scenario.self_managed ? PlanManagedFaults : PlanFaults)(
@@ -90,15 +114,16 @@ std::vector<Fault> FaultsOf(const Scenario& scenario) {
 }
 
 ScenarioResult RunScenario(const Scenario& scenario) {
+  if (scenario.slow) return RunSlowScenario(scenario);
   Cluster cluster({.members = scenario.members, .seed = scenario.seed, .member = OptionsOf(scenario.seed)});
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
-      scenario.trace.empty() ? nullptr : std::fopen(scenario.trace.c_str(), "w"), &std::fclose);
+  const TraceFile file = OpenTrace(scenario);
   cluster.trace().WriteTo(file.get());
   g_playing = &cluster;
   const auto before = std::signal(SIGABRT, &PrintFailureContext);
   const auto managed = scenario.self_managed ? std::make_unique<ManagedCluster>(cluster) : nullptr;
   FaultSchedule schedule(cluster, managed.get());
   EdgeWorkload edges(cluster);
+  std::array holders = {Holder(cluster, 1, 3), Holder(cluster, 2, 8)};
   cluster.net().ReplayOldVotes();
   const std::vector<Fault> faults = FaultsOf(scenario);
   ScenarioResult played;
@@ -117,6 +142,7 @@ ScenarioResult RunScenario(const Scenario& scenario) {
     }
     cluster.StartClients();
     edges.Start();
+    for (Holder& holder : holders) holder.Start();
     if (managed) managed->BeginFaults();
     if (cluster.clock().now() < begin + kFaultPeriod)
       cluster.Run(begin + kFaultPeriod - cluster.clock().now());

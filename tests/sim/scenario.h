@@ -19,6 +19,7 @@ struct Scenario {
   std::set<std::uint64_t> without = {};  // Indexes of faults to skip.
   std::string trace = {};                // Path of the trace file; empty: none.
   bool self_managed = false;             // `members` is then the number of founders.
+  bool slow = false;                     // RunSlowly() instead of the faults. It takes as long as it needs.
 };
 
 struct ScenarioResult {

@@ -194,6 +194,7 @@ void SimMember::Repair() {
   StallDisk(0);
   StallApplier(0);
   SetDiskDelay(options_.disk_max);
+  SlowDown(0, 0);
   SetDrift(0);
   disk_.Repair();
 }

@@ -62,6 +62,12 @@ class SimMember {
   void Pause(SimClock::Micros duration) { conditions_.paused_until = env_.clock.now() + duration; }
   // Sets the maximum latency of log writes.
   void SetDiskDelay(SimClock::Micros max) { conditions_.disk_max = max; }
+  // Adds lasting delays to each sync of the log, and to each batch of the applier.
+  void SlowDown(SimClock::Micros sync, SimClock::Micros apply) {
+    conditions_.sync = sync;
+    conditions_.apply = apply;
+  }
+
   // Blocks log writes; the rest of the process keeps running.
   void StallDisk(SimClock::Micros duration) { conditions_.disk_stalled_until = env_.clock.now() + duration; }
   // Delays entries that the applier has not yet received.

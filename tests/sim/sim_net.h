@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -23,6 +24,12 @@ class SimNet {
     SimClock::Micros delay_min = 200;
     SimClock::Micros delay_max = 1000;
   };
+  // A member's access line. Streams that cross one are paced (ADR 43): bulk data waits for the line in order,
+  // and other messages overtake it.
+  struct Line {
+    SimClock::Micros delay = 0;
+    std::uint64_t bytes_per_second = 0;
+  };
   using Deliver = std::function<void(raft::NodeId from, raft::NodeId to, raft::PeerMessage)>;
 
   SimNet(SimClock& clock, Rng& rng, Deliver deliver)
@@ -42,11 +49,18 @@ class SimNet {
   }
   // Adds latency in one direction.
   void SlowDown(raft::NodeId from, raft::NodeId to, SimClock::Micros more) { slow_[{from, to}] = more; }
+  void SetLine(raft::NodeId id, const Line& line) { lines_[id] = line; }
+  // How long `bytes` need between two members whose lines carry nothing else.
+  [[nodiscard]] SimClock::Micros TransferTime(raft::NodeId from, raft::NodeId to, std::size_t bytes) const;
+  // As the transport reports it.
+  [[nodiscard]] raft::PeerPort::Link LoadOf(raft::NodeId from, raft::NodeId to) const;
+
   // Drops the messages in flight between two members.
   void BreakStreams(raft::NodeId a, raft::NodeId b);
   void Heal() {
     cuts_.clear();
     slow_.clear();
+    lines_.clear();
   }
   // Sets the peers in `self`'s configuration. Two members are connected if either lists the other.
   void SetPeers(raft::NodeId self, std::set<raft::NodeId> peers) { peers_[self] = std::move(peers); }
@@ -62,6 +76,15 @@ class SimNet {
  private:
   using Link = std::pair<raft::NodeId, raft::NodeId>;
 
+  struct Paced {
+    SimClock::Micros busy_until = 0;  // When the last bulk data will have left.
+    SimClock::Micros congested_until = 0;
+  };
+
+  [[nodiscard]] std::optional<Line> PathOf(const Link& link) const;
+  [[nodiscard]] SimClock::Micros BacklogOf(const Link& link) const;
+  [[nodiscard]] SimClock::Micros Pace(const Link& link, const Line& path, const raft::PeerMessage& message);
+  void NoteProgress(const Link& link);
   void RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::RaftMessage& message);
   void ScheduleDelivery(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
   [[nodiscard]] bool HasPeer(raft::NodeId self, raft::NodeId peer) const {
@@ -81,6 +104,8 @@ class SimNet {
   std::map<Link, raft::RaftMessage> last_votes_;
   std::multiset<Link> cuts_;
   std::map<Link, SimClock::Micros> slow_;
+  std::map<raft::NodeId, Line> lines_;
+  std::map<Link, Paced> paced_;
   std::map<Link, std::uint64_t> streams_;  // Stream generation; a break increments it.
   std::map<raft::NodeId, std::set<raft::NodeId>> peers_;
 };

@@ -6,8 +6,10 @@
 #include <set>
 #include <utility>
 
+#include "cairn/command.pb.h"
 #include "kv/apply/command_keys.h"
 #include "kv/apply/command_table.h"
+#include "kv/apply/kv_result.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -71,6 +73,8 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       lease_expiry_(*this, [this] { return database_->leases(); },
                     {.election_timeout = options.replica.core.election_ticks * options.replica.tick,
                      .has_idle_time = [this] { return options_.idle_time; }}),
+      lease_promises_(*this, std::bind_front(&SimProcess::RenewInLog, this),
+                      [this] { return TimePoint(local_now()); }),
       publisher_(
           *this, [this] { return database_->members(); }, info_),
       repair_service_(
@@ -114,6 +118,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   options.origin = id_.value() * 1'000'000 + start_;
   options.core.nonce = options.origin;
   options.lineage = &peer_port_.lineage();
+  if (id_ != options_.without_lessor) options.service = &lessor_;
   replica_ = std::make_unique<Replica>(
       options, restored,
       Replica::Ports{.log = *this,
@@ -219,8 +224,23 @@ void SimProcess::Serve() {
   const absl::Status published = publisher_.Step(time);
   CAIRN_ASSERT(published.ok(), "member {}: {}", id_, MessageOf(published));
   lease_expiry_.Step(time);
+  lease_promises_.Tick();
   member_changes_.PromoteJoiningMembers();
   hub_->Tick(std::chrono::floor<std::chrono::seconds>(time));
+}
+
+void SimProcess::RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)> done) {
+  kv::v1::RenewLeases renew;
+  renew.add_ids(id.value());
+  Propose(kv::EncodeCommand(kv::CommandKind::kLeaseRenew, renew.SerializeAsString()),
+          [done = std::move(done)](const auto& result) mutable {
+            if (!result.ok()) return done(result.status());
+            kv::v1::LeasesRenewed renewed;
+            const bool parsed =
+                renewed.ParseFromString(Flatten(static_cast<const kv::KvResult&>(**result).body));
+            CAIRN_ASSERT(parsed && renewed.ttls_size() == 1, "a renewal has {} results", renewed.ttls_size());
+            done(renewed.ttls(0));
+          });
 }
 
 // ---- The log ----
@@ -262,7 +282,14 @@ void SimProcess::AddLogTask(LogTask task) {
 void SimProcess::ScheduleLog() {
   if (log_tasks_.empty() || std::exchange(log_busy_, true)) return;
   const SimClock::Micros slowest = std::max(options_.disk_min, conditions_.disk_max);
-  After(env_.rng.Between(options_.disk_min, slowest), &SimProcess::FinishLog);
+  // A term or a vote is also written to the metadata file, with a sync of its own.
+  const bool has_hard_state = std::ranges::any_of(log_tasks_, [](const LogTask& task) {
+    const auto* write = std::get_if<raft::LogWrite>(&task);
+    return write != nullptr && write->hard_state.has_value();
+  });
+  syncing_ = conditions_.sync > 0 ? log_tasks_.size() : SIZE_MAX;
+  After(env_.rng.Between(options_.disk_min, slowest) + conditions_.sync * (has_hard_state ? 2 : 1),
+        &SimProcess::FinishLog);
 }
 
 void SimProcess::FinishLog() {
@@ -291,7 +318,10 @@ absl::Status SimProcess::DoLogTasks() {
     Post([last](Replica& replica) { replica.OnLogPersisted(last); });
     return absl::OkStatus();
   };
-  for (LogTask& task : std::exchange(log_tasks_, {})) {
+  const auto end = log_tasks_.begin() + static_cast<std::ptrdiff_t>(std::min(syncing_, log_tasks_.size()));
+  std::vector<LogTask> tasks(std::make_move_iterator(log_tasks_.begin()), std::make_move_iterator(end));
+  log_tasks_.erase(log_tasks_.begin(), end);
+  for (LogTask& task : tasks) {
     if (auto* write = std::get_if<raft::LogWrite>(&task)) {
       group.push_back(std::move(*write));
       continue;
@@ -307,8 +337,9 @@ absl::Status SimProcess::DoLogTasks() {
   }
   const bool ends_in_write = !group.empty();
   CAIRN_RETURN_IF_ERROR(write_group());
-  if (ends_in_write) {
-    last_write_ = now();
+  if (ends_in_write) last_write_ = now();
+  // The recorded commit index does not cover entries that still wait for the next write.
+  if (ends_in_write && log_tasks_.empty()) {
     applied_at_last_write_ = applied_;
     recovery_bound_ = {.after_kill = applied_, .after_power_loss = applied_};
   }
@@ -331,7 +362,7 @@ void SimProcess::AddApplyTask(ApplyTask task) {
 
 void SimProcess::ScheduleApply() {
   if (apply_tasks_.empty() || std::exchange(apply_busy_, true)) return;
-  After(env_.rng.Below(options_.apply_max) + 1, &SimProcess::FinishApply);
+  After(env_.rng.Below(options_.apply_max) + 1 + conditions_.apply, &SimProcess::FinishApply);
 }
 
 void SimProcess::FinishApply() {
@@ -416,6 +447,13 @@ void SimProcess::Flush() {
   outbox_.clear();
 }
 
+raft::PeerPort::Link SimProcess::LinkTo(NodeId peer) const {
+  if (env_.process_of(peer) == nullptr) return {};
+  Link link = env_.net.LoadOf(id_, peer);
+  link.knows_calls = peer != options_.without_lessor;
+  return link;
+}
+
 void SimProcess::SendSnapshot(NodeId to, raft::Term term) {
   SimProcess* const peer = env_.process_of(to);
   if (peer != nullptr && env_.net.Connected(id_, to) && Passes(peer->peer_port_.Admit(peer_port_)))
@@ -467,6 +505,12 @@ void SimProcess::Propose(Payload command, raft::ProposeDone done) {
 
 void SimProcess::ReadBarrier(raft::ReadDone done) {
   Post([done = std::move(done)](Replica& replica) mutable { replica.ReadBarrier(std::move(done)); });
+}
+
+void SimProcess::CallLeader(std::string request, raft::CallDone done) {
+  Post([request = std::move(request), done = std::move(done)](Replica& replica) mutable {
+    replica.CallLeader(std::move(request), std::move(done));
+  });
 }
 
 void SimProcess::TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable<void(absl::Status)> done) {

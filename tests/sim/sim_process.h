@@ -15,6 +15,8 @@
 #include "kv/apply/database.h"
 #include "kv/integrity/repair/service.h"
 #include "kv/lease/expiry.h"
+#include "kv/lease/lessor.h"
+#include "kv/lease/promises.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/publisher.h"
 #include "kv/model/member.h"
@@ -39,8 +41,9 @@ struct MemberOptions {
   SimClock::Micros disk_min = 50;
   SimClock::Micros disk_max = 2000;
   SimClock::Micros apply_max = 300;
-  bool idle_time = true;  // Off, as beside a member of an earlier release.
-  std::string name = {};  // If empty, this and the URL are derived from the ID.
+  bool idle_time = true;             // Off, as beside a member of an earlier release.
+  raft::NodeId without_lessor = {};  // This member leads as release 0.6.0 does.
+  std::string name = {};             // If empty, this and the URL are derived from the ID.
   std::string peer_url = {};
 };
 
@@ -71,6 +74,8 @@ struct SimEnvironment {
 // A machine's injected delays and clock skew. Outlives its processes.
 struct Conditions {
   SimClock::Micros disk_max = 0;  // Maximum log write latency.
+  SimClock::Micros sync = 0;      // Added for each sync of the log.
+  SimClock::Micros apply = 0;     // Added for each batch of the applier.
   SimClock::Micros disk_stalled_until = 0;
   SimClock::Micros applier_stalled_until = 0;
   SimClock::Micros paused_until = 0;
@@ -108,6 +113,7 @@ class SimProcess final : public raft::Group,
     return corruption_state_;
   }  // Affects only the repair service.
   [[nodiscard]] const kv::MemberInfo& info() const { return info_; }
+  [[nodiscard]] kv::LeasePromises& lease_promises() { return lease_promises_; }
   [[nodiscard]] SimPeerPort& peer_port() { return peer_port_; }
   [[nodiscard]] const RecoveryBound& recovery_bound() const { return recovery_bound_; }
   [[nodiscard]] raft::Index responding_index() const { return responding_index_; }
@@ -133,6 +139,7 @@ class SimProcess final : public raft::Group,
   // raft::Group.
   void Propose(Payload command, raft::ProposeDone done) override;
   void ReadBarrier(raft::ReadDone done) override;
+  void CallLeader(std::string request, raft::CallDone done) override;
   [[nodiscard]] raft::GroupStatus status() const override { return replica_->Describe(); }
   [[nodiscard]] bool has_leader() const override { return replica_->core().leader().has_value(); }
   void TransferLeadership(std::optional<raft::NodeId> to,
@@ -163,6 +170,7 @@ class SimProcess final : public raft::Group,
   // The main thread, every 100 ms.
   void Serve();
 
+  void RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)> done);
   void BeginSupervision() { env_.supervise(id_); }
 
   // The log's thread.
@@ -193,6 +201,7 @@ class SimProcess final : public raft::Group,
   // The streams.
   void Send(raft::NodeId to, raft::PeerMessage message) override;
   void Flush() override;
+  [[nodiscard]] Link LinkTo(raft::NodeId peer) const override;
   void SendSnapshot(raft::NodeId to, raft::Term term) override;
   [[nodiscard]] bool Passes(const absl::Status& handshake) const;
   void CancelSnapshot(raft::NodeId /*to*/) override {}  // It arrives, or fails, within seconds.
@@ -212,6 +221,8 @@ class SimProcess final : public raft::Group,
   std::vector<std::shared_ptr<kv::WatchStream>> streams_;
   kv::MemberChanges member_changes_;
   kv::LeaseExpiry lease_expiry_;
+  kv::Lessor lessor_{[this] { return database_->leases(); }};
+  kv::LeasePromises lease_promises_;
   kv::Publisher publisher_;
   kv::CorruptionState corruption_state_;
   kv::repair::Service repair_service_;
@@ -228,6 +239,7 @@ class SimProcess final : public raft::Group,
 
   std::vector<LogTask> log_tasks_;
   bool log_busy_ = false;
+  std::size_t syncing_ = SIZE_MAX;  // So many of log_tasks_ belong to the write in flight.
   bool idle_step_planned_ = false;
   SimClock::Micros last_write_ = 0;
   raft::Index applied_at_last_write_;

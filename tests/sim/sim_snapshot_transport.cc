@@ -109,7 +109,8 @@ void SimSnapshotTransport::SendChunk(const std::shared_ptr<Transfer>& transfer) 
   CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
   transfer->reached = transfer->sink->next();
   transfer->installs = installs;
-  clock_.After(std::exchange(transfer->stall, 0) + rng_.Between(200, 3000),
+  const SimClock::Micros on_line = net_.TransferTime(transfer->from, transfer->to, bytes.size());
+  clock_.After(std::exchange(transfer->stall, 0) + on_line + rng_.Between(200, 3000),
                [this, transfer] { SendChunk(transfer); });
 }
 

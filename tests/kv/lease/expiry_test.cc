@@ -65,8 +65,8 @@ class Expiry : public testing::Test {
       LeaseExpiryOptions{.election_timeout = milliseconds(400), .leases_per_entry = 2});
 };
 
-TEST_F(Expiry, ProposesAnElectionTimeoutAfterTheDeadlineAndNotBefore) {
-  Add(7, 9'601);
+TEST_F(Expiry, ProposesAGracePeriodAfterTheDeadlineAndNotBefore) {
+  Add(7, 9'701);
   Step(0);
   EXPECT_EQ(Proposed(), "none");
   time_ = ClusterTime{10'001};
@@ -130,11 +130,11 @@ TEST_F(Expiry, AdvancesClusterTimeWhileLeasesExist) {
   Respond(absl::OkStatus());
   time_ = ClusterTime{10'300};
   Step(5200);
-  Step(5299);
-  EXPECT_EQ(Proposed(), "none") << "the last entry is younger than a quarter of an election timeout";
+  Step(5274);
+  EXPECT_EQ(Proposed(), "none") << "the last entry is younger than the least interval";
   time_ = ClusterTime{10'400};  // Another entry has come.
   Step(5300);
-  Step(5399);
+  Step(5374);
   EXPECT_EQ(Proposed(), "none");
   Step(5400);
   EXPECT_EQ(Proposed(), "[]");
@@ -144,7 +144,7 @@ TEST_F(Expiry, TreatsSessionsLikeLeases) {
   sessions_->Add(SessionId{5}, {.ttl_seconds = 1, .deadline = ClusterTime{10'000}});
   Step(0);
   Step(100);
-  EXPECT_EQ(Proposed(), "[]") << "it is over, but not by an election timeout";
+  EXPECT_EQ(Proposed(), "[]") << "it is over, but not by the grace period";
   Respond(absl::OkStatus());
   time_ = ClusterTime{10'400};
   Step(101);

@@ -34,7 +34,7 @@ TEST(ClusterClock, NeverFalls) {
 TEST(ClusterClock, IdleTimeCountsButAPauseDoesNotAndTheNextTermStartsAfresh) {
   ClusterClock clock(300);
   clock.StartLeading(ClusterTime{}, MonotonicTime{0});
-  for (std::uint64_t now = 100; now <= 4000; now += 100) clock.Idle(MonotonicTime{now});
+  for (std::uint64_t now = 100; now <= 4000; now += 100) clock.Run(MonotonicTime{now});
   EXPECT_EQ(clock.TimeForProposal(MonotonicTime{4050}), ClusterTime{4050});
   EXPECT_EQ(clock.TimeForProposal(MonotonicTime{60'000}), ClusterTime{4300});
   clock.StartLeading(ClusterTime{}, MonotonicTime{60'000});

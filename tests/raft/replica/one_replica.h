@@ -184,7 +184,8 @@ std::vector<Body> OneReplica::Sent(NodeId to) const {
   std::vector<Body> found;
   for (const auto& [receiver, message] : peers.sent) {
     if (receiver != to) continue;
-    if constexpr (std::is_same_v<Body, ForwardedProposals> || std::is_same_v<Body, ForwardRejected>) {
+    if constexpr (std::is_same_v<Body, ForwardedProposals> || std::is_same_v<Body, ForwardRejected> ||
+                  std::is_same_v<Body, LeaderCalls>) {
       if (const auto* body = std::get_if<Body>(&message)) found.push_back(*body);
     } else if (const auto* raft_message = std::get_if<RaftMessage>(&message)) {
       if (const auto* body = std::get_if<Body>(&raft_message->body)) found.push_back(*body);

@@ -120,15 +120,41 @@ TEST(Replica, ALeaderWithAStalledDiskTransfersLeadership) {
   node.Lead();
   node.Propose("a");
   node.Turn();
+  node.AcknowledgeAll(kPeer);
   node.AcknowledgeAll(kOther);
   TickHearing(node, 79);
-  EXPECT_THAT(node.Sent<TimeoutNow>(kOther), IsEmpty());
+  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), IsEmpty());
   EXPECT_FALSE(node.replica.Describe().disk_stalled);
-  node.AcknowledgeAll(kOther);
   TickHearing(node, 1);
   EXPECT_TRUE(node.replica.Describe().disk_stalled);
-  EXPECT_THAT(node.Sent<TimeoutNow>(kOther), SizeIs(1));
+  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), SizeIs(1));
   EXPECT_TRUE(node.replica.core().is_leader());
+}
+
+TEST(Replica, AStalledLeaderStaysWhileTheOthersCannotCommitWithoutIt) {
+  OneReplica node;
+  node.Lead();
+  node.Propose("a");
+  node.Turn();
+  node.AcknowledgeAll(kOther);
+  TickHearing(node, 300);  // kPeer responds, but its disk is stalled too.
+  EXPECT_TRUE(node.replica.Describe().disk_stalled);
+  EXPECT_TRUE(node.replica.core().is_leader());
+  EXPECT_THAT(node.Sent<TimeoutNow>(kOther), IsEmpty());
+}
+
+TEST(Replica, ALeaderWhoseWritesAreAllSlowDoesNotCountAsStalledAtEach) {
+  OneReplica node;
+  node.Lead();
+  for (int write = 0; write < 3; ++write) {
+    node.Propose("a");
+    node.Turn();
+    if (write > 0) node.AcknowledgeAll(kPeer);
+    TickHearing(node, 120);
+    node.Persist();
+  }
+  EXPECT_TRUE(node.replica.core().is_leader());
+  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), IsEmpty());
 }
 
 TEST(Replica, AStalledLeaderStepsDownAfterAFailedTransferAndDoesNotCampaign) {
@@ -136,6 +162,8 @@ TEST(Replica, AStalledLeaderStepsDownAfterAFailedTransferAndDoesNotCampaign) {
   node.Lead();
   const auto put = node.Propose("a");
   node.Turn();
+  TickHearing(node, 30);  // kOther counts as silent by then.
+  node.AcknowledgeAll(kPeer);
   TickHearing(node, 99);
   EXPECT_TRUE(node.replica.core().is_leader());
   const Term term = node.term();

@@ -71,6 +71,14 @@ ForwardRejected Rejected(Rng& rng) {
   return rejected;
 }
 
+LeaderCalls Calls(Rng& rng) {
+  LeaderCalls message{.are_responses = rng.Chance(1, 2), .calls = {}};
+  for (std::uint64_t i = rng.Below(4); i > 0; --i)
+    message.calls.push_back(
+        {.token = Number(rng), .body = std::string(RandomPayload(rng, rng.Below(20)).bytes())});
+  return message;
+}
+
 std::string Text(const EntryId& id) { return fmt::format("{}/{}", id.term, id.index); }
 std::string Text(const ProposalId& id) { return fmt::format("{:x}.{}", id.origin, id.sequence); }
 std::string Text(const Payload& payload) {
@@ -126,6 +134,12 @@ struct MessageText {
     for (const ProposalId& id : m.proposals) text += " " + Text(id);
     return text;
   }
+  std::string operator()(const LeaderCalls& m) const {
+    std::string text = fmt::format("LeaderCalls responses={}", m.are_responses);
+    for (const auto& [token, body] : m.calls)
+      text += fmt::format(" {:x} {}", token, Text(Payload::FromString(body)));
+    return text;
+  }
 };
 
 }  // namespace
@@ -157,6 +171,7 @@ std::vector<PeerMessage> OneOfEachKind(Rng& rng) {
   all.push_back(core(TimeoutNow{}));
   all.emplace_back(Forwarded(rng));
   all.emplace_back(Rejected(rng));
+  all.emplace_back(Calls(rng));
   return all;
 }
 
