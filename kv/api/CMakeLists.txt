@@ -57,7 +57,7 @@ cairn_library(cairn_api
           services/lease_service.cc services/maintenance_service.cc services/member_details.cc services/migration_service.cc
           services/raise_version.cc services/results.cc services/session_service.cc services/space_check.cc
           services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
-          services/concurrency/queue_call.cc services/concurrency/queue_key.cc
+          services/concurrency/queue_call.cc services/concurrency/queue_cleanup.cc services/concurrency/queue_key.cc
           services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc services/sizes/prefix_sizes.cc
           services/streams/lease_keep_alive.cc services/streams/range_stream.cc services/streams/session_pipeline.cc
           services/streams/snapshot_stream.cc services/streams/watch_service.cc

@@ -3,6 +3,17 @@
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
+namespace {
+
+absl::Status TimedOutWithoutLeader() { return raft::MakeRaftError(raft::RaftError::kTimeout, "no leader"); }
+
+}  // namespace
+
+bool LeaderWait::IsOutcomeUnknown(const absl::Status& status) {
+  const std::optional<raft::RaftError> error = raft::RaftErrorOf(status);
+  if (error == raft::RaftError::kTimeout) return status != TimedOutWithoutLeader();
+  return error == raft::RaftError::kUnknown || error == raft::RaftError::kStopped;
+}
 
 void LeaderWait::Propose(const Limit& limit, raft::Flow flow, Payload command, raft::ProposeDone done) {
   Retry(
@@ -42,7 +53,7 @@ void LeaderWait::Tick(std::chrono::steady_clock::time_point now) {
   lock.Release();
   for (auto& [limit, resume] : waiting) {
     if (now >= limit.deadline || (limit.cancelled != nullptr && *limit.cancelled)) {
-      resume(raft::MakeRaftError(raft::RaftError::kTimeout, "no leader"));
+      resume(TimedOutWithoutLeader());
     } else if (!stopped && has_leader) {
       resume(absl::OkStatus());
     } else {

@@ -35,6 +35,8 @@ class LeaderWait {
   static bool IsOverload(const absl::Status& status) {
     return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kOverloaded;
   }
+  // Whether a proposal that failed with `status` may be in a log.
+  static bool IsOutcomeUnknown(const absl::Status& status);
 
   // Repeats `attempt` until its callback gets a result that is not retried, and passes that to `done`.
   template <typename Result, typename Attempt>

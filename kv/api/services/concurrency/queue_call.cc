@@ -1,6 +1,7 @@
 #include "kv/api/services/concurrency/queue_call.h"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <tuple>
@@ -10,6 +11,7 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
+#include "kv/api/services/concurrency/queue_cleanup.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/model/errors.h"
@@ -27,8 +29,9 @@ using StepResult = absl::StatusOr<KvResult>;
 // deletion. A call that has waited reads again after a barrier before it responds, in case it missed the
 // deletion of its own key.
 //
-// A failed or cancelled call deletes the key that it created before it finishes, so a retry with the same
-// lease creates a new key. If either write has an unknown outcome, the key expires with its lease.
+// A failed or cancelled call deletes the key that it created (queue_cleanup.h). A retry with the same lease
+// may find that key first. It then joins again if the key is deleted, and writes the key before it succeeds,
+// which prevents the deletion.
 class QueueCall final : public StreamDriver {
  public:
   QueueCall(ServerCall& call, const QueueRecipe& recipe)
@@ -61,6 +64,8 @@ class QueueCall final : public StreamDriver {
   [[nodiscard]] bool TryDetach() override { return !internal_.pending() && watch_.MaybeDetach(); }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   void Grant() {
     const LeaseId id = RandomLeaseId();
     etcdserverpb::LeaseGrantRequest grant;
@@ -72,51 +77,72 @@ class QueueCall final : public StreamDriver {
 
   void OnGranted(LeaseId id, const StepResult& result) {
     if (result.status() == errors::LeaseExists() && !ending_) return Grant();
-    if (result.ok()) granted_ = id;
+    if (result.ok()) leftovers_.granted = id;
     if (Failed(result.status())) return;
     request_.lease = id;
     Join();
   }
 
   void Join() {
-    key_.emplace(request_.name, request_.lease);
+    leftovers_.key.emplace(request_.name, request_.lease);
     index_ = call_.backend().queue_indexes.Of(KeysOfQueue(request_.name));
-    internal_.Propose(CommandKind::kTxn, JoinQueue(*key_, request_.value),
-                      [this](const StepResult& result) { OnJoined(result); });
+    confirmed_ = Clock::now();
+    internal_.Propose(CommandKind::kTxn, JoinQueue(key(), request_.value), [this](const StepResult& result) {
+      result.ok() ? OnJoined(result) : OnJoinFailed(result.status());
+    });
+  }
+
+  void OnJoinFailed(const absl::Status& status) {
+    if (LeaderWait::IsOutcomeUnknown(status)) {
+      // The cleanup must leave a key in doubt at the front, so a second join tries to avoid the failure.
+      const bool is_first = !std::exchange(leftovers_.in_doubt, true);
+      if (is_first && !ending_) return Join();
+    }
+    if (found_ && status == errors::LeaseNotFound() && !ending_) return End(recipe_.key_is_gone());
+    std::ignore = Failed(status);
   }
 
   void OnJoined(const StepResult& result) {
     const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
     if (!response.ok()) return (void)Failed(response.status());
     const absl::StatusOr<Joined> joined = ReadJoined(*response, result->revision);
-    if (joined.ok()) {
-      created_ = joined->created;
-      put_ = !joined->found;
-    }
-    if (Failed(joined.status())) return;
-    if (Failed(call_.Require(ReadAccessTo(FrontOf(request_.name, Revision{0}))))) return;
-    if (joined->found && joined->found->value() != request_.value &&
+    if (!joined.ok()) return (void)Failed(joined.status());
+    const std::optional<mvccpb::KeyValue>& found = joined->found;
+    created_ = joined->created;
+    found_ = found.has_value();
+    must_write_ = found && found->version() == 1;
+    if (!found) leftovers_.created = created_;
+    if (Failed(RequireAccess())) return;
+    if (found && found->value() != request_.value &&
         recipe_.old_value == QueueRecipe::OldValue::kIsReplaced) {
-      return Replace();
+      return WriteKey(PutIfCreatedAt(key().key(), created_, request_.value, request_.lease));
     }
     CheckPosition();
   }
 
-  void Replace() {
-    internal_.Propose(CommandKind::kTxn,
-                      PutIfCreatedAt(key_->key(), created_, request_.value, request_.lease),
-                      [this](const StepResult& result) {
-                        const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
-                        if (Failed(response.status())) return;
-                        if (!response->succeeded()) return End(recipe_.key_is_gone());
-                        CheckPosition();
-                      });
+  absl::Status RequireAccess() { return call_.Require(ReadAccessTo(FrontOf(key().name(), Revision{0}))); }
+
+  void WriteKey(const etcdserverpb::TxnRequest& put) {
+    confirmed_ = Clock::now();
+    internal_.Propose(CommandKind::kTxn, put, [this](const StepResult& result) {
+      const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
+      if (Failed(response.status())) return;
+      if (!response->succeeded()) return OnKeyGone();
+      must_write_ = false;
+      CheckPosition();
+    });
+  }
+
+  void OnKeyGone() {
+    leftovers_.created.reset();
+    leftovers_.in_doubt = false;
+    found_ ? Join() : End(recipe_.key_is_gone());
   }
 
   void CheckPosition() {
     internal_.Read(
         [this](Reader& reader, const ReadLimits& limits) {
-          return ReadPredecessor(reader, limits, *index_, *key_, created_);
+          return ReadPredecessor(reader, limits, *index_, key(), created_);
         },
         [this](const StepResult& result) { OnPosition(result); });
   }
@@ -126,30 +152,41 @@ class QueueCall final : public StreamDriver {
     if (Failed(response.status())) return;
     const absl::StatusOr<QueueView> view = ReadQueueView(*response, created_);
     if (Failed(view.status())) return;
-    if (!view->own_key_exists) {
-      put_ = false;
-      return End(recipe_.key_is_gone());
-    }
+    if (!view->own_key_exists) return OnKeyGone();
     if (view->before) return Await(*view->before, Next(result->revision));
-    if (!fresh_) return Refresh();
+    if (must_write_) return WriteKey(TouchIfCreatedAt(key().key(), created_));
+    if (!IsConfirmed()) return Confirm();
+    if (Failed(RequireAccess())) return;  // WriteAndFinish() would report a denial and leave the key.
     call_.WriteAndFinish(recipe_.encode_response(
-        call_.backend(), {.key = *key_, .created = created_, .revision = result->revision}));
+        call_.backend(), {.key = key(), .created = created_, .revision = result->revision}));
   }
 
-  void Refresh() {
+  // A lagging member completes a request to Raft late, and its state may be as old as that request. The lease
+  // must then have had more time left than has passed, or another client may hold the lock by now.
+  [[nodiscard]] bool IsConfirmed() {
+    if (!confirmed_) return false;
+    const Clock::duration age = Clock::now() - *confirmed_;
+    Backend& backend = call_.backend();
+    if (age < backend.options.election_timeout) return true;
+    const auto lease = backend.deps.reader.FindLease(key().lease(), Reader::LeaseKeys::kNone, {});
+    if (!lease.ok() || !lease->has_value()) return false;
+    return (*lease)->remaining_ttl >= std::chrono::ceil<std::chrono::seconds>(age).count();
+  }
+
+  void Confirm() {
+    confirmed_ = Clock::now();
     internal_.ReadBarrier([this](const StepResult& result) {
-      if (Failed(result.status())) return;
-      fresh_ = true;
-      CheckPosition();
+      if (!Failed(result.status())) CheckPosition();
     });
   }
 
   // Also watches its own key, so that a waiter whose key is deleted fails at once.
   void Await(const std::string& before, Revision from) {
-    fresh_ = false;
-    std::ignore = std::exchange(request_, {});  // Assignment would keep the strings' buffers.
-    watch_.Open(std::array{DeletionOf(before, from), DeletionOf(key_->key(), from)});
+    confirmed_.reset();
+    watch_.Open(std::array{DeletionOf(before, from), DeletionOf(key().key(), from)});
+    if (found_) return;  // It needs its request to join again.
     // From here on the call holds little more than its watches, which the hub bounds.
+    std::ignore = std::exchange(request_, {});  // Assignment would keep the strings' buffers.
     call_.ReleaseRequest();
   }
 
@@ -170,7 +207,7 @@ class QueueCall final : public StreamDriver {
   [[nodiscard]] bool Failed(const absl::Status& status) {
     if (!ending_ && status.ok()) return false;
     if (!ending_) ending_ = InnerError(status);
-    Leave();
+    cleanup_.Start(*ending_);
     return true;
   }
 
@@ -180,39 +217,26 @@ class QueueCall final : public StreamDriver {
     ending_ = reason;
     watch_.Close();
     internal_.Abandon();
-    if (!internal_.pending()) Leave();
+    if (!internal_.pending()) cleanup_.Start(reason);
   }
 
-  void Leave() {
-    const auto left = [this](const StepResult& /*result*/) {
-      if (!call_.done()) call_.Finish(*ending_);
-    };
-    if (granted_) {  // Revoking deletes the key too, unless the caller has lost the permission.
-      etcdserverpb::LeaseRevokeRequest revoke;
-      revoke.set_id(granted_->value());
-      return internal_.Propose(CommandKind::kLeaseRevoke, revoke, [this](const StepResult& result) {
-        granted_.reset();
-        put_ = put_ && auth::IsDenial(result.status());
-        Leave();
-      });
-    }
-    if (put_)
-      return internal_.ProposeAsRoot(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
-    left(KvResult());
-  }
+  // REQUIRES: the call has joined.
+  [[nodiscard]] const QueueKey& key() const { return *leftovers_.key; }
 
   ServerCall& call_;
   const QueueRecipe& recipe_;
   InternalRequest internal_;
   KeyWatch watch_;
+  QueueLeftovers leftovers_;
+  QueueCleanup cleanup_{call_, internal_, leftovers_};
 
-  QueueRequest request_;                // Empty while waiting and afterwards.
-  std::optional<LeaseId> granted_;      // The lease that this call granted.
-  std::optional<QueueKey> key_;         // Set once the call joins.
-  std::shared_ptr<QueueIndex> index_;   // Likewise.
-  bool put_ = false;                    // This call created the key, and it may still exist.
-  Revision created_;                    // The key's create revision.
-  bool fresh_ = true;                   // The call has not waited since its last request to Raft.
+  QueueRequest request_;               // Empty once a call that created its key waits.
+  std::shared_ptr<QueueIndex> index_;  // Set once the call joins.
+  Revision created_;                   // The key's create revision.
+  bool found_ = false;                 // The key existed when the call joined.
+  bool must_write_ = false;            // The call that created the key could still delete it at the front.
+  // The start of the last request to Raft, unless the call has waited since.
+  std::optional<Clock::time_point> confirmed_;
   std::optional<absl::Status> ending_;  // The final status; once set, only cleanup runs.
 };
 

@@ -113,6 +113,44 @@ TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created) {
   return txn;
 }
 
+TxnRequest TouchIfCreatedAt(const std::string& key, Revision created) {
+  TxnRequest txn = PutIfCreatedAt(key, created, "", LeaseId{0});
+  etcdserverpb::PutRequest& put = *txn.mutable_success(0)->mutable_request_put();
+  put.set_ignore_value(true);
+  put.set_ignore_lease(true);
+  return txn;
+}
+
+TxnRequest DeleteIfUnwrittenSince(const QueueKey& key, std::optional<Revision> created) {
+  TxnRequest txn;
+  Compare& compare = *txn.add_compare();
+  compare.set_key(key.key());
+  compare.set_target(Compare::MOD);
+  compare.set_result(Compare::EQUAL);
+  compare.set_mod_revision(created.value_or(Revision{0}).value());  // Only a missing key has 0.
+  txn.add_success()->mutable_request_delete_range()->set_key(key.key());
+  RangeRequest& mine = *txn.add_failure()->mutable_request_range();
+  mine.set_key(key.key());
+  mine.set_keys_only(true);
+  RangeRequest& front = *txn.add_failure()->mutable_request_range();
+  TakeFirst(front, key.name(), RangeRequest::ASCEND);
+  front.set_keys_only(true);
+  return txn;
+}
+
+std::optional<TxnRequest> DeleteIfStillBehind(const TxnResponse& response, std::optional<Revision> created) {
+  const absl::StatusOr<const etcdserverpb::RangeResponse*> mine = RangeAt(response, 0);
+  const absl::StatusOr<const etcdserverpb::RangeResponse*> first = RangeAt(response, 1);
+  if (!mine.ok() || !first.ok() || (*mine)->kvs().empty() || (*first)->kvs().empty()) return std::nullopt;
+  const mvccpb::KeyValue& key = (*mine)->kvs(0);
+  const mvccpb::KeyValue& front = (*first)->kvs(0);
+  if (created && *created != Revision{key.create_revision()}) return std::nullopt;
+  if (front.create_revision() == key.create_revision()) return std::nullopt;
+  TxnRequest txn = DeleteIfCreatedAt(key.key(), Revision{key.create_revision()});
+  AddCreatedAt(txn, front.key(), Revision{front.create_revision()});
+  return txn;
+}
+
 absl::StatusOr<EncodedResponse> ReadPredecessor(Reader& reader, const ReadLimits& limits, QueueIndex& index,
                                                 const QueueKey& key, Revision created) {
   if (limits.max_keys != KeyBudget::kUnlimited) {

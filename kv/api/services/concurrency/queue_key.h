@@ -48,6 +48,15 @@ absl::StatusOr<Joined> ReadJoined(const etcdserverpb::TxnResponse& response, Rev
 etcdserverpb::TxnRequest PutIfCreatedAt(const std::string& key, Revision created, const std::string& value,
                                         LeaseId lease);
 etcdserverpb::TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created);
+// Writes the key without changing its value or lease.
+etcdserverpb::TxnRequest TouchIfCreatedAt(const std::string& key, Revision created);
+
+// Deletes the key if its last write created it, at `created`. Otherwise reads it and the front.
+etcdserverpb::TxnRequest DeleteIfUnwrittenSince(const QueueKey& key, std::optional<Revision> created);
+// Takes the response to that. If it shows the key behind the front, with the create revision `created` if
+// that is known, returns a transaction that deletes the key while both exist.
+std::optional<etcdserverpb::TxnRequest> DeleteIfStillBehind(const etcdserverpb::TxnResponse& response,
+                                                            std::optional<Revision> created);
 
 // Reads a key and its predecessor at one revision, for ReadQueueView(). A short queue is scanned; a long one
 // is looked up in `index`, but only if `limits` has no bound on keys.

@@ -121,6 +121,23 @@ TEST_F(ElectionService, ACampaignWithTheSameLeaseProclaimsAnotherValue) {
   EXPECT_EQ(Stored("e/a").version(), 2);  // The same value is not written again.
 }
 
+TEST_F(ElectionService, ACampaignThatFindsItsKeyWritesItUnchanged) {
+  Win("e", 0xa, "one");
+  EXPECT_EQ(Win("e", 0xa, "one").leader().rev(), 2);
+  EXPECT_EQ(Stored("e/a").version(), 2);
+  EXPECT_EQ(Stored("e/a").value(), "one");
+  EXPECT_EQ(Stored("e/a").lease(), 0xa);
+}
+
+TEST_F(ElectionService, ACancelledCandidateThatHasProclaimedLeavesNoKey) {
+  Win("e", 0xa, "a");
+  const auto candidate = Campaign("e", 0xb, "b");
+  ASSERT_TRUE(AwaitWaiters(1));
+  ASSERT_TRUE(Put("e/b", "proclaimed", nullptr, 0xb).ok());
+  candidate->Cancel();
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("e") == Keys{"e/a"}; }));
+}
+
 TEST_F(ElectionService, CandidatesFollowInTheirOrder) {
   const LeaderKey leader = Win("e", 0xc, "c").leader();
   const auto second = Campaign("e", 0xb, "b");

@@ -1,3 +1,4 @@
+#include <absl/functional/function_ref.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "etcd/v3lock.grpc.pb.h"
+#include "kv/model/command.h"
 #include "raft/replica/group.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
@@ -27,8 +29,74 @@ class LockService : public ApiOnDatabase {
  protected:
   using Pending = PendingCall<LockResponse>;
 
-  LockService() {
+  LockService() : ApiOnDatabase(WaitingLongForALeader()) {
     for (const std::int64_t id : {0xa, 0xb, 0xc}) GrantLease(id);
+  }
+
+  static ApiOptions WaitingLongForALeader() {
+    ApiOptions options;
+    options.leader_timeout = std::chrono::minutes(10);
+    return options;
+  }
+
+  // The cleanup waits for ResumeCleanup(), while later calls are served as if by another member.
+  void CancelAndDelayCleanup(Pending& call) {
+    group_->SetLeader(std::nullopt);
+    group_->FailWith(raft::MakeRaftError(raft::RaftError::kNoLeader, "cut off"));
+    AwaitProposalOf([&] { call.Cancel(); });
+    group_->FailWith(absl::OkStatus());
+  }
+
+  void ResumeCleanup() {
+    AwaitProposalOf([&] { group_->SetLeader(raft::NodeId{1}); });
+  }
+
+  // Returns once the proposal that `cause` leads to has its result.
+  void AwaitProposalOf(absl::FunctionRef<void()> cause) {
+    group_->Hold();
+    cause();
+    group_->AwaitHeld(1);
+    CompleteHeldRequests();
+    group_->Release();
+  }
+
+  // Later requests are held again.
+  void CompleteHeldRequests() {
+    const raft::AwaitedStatus completed;
+    group_->ReadBarrier([this, set = completed.Setter()](const absl::Status& status) {
+      group_->Hold();
+      set(status);
+    });
+    group_->Release();
+    completed.Wait().IgnoreError();
+  }
+
+  // Completes the next request as a lagging member does: later than an election timeout.
+  void CompleteNextRequestLate() {
+    group_->AwaitHeld(1);
+    const auto late = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
+    ASSERT_TRUE(Eventually([&] { return std::chrono::steady_clock::now() > late; }));
+    CompleteHeldRequests();
+  }
+
+  // Advances the cluster time to the end of the first leases, and replaces the lease 0xa with a new one.
+  void LetLeasesRunOut() {
+    time_ms_ = 599'900;
+    RevokeLease(0xa);
+    GrantLease(0xa);
+  }
+
+  // `call` is about to get the lock from a late response, and its lease 0xb has ended meanwhile.
+  void ExpectFailureAfterLateResponse(Pending& call) {
+    group_->AwaitHeld(1);
+    const std::size_t barriers = group_->barriers() + 1;  // CompleteHeldRequests() adds one.
+    CompleteNextRequestLate();
+    etcdserverpb::LeaseRevokeRequest revoke;
+    revoke.set_id(0xb);
+    ASSERT_TRUE(Eventually([&] { return call.done() || group_->barriers() > barriers; }));
+    ASSERT_TRUE(Apply(EncodeCommand(CommandKind::kLeaseRevoke, revoke.SerializeAsString())).ok());
+    group_->Release();
+    ExpectStatus(call.Await(), StatusCode::UNKNOWN, "mutex: session is expired");
   }
 
   std::unique_ptr<Pending> Lock(const std::string& name, std::int64_t lease,
@@ -83,8 +151,12 @@ TEST_F(LockService, AgainWithTheSameLeaseIsTheSameKeyAtOnce) {
   ASSERT_TRUE(Put("other", "x").ok());
   const LockResponse again = LockFree("foo", 0xa);
   EXPECT_EQ(again.key(), "foo/a");
-  EXPECT_EQ(again.header().revision(), 3);
-  EXPECT_EQ(Range("foo/a", "").kvs(0).version(), 1);
+  EXPECT_EQ(again.header().revision(), 4);
+  LockFree("foo", 0xa);
+  const mvccpb::KeyValue stored = Range("foo/a", "").kvs(0);
+  EXPECT_EQ(stored.create_revision(), 2);
+  EXPECT_EQ(stored.version(), 2);  // Only the first call that finds the key writes it.
+  EXPECT_EQ(stored.lease(), 0xa);
 }
 
 TEST_F(LockService, WithoutALeaseOneIsGrantedForAMinute) {
@@ -205,6 +277,102 @@ TEST_F(LockService, ACallThatFoundItsKeyLeavesItThere) {
   ASSERT_TRUE(Unlock("foo/a").ok());
   EXPECT_TRUE(first->Await().ok()) << first->Await().error_message();
   EXPECT_EQ(KeysBelow("foo"), Keys{"foo/b"});
+}
+
+TEST_F(LockService, AFailedWaiterLeavesOnceItsMemberHasALeaderAgain) {
+  LockFree("foo", 0xa);
+  const auto waiter =
+      Lock("foo", 0xb, [](grpc::ClientContext& context) { context.AddMetadata("hasleader", "true"); });
+  ASSERT_TRUE(AwaitWaiters(1));
+  const std::size_t proposals = group_->proposals();
+  group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "cut off"));
+  group_->SetLeader(std::nullopt);
+  ExpectStatus(waiter->Await(), StatusCode::UNAVAILABLE, "etcdserver: no leader");
+  ASSERT_TRUE(Eventually([&] { return group_->proposals() > proposals + 1; }));
+  group_->FailWith(absl::OkStatus());
+  group_->SetLeader(raft::NodeId{1});
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
+}
+
+TEST_F(LockService, ALateCleanupSparesTheKeyOfARetryThatHasTheLock) {
+  LockFree("foo", 0xa);
+  const auto first = Lock("foo", 0xb);
+  ASSERT_TRUE(AwaitWaiters(1));
+  CancelAndDelayCleanup(*first);
+  ASSERT_TRUE(Unlock("foo/a").ok());
+  LockFree("foo", 0xb);
+  ResumeCleanup();
+  EXPECT_EQ(Range("foo/b", "").kvs_size(), 1);
+}
+
+TEST_F(LockService, ARetryThatLosesItsKeyToALateCleanupJoinsAgain) {
+  LockFree("foo", 0xa);
+  const auto first = Lock("foo", 0xb);
+  ASSERT_TRUE(AwaitWaiters(1));
+  CancelAndDelayCleanup(*first);
+  const auto retry = Lock("foo", 0xb);
+  ASSERT_TRUE(AwaitWaiters(1));
+  ResumeCleanup();
+  ASSERT_TRUE(Eventually([&] { return CurrentRevision() == 5; }));  // Deleted and put again.
+  ASSERT_TRUE(AwaitWaiters(1));
+  EXPECT_FALSE(retry->done());
+  retry->Cancel();
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
+}
+
+TEST_F(LockService, ACallThatFoundItsKeyFailsWhenItsLeaseExpires) {
+  LockFree("foo", 0xa);
+  ASSERT_TRUE(Put("foo/b", "", nullptr, 0xb).ok());
+  const auto waiter = Lock("foo", 0xb);
+  ASSERT_TRUE(AwaitWaiters(1));
+  RevokeLease(0xb);
+  ExpectStatus(waiter->Await(), StatusCode::UNKNOWN, "mutex: session is expired");
+}
+
+TEST_F(LockService, AJoinWithAnUnknownOutcomeIsRepeated) {
+  responses_to_lose_ = 1;
+  EXPECT_EQ(LockFree("foo", 0xa).key(), "foo/a");
+  EXPECT_EQ(KeysBelow("foo"), Keys{"foo/a"});
+}
+
+TEST_F(LockService, AWaiterWhoseJoinsStayInDoubtLeavesNoKey) {
+  LockFree("foo", 0xa);
+  responses_to_lose_ = 3;  // Both joins, and the first attempt of the cleanup.
+  EXPECT_EQ(Lock("foo", 0xb)->Await().error_code(), StatusCode::UNKNOWN);
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
+}
+
+TEST_F(LockService, AJoinInDoubtDoesNotReleaseTheLockOfAnEarlierCall) {
+  LockFree("foo", 0xa);
+  responses_to_lose_ = 2;
+  EXPECT_EQ(Lock("foo", 0xa)->Await().error_code(), StatusCode::UNKNOWN);
+  EXPECT_EQ(KeysBelow("foo"), Keys{"foo/a"});
+}
+
+TEST_F(LockService, ALateJoinGrantsNoLockOnALeaseThatMayHaveEnded) {
+  LetLeasesRunOut();
+  group_->Hold();
+  ExpectFailureAfterLateResponse(*Lock("foo", 0xb));
+}
+
+TEST_F(LockService, ALateReadBarrierGrantsNoLockOnALeaseThatMayHaveEnded) {
+  LetLeasesRunOut();
+  LockFree("foo", 0xa);
+  const auto waiter = Lock("foo", 0xb);
+  ASSERT_TRUE(AwaitWaiters(1));
+  group_->Hold();
+  std::thread unlocking([this] { EXPECT_TRUE(Unlock("foo/a").ok()); });
+  group_->AwaitHeld(1);
+  CompleteHeldRequests();
+  unlocking.join();
+  ExpectFailureAfterLateResponse(*waiter);
+}
+
+TEST_F(LockService, ALateJoinIsEnoughIfTheLeaseHasTimeLeft) {
+  group_->Hold();
+  const auto call = Lock("foo", 0xa);
+  CompleteNextRequestLate();
+  EXPECT_TRUE(call->Await().ok()) << call->Await().error_message();
 }
 
 TEST_F(LockService, AWaiterFailsWhenItsLeaseExpires) {
