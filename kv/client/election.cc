@@ -17,6 +17,8 @@ absl::Status Election::Campaign(const std::string& value, const WaitOptions& opt
   absl::Status status;
   if (joined.before.has_value() && joined.before->value() != value) status = Replace(value, wait.call());
   if (status.ok() && !joined.at_front) status = place_.WaitForFront(wait).status();
+  // A lagging member's response may be older than the end of the lease.
+  if (status.ok()) status = place_.session().status();
   if (!status.ok()) {
     // A candidate that has stopped waiting must not be elected.
     place_.Leave(options.call).IgnoreError();

@@ -20,14 +20,14 @@ class Election {
   Election(Session& session, std::string_view name) : place_(session, name) {}
 
   // Campaigns with `value` and blocks until elected. On an error, which is as in Lock::Acquire(), the
-  // candidacy is withdrawn if the cluster is reachable.
+  // candidacy is withdrawn.
   absl::Status Campaign(const std::string& value, const WaitOptions& options = {});
 
   // Publishes a new value. FailedPrecondition: not the leader; campaign again. For other errors, OutcomeOf()
   // reports whether the value may have been written.
   absl::Status Proclaim(const std::string& value, const CallOptions& options = {});
 
-  // Gives up leadership; OK if not the leader. After an error, leadership ends with the lease.
+  // Gives up leadership; OK if not the leader. After an error, the session resigns in the background.
   absl::Status Resign(const CallOptions& options = {});
 
   const std::string& key() const { return place_.key(); }

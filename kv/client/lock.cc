@@ -8,15 +8,14 @@ absl::Status Lock::Acquire(const WaitOptions& options) {
   const Wait wait(options, &place_.session());
   CAIRN_RETURN_IF_ERROR(wait.WhyToStop());
   CAIRN_ASSIGN_OR_RETURN(const QueuePlace::Joined joined, place_.Join("", wait.call()));
-  if (joined.at_front) {
-    acquired_at_ = joined.revision;
-    return absl::OkStatus();
-  }
-  const absl::StatusOr<std::int64_t> front = place_.WaitForFront(wait);
-  if (!front.ok()) {
-    // Best effort: an abandoned key would block other waiters until the lease ends.
+  absl::StatusOr<std::int64_t> front = joined.revision;
+  if (!joined.at_front) front = place_.WaitForFront(wait);
+  // A lagging member's response may be older than the end of the lease.
+  absl::Status status = front.ok() ? place_.session().status() : front.status();
+  if (!status.ok()) {
+    // An abandoned key would block other waiters. The session repeats a deletion that fails.
     place_.Leave(options.call).IgnoreError();
-    return front.status();
+    return status;
   }
   acquired_at_ = *front;
   return absl::OkStatus();

@@ -21,13 +21,14 @@ class Lock {
  public:
   Lock(Session& session, std::string_view name) : place_(session, name) {}
 
-  // Blocks until the lock is held. On an error it leaves the queue, if the cluster is reachable:
+  // Blocks until the lock is held. On an error it leaves the queue, in the background if a request got no
+  // response:
   //   Cancelled, DeadlineExceeded: according to `options`.
   //   Aborted: the key was deleted, or the lease ended.
   //   anything else: Session::status(), or the error of a call.
   absl::Status Acquire(const WaitOptions& options = {});
 
-  // OK even if the lock is no longer held. After an error, it is released when the lease ends.
+  // OK even if the lock is no longer held. After an error, the session releases it in the background.
   absl::Status Release(const CallOptions& options = {});
 
   // The lock's key, which ends in the lease ID.

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
+#include "kv/client/queue_keys.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -49,6 +52,16 @@ QueuePlace::QueuePlace(Session& session, std::string_view name)
     : session_(session), queue_(QueuePrefix(name)), key_(fmt::format("{}{:x}", queue_, session.lease())) {}
 
 absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, const CallOptions& options) {
+  Joined joined;
+  CAIRN_RETURN_IF_ERROR(session_.queue_keys_->Join(key_, options, [&]() -> absl::StatusOr<std::int64_t> {
+    CAIRN_ASSIGN_OR_RETURN(joined, CreateOrFind(value, options));
+    return created_;
+  }));
+  return joined;
+}
+
+absl::StatusOr<QueuePlace::Joined> QueuePlace::CreateOrFind(const std::string& value,
+                                                            const CallOptions& options) {
   pb::TxnRequest txn;
   *txn.add_compare() = CreatedAt(key_, 0);
   pb::PutRequest& put = *txn.add_success()->mutable_request_put();
@@ -111,13 +124,7 @@ absl::Status QueuePlace::WaitForDeletion(const std::string& key, std::int64_t fr
 }
 
 absl::Status QueuePlace::Leave(const CallOptions& options) {
-  if (!taken()) return absl::OkStatus();
-  // Conditional, because the session may since have recreated the key as a new entry.
-  pb::TxnRequest txn;
-  *txn.add_compare() = StillThere();
-  txn.add_success()->mutable_request_delete_range()->set_key(key_);
-  created_ = 0;
-  return session_.client().kv().RepeatableTxn(txn, options).status();
+  return session_.queue_keys_->Leave(key_, std::exchange(created_, 0), options);
 }
 
 pb::Compare QueuePlace::StillThere() const {

@@ -31,15 +31,15 @@ class QueuePlace {
     bool at_front = false;                   // There was no earlier waiter.
     std::optional<mvccpb::KeyValue> before;  // The key, if the session had it already.
   };
-  // Creates the entry, or finds the session's existing one. After an unknown outcome the entry may exist:
-  // another Join() finds it, or it expires with the lease.
+  // Creates the entry, or finds the session's existing one. An entry that a failed call may have created is
+  // deleted in the background.
   absl::StatusOr<Joined> Join(const std::string& value, const CallOptions& options);
 
   // Waits until all earlier waiters have left, and returns the revision at which that was seen. Aborted: the
   // key was deleted or the lease ended. REQUIRES: taken().
   absl::StatusOr<std::int64_t> WaitForFront(const Wait& wait);
 
-  // Deletes the entry. OK if it does not exist.
+  // Deletes the entry. OK if it does not exist. After an error the session repeats the deletion.
   absl::Status Leave(const CallOptions& options);
 
   bool taken() const { return created_ != 0; }
@@ -52,6 +52,7 @@ class QueuePlace {
   Session& session() const { return session_; }
 
  private:
+  absl::StatusOr<Joined> CreateOrFind(const std::string& value, const CallOptions& options);
   absl::Status WaitForDeletion(const std::string& key, std::int64_t from, const Wait& wait);
 
   Session& session_;

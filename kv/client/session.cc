@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/client/queue_keys.h"
+
 namespace cairn::kv::client {
 
 using std::chrono::milliseconds;
@@ -23,17 +25,21 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Open(Client& client, const Ses
   // Count the TTL from the request, so that the client never relies on the lease longer than the cluster.
   const auto took = std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - asked);
   const milliseconds life = ttl - took;
-  return absl::WrapUnique(new Session(client, granted->id(), std::max(milliseconds(1), life)));
+  return absl::WrapUnique(new Session(client, granted->id(), std::max(milliseconds(1), life), options.call));
 }
 
-Session::Session(Client& client, std::int64_t lease, milliseconds life)
+Session::Session(Client& client, std::int64_t lease, milliseconds life, const CallOptions& call)
     : client_(client),
       lease_(lease),
+      queue_keys_(std::make_unique<QueueKeys>(client.kv(), call)),
       keep_alive_(client.KeepLeaseAlive(
           {.lease = lease, .life = life, .first = {}},
           {.answered = {}, .ended = [this](const absl::Status& end) { OnEnd(end); }})) {}
 
+Session::~Session() = default;
+
 void Session::OnEnd(const absl::Status& end) {
+  queue_keys_->Stop();
   {
     const absl::MutexLock lock(&mu_);
     status_ = end.ok() ? absl::CancelledError("the session was closed") : end;

@@ -13,10 +13,12 @@
 
 namespace cairn::kv::client {
 
+class QueueKeys;
+
 struct SessionOptions {
   // The lease's TTL; at least one second.
   std::chrono::seconds ttl{60};
-  CallOptions call = {};  // For the lease grant.
+  CallOptions call = {};  // For the lease grant, and for repeated deletions of the keys of locks.
 };
 
 // A lease that is renewed while this object lives, so its keys show that the process is alive. Locks and
@@ -28,7 +30,8 @@ class Session {
  public:
   static absl::StatusOr<std::unique_ptr<Session>> Open(Client& client, const SessionOptions& options = {});
   // Leaves the lease to expire, since a destructor must not wait for an unreachable cluster. See Close().
-  ~Session() = default;
+  // It waits only for a repeated deletion of a lock's key that is in flight.
+  ~Session();
 
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
@@ -52,12 +55,15 @@ class Session {
   absl::Status Close(const CallOptions& options = {});
 
  private:
-  Session(Client& client, std::int64_t lease, std::chrono::milliseconds life);
+  friend class QueuePlace;
+
+  Session(Client& client, std::int64_t lease, std::chrono::milliseconds life, const CallOptions& call);
 
   void OnEnd(const absl::Status& end) ABSL_LOCKS_EXCLUDED(mu_);
 
   Client& client_;
   const std::int64_t lease_;
+  const std::unique_ptr<QueueKeys> queue_keys_;
   std::stop_source lost_;
   mutable absl::Mutex mu_;
   absl::Status status_ ABSL_GUARDED_BY(mu_);     // OK until the keep-alive has ended.

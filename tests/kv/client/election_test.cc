@@ -6,8 +6,8 @@
 #include <thread>
 
 #include "kv/client/election_view.h"
+#include "tests/eventually.h"
 #include "tests/kv/client/queue_fixture.h"
-#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -92,13 +92,24 @@ TEST_F(ElectionTest, AWaitThatIsCancelledLeavesNoCandidate) {
   const auto session = Open();
   cluster.Put("e/1", "other");
   Election election(*session, "e");
-  const auto times_out_in_the_queue = [&](milliseconds timeout) {
-    EXPECT_TRUE(absl::IsDeadlineExceeded(election.Campaign("me", {.timeout = timeout})));
-    return !cluster.watch_starts().empty();
-  };
-  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(500), times_out_in_the_queue));
-  EXPECT_EQ(cluster.KeysFrom("e/"), Keys{"e/1"});
+  EXPECT_TRUE(absl::IsDeadlineExceeded(election.Campaign("me", {.timeout = milliseconds(500)})));
+  EXPECT_TRUE(Eventually([&] { return cluster.KeysFrom("e/") == Keys{"e/1"}; }));
   EXPECT_TRUE(absl::IsFailedPrecondition(election.Proclaim("x")));
+}
+
+TEST_F(ElectionTest, AJoinWithAnUnknownOutcomeLeavesNoCandidate) {
+  const auto session = Open();
+  Election election(*session, "e");
+  FailWithLostResponses([&] { return election.Campaign("me", {.call = kShortCall}); });
+  EXPECT_TRUE(Eventually([&] { return cluster.KeysFrom("e/").empty(); }));
+}
+
+TEST_F(ElectionTest, IsNotWonByAResponseThatArrivesAfterTheSessionIsLost) {
+  const auto session = Open(std::chrono::seconds(1));
+  Election election(*session, "e");
+  const absl::Status status = RespondAfterTheLossOf(
+      *session, [&](const WaitOptions& options) { return election.Campaign("me", options); });
+  EXPECT_EQ(status, session->status());
 }
 
 TEST_F(ElectionTest, OnlyTheLeaderProclaims) {

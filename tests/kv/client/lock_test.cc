@@ -4,8 +4,8 @@
 
 #include <thread>
 
+#include "tests/eventually.h"
 #include "tests/kv/client/queue_fixture.h"
-#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -106,12 +106,59 @@ TEST_F(LockTest, LeavesTheQueueWhenItsTimeIsOver) {
   const auto session = Open();
   cluster.Put("l/1", "");
   Lock lock(*session, "l");
-  const auto times_out_in_the_queue = [&](milliseconds timeout) {
-    EXPECT_TRUE(absl::IsDeadlineExceeded(lock.Acquire({.timeout = timeout})));
-    return !cluster.watch_starts().empty();
-  };
-  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(500), times_out_in_the_queue));
-  EXPECT_EQ(cluster.KeysFrom("l/"), Keys{"l/1"});
+  EXPECT_TRUE(absl::IsDeadlineExceeded(lock.Acquire({.timeout = milliseconds(500)})));
+  EXPECT_TRUE(Eventually([&] { return cluster.KeysFrom("l/") == Keys{"l/1"}; }));
+}
+
+TEST_F(LockTest, LeavesTheQueueAfterAJoinWithAnUnknownOutcome) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  FailWithLostResponses([&] { return lock.Acquire({.call = kShortCall}); });
+  EXPECT_TRUE(Eventually([&] { return cluster.KeysFrom("l/").empty(); }));
+  EXPECT_TRUE(lock.Acquire().ok());
+}
+
+TEST_F(LockTest, AJoinWithAnUnknownOutcomeDoesNotReleaseTheSessionsLock) {
+  const auto session = Open();
+  Lock held(*session, "l");
+  ASSERT_TRUE(held.Acquire().ok());
+  Lock again(*session, "l");
+  cluster.LoseTransactionResponses(kAll);
+  EXPECT_FALSE(again.Acquire({.call = kShortCall}).ok());
+  cluster.LoseTransactionResponses(0);
+  EXPECT_TRUE(again.Release().ok());  // Completes the cleanup.
+  EXPECT_TRUE(Holds(held.StillHeld()));
+}
+
+TEST_F(LockTest, AFailedReleaseIsRepeated) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  ASSERT_TRUE(lock.Acquire().ok());
+  cluster.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"});
+  EXPECT_FALSE(lock.Release(kShortCall).ok());
+  cluster.FailWith(0, grpc::Status::OK);
+  EXPECT_TRUE(Eventually([&] { return cluster.KeysFrom("l/").empty(); }));
+}
+
+TEST_F(LockTest, DoesNotTakeOverAKeyThatIsStillToBeDeleted) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  ASSERT_TRUE(lock.Acquire().ok());
+  const std::int64_t token = lock.token();
+  cluster.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"});
+  EXPECT_FALSE(lock.Release(kShortCall).ok());
+  cluster.FailWith(0, grpc::Status::OK);
+  ASSERT_TRUE(lock.Acquire().ok());
+  EXPECT_GT(lock.token(), token);
+  EXPECT_TRUE(Holds(lock.StillHeld()));
+}
+
+TEST_F(LockTest, IsNotGrantedByAResponseThatArrivesAfterTheSessionIsLost) {
+  const auto session = Open(seconds(1));
+  Lock lock(*session, "l");
+  const absl::Status status =
+      RespondAfterTheLossOf(*session, [&](const WaitOptions& options) { return lock.Acquire(options); });
+  EXPECT_EQ(status, session->status());
 }
 
 TEST_F(LockTest, IsNotWaitedForWithoutALease) {
