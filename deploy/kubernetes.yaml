@@ -68,7 +68,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: cairn}
       containers:
         - name: cairnd
-          image: localhost/cairn:0.6.0
+          image: localhost/cairn:0.7.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
