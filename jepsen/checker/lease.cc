@@ -69,8 +69,10 @@ class LeaseChecker {
     }
     (operation.alive ? alive_ : gone_).push_back(&operation);
     if (!operation.alive) return;
-    if (operation.kind == LeaseCall::kGrant || operation.kind == LeaseCall::kRenew)
+    if (operation.kind == LeaseCall::kGrant || operation.kind == LeaseCall::kRenew) {
       extended_.push_back(&operation);
+      granted_ttl_ = std::max({granted_ttl_, operation.ttl, operation.asked_ttl});
+    }
     if (operation.kind == LeaseCall::kAttach) attached_.try_emplace(operation.key, call.end);
   }
 
@@ -93,15 +95,26 @@ class LeaseChecker {
     if (first_revoke_ <= gone.call.end) return;
     for (auto at = extended_.rbegin(); at != extended_.rend(); ++at) {
       const LeaseOperation& extended = **at;
-      if (extended.call.start > gone.call.end) continue;
-      // A lease's TTL is constant, so no earlier renewal lasts longer.
-      const std::int64_t until = extended.call.start + extended.ttl;
-      const std::int64_t early = gone.clock_gain_at_end - extended.clock_gain_at_start;
-      if (gone.call.end >= until - early) return;
-      if (rules_.faults_lose_renewals && MayBeLost(extended, gone))
-        return analysis_.Tolerate(kFaultsLoseRenewals.description);
-      return Add("expired early", extended, gone, fmt::format("its TTL lasted until {}", Seconds(until)));
+      if (extended.call.start <= gone.call.end && ReportBrokenPromise(extended, gone)) return;
     }
+  }
+
+  // Returns whether `gone` contradicts the TTL in the response to `extended`.
+  bool ReportBrokenPromise(const LeaseOperation& extended, const LeaseOperation& gone) {
+    const std::int64_t gone_by = gone.call.end + gone.clock_gain_at_end - extended.clock_gain_at_start;
+    if (const std::int64_t until = extended.call.start + extended.ttl; gone_by < until) {
+      if (rules_.faults_lose_renewals && MayBeLost(extended, gone)) {
+        analysis_.Tolerate(kFaultsLoseRenewals.description);
+      } else {
+        Add("expired early", extended, gone, fmt::format("its TTL lasted until {}", Seconds(until)));
+      }
+      return true;
+    }
+    const std::int64_t believed = extended.call.end + extended.ttl;
+    if (!extended.prompt || gone_by >= believed - rules_.response_slack) return false;
+    Add("holder outlived lease", extended, gone,
+        fmt::format("the response let its holder rely on it until {}", Seconds(believed)));
+    return true;
   }
 
   // Whether kFaultsLoseRenewals applies: the grant's TTL has passed, and the cluster was not known to be
@@ -131,7 +144,7 @@ class LeaseChecker {
     if (!alive.healthy_since || may_be_renewed_ || extended_.empty()) return;
     std::int64_t last = *alive.healthy_since;
     for (const LeaseOperation* extended : extended_) last = std::max(last, extended->call.end);
-    const std::int64_t until = last + extended_.back()->ttl + rules_.expiry_slack;
+    const std::int64_t until = last + granted_ttl_ + rules_.expiry_slack;
     if (alive.call.start > until) {
       Add("never expired", *extended_.back(), alive,
           fmt::format("the cluster was healthy since {}, so it should have expired by {}",
@@ -146,6 +159,7 @@ class LeaseChecker {
   std::vector<const LeaseOperation*> gone_;      // Operations that missed or revoked it.
   std::map<std::string, std::int64_t, std::less<>> attached_;  // Completion time of each key's attach.
   std::int64_t first_revoke_ = kNever;                         // The lease may end at any time after this.
+  std::int64_t granted_ttl_ = 0;
   bool may_be_renewed_ = false;
 };
 

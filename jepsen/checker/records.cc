@@ -220,6 +220,8 @@ std::vector<LeaseOperation> LeaseOperationsOf(const History& history) {
     if (operation.call.ok()) {
       operation.alive = operation.kind == Kind::kGrant || fields.at("alive").get<bool>();
       operation.ttl = fields.value("ttl", std::int64_t{0}) * 1'000'000'000;
+      operation.asked_ttl = fields.value("asked", std::int64_t{0}) * 1'000'000'000;
+      operation.prompt = fields.value("prompt", false);
     }
     if (fields.contains("clocks")) {
       operation.clock_gain_at_start = fields["clocks"].at(0).get<std::int64_t>();

@@ -35,7 +35,7 @@ absl::Status ServerNode::Wipe() {
 }
 
 absl::Status ServerNode::Start() {
-  paused_ = false;
+  EndPause();
   last_exit_.reset();
   rollback_log_.Started(std::chrono::steady_clock::now());
   ProcessOptions options{
@@ -56,8 +56,13 @@ absl::Status ServerNode::Start() {
 }
 
 void ServerNode::Signal(int signal) {
-  if (signal == SIGSTOP || signal == SIGCONT) paused_ = signal == SIGSTOP;
+  if (signal == SIGSTOP) paused_until_ = Time::max();
   if (running()) process_->Signal(signal);
+  if (signal == SIGCONT) EndPause();
+}
+
+void ServerNode::EndPause() {
+  if (paused()) paused_until_ = std::chrono::steady_clock::now();
 }
 
 void ServerNode::Kill() {

@@ -2,6 +2,8 @@
 
 #include <absl/status/status.h>
 
+#include <atomic>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <memory>
@@ -35,7 +37,7 @@ struct NodeConfig {
   std::string peer_url() const;
 };
 
-// One member of a local cluster: its process, sync gate, clock and disk. Main thread only.
+// One member of a local cluster: its process, sync gate, clock and disk. Main thread only, unless noted.
 class ServerNode {
  public:
   // `flags` are appended to the server's command line.
@@ -85,8 +87,10 @@ class ServerNode {
   bool disk_works() const { return gate_.is_open() && !may_exit(); }
   // Whether it runs, and no fault slows its process, disk or clock.
   bool unimpaired() const {
-    return running() && !paused_ && disk_works() && !gate_.holds() && !clock_.is_slow();
+    return running() && !paused() && disk_works() && !gate_.holds() && !clock_.is_slow();
   }
+  // Whether it has been paused at any time since `time`. Thread-safe.
+  bool PausedSince(std::chrono::steady_clock::time_point time) const { return paused_until_.load() >= time; }
   // The exit status, if the server has exited by itself since the last call.
   std::optional<ExitStatus> PollExit();
   // What PollExit() has returned since the last Start().
@@ -99,6 +103,11 @@ class ServerNode {
   void set_disk(std::unique_ptr<SmallDisk> disk) { disk_ = std::move(disk); }
 
  private:
+  using Time = std::chrono::steady_clock::time_point;
+
+  bool paused() const { return paused_until_.load() == Time::max(); }
+  void EndPause();
+
   Program program_;
   const NodeConfig config_;
   const std::vector<std::string> environment_;
@@ -106,7 +115,7 @@ class ServerNode {
   Membership membership_;
   int may_exit_ = 0;
   bool hidden_ = false;
-  bool paused_ = false;
+  std::atomic<Time> paused_until_ = Time::min();  // The end of the last pause; Time::max() during one.
   std::optional<ExitStatus> last_exit_;
   RollbackLog rollback_log_;
   // The process is declared last, so that it is destroyed first.

@@ -267,6 +267,13 @@ void Torture::StartWorkloads() {
             return ClocksGained{.lower = gain.LowerBound().count(),
                                 .upper = gain.UpperBound(std::chrono::steady_clock::now()).count()};
           }};
+  // etcd and earlier releases respond with the full TTL however late, and an external cluster may be far
+  // away. A paused member cannot take back a response that it was about to send.
+  if (options_.target == "cairn" && !migration_ && options_.upgrade_to.empty() && cluster_->servers() > 0) {
+    stage.responds_promptly = [this](std::size_t node, std::chrono::steady_clock::time_point since) {
+      return !cluster_->node(node).PausedSince(since);
+    };
+  }
   if (migration_) migration_->AddClients(stage);
   for (const WorkloadKind* kind : kinds_) {
     if (kinds_.size() > 1) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/workloads.h"
@@ -22,6 +23,10 @@ constexpr std::size_t kLeasesPerClient = 20;
 constexpr std::uint64_t kMaxRenewals = 8;
 // The pause per step. TTLs are whole seconds, so faster polling adds little.
 constexpr std::chrono::milliseconds kLeasePause{5};
+constexpr std::chrono::milliseconds kHolderPause{100};
+// A stock client accepts a response however late it is, and a lagging member needs seconds.
+constexpr kv::client::CallOptions kHolderCalls{
+    .timeout = seconds(10), .dial_timeout = std::chrono::milliseconds(200), .attempt_timeout = seconds(10)};
 
 // A client's view of one lease.
 struct TrackedLease {
@@ -33,33 +38,61 @@ struct TrackedLease {
   std::optional<Nanoseconds> late_renewal = {};  // Timed to race with the expiry.
 };
 
+// A client that renews one lease at its member, and then dies. Its rival is at the next member, because a
+// lagging member would not show in time that the key is gone.
+struct LeaseHolder {
+  std::unique_ptr<LoadClient> rival;
+  TrackedLease held = {};
+  Nanoseconds renew_at = 0;
+};
+
+std::vector<LeaseHolder> MakeLeaseHolders(const WorkloadContext& context) {
+  std::vector<LeaseHolder> holders(context.endpoints.size());
+  for (std::size_t node = 0; node < holders.size(); ++node)
+    holders[node].rival = std::make_unique<LoadClient>(context, node + 1);
+  return holders;
+}
+
+WorkloadContext WithOneClientPerNode(WorkloadContext context) {
+  context.clients_per_node = 1;
+  return context;
+}
+
 class LeaseWorkload final : public Workload {
  public:
   explicit LeaseWorkload(const WorkloadContext& context)
       : context_(context),
         held_(context.clients_per_node * context.endpoints.size()),
+        holders_(MakeLeaseHolders(context)),
+        holder_threads_(WithOneClientPerNode(context),
+                        [this](LoadClient& client) { return Hold(client, holders_[client.number()]); }),
         threads_(context, [this](LoadClient& client) {
           std::this_thread::sleep_for(kLeasePause);
           for (TrackedLease& held : held_[client.number()]) {
             if (!held.late_renewal || client.recorder().Now() < *held.late_renewal) continue;
             held.late_renewal.reset();
-            return Renew(client, held);
+            return Renew(client, held, client.call_options());
           }
           return Step(client, held_[client.number()][client.rng().Below(kLeasesPerClient)]);
         }) {}
 
-  void Stop() override { threads_.Stop(); }
+  void Stop() override {
+    threads_.Stop();
+    holder_threads_.Stop();
+  }
   absl::Status FinalRead() override;
 
  private:
   absl::Status Step(LoadClient& client, TrackedLease& held);
-  // Like LoadClient::Invoke(), and records the clock gain.
+  absl::Status Hold(LoadClient& client, LeaseHolder& holder);
+  // Like LoadClient::Invoke(), and records the clock gain and whether a TTL counts from its arrival.
   absl::Status Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
                       absl::FunctionRef<absl::Status(Operation& operation)> invoke);
-  absl::Status Grant(LoadClient& client, TrackedLease& held, seconds ttl);
+  absl::Status Grant(LoadClient& client, TrackedLease& held, seconds ttl,
+                     const kv::client::CallOptions& options);
   absl::Status AwaitExpiry();
   absl::Status Attach(LoadClient& client, TrackedLease& held);
-  absl::Status Renew(LoadClient& client, TrackedLease& held);
+  absl::Status Renew(LoadClient& client, TrackedLease& held, const kv::client::CallOptions& options);
   absl::Status Revoke(LoadClient& client, TrackedLease& held);
   absl::Status ReadKey(LoadClient& client, TrackedLease& held);
   absl::Status ReadLease(LoadClient& client, TrackedLease& held);
@@ -78,16 +111,20 @@ class LeaseWorkload final : public Workload {
   const WorkloadContext context_;
   std::atomic<std::uint64_t> keys_ = 0;
   std::vector<std::array<TrackedLease, kLeasesPerClient>> held_;  // By client; used by its thread.
-  ClientThreads threads_;                                         // Last: the threads use the other fields.
+  std::vector<LeaseHolder> holders_;                              // By member; used by its thread.
+  // Last: the threads use the other fields.
+  ClientThreads holder_threads_;
+  ClientThreads threads_;
 };
 
 absl::Status LeaseWorkload::Step(LoadClient& client, TrackedLease& held) {
-  if (held.lease == 0) return Grant(client, held, kShortestTtl + seconds(client.rng().Below(3)));
+  if (held.lease == 0)
+    return Grant(client, held, kShortestTtl + seconds(client.rng().Below(3)), client.call_options());
   if (!held.attached && !held.gone) return Attach(client, held);
   const std::uint64_t dice = client.rng().Below(100);
   if (held.gone) {
     // Check a few times that the lease stays gone, then replace it.
-    if (dice < 30) return Renew(client, held);
+    if (dice < 30) return Renew(client, held, client.call_options());
     if (dice < 60) return Attach(client, held);
     if (dice < 80) return ReadKey(client, held);
     held = {};
@@ -95,28 +132,51 @@ absl::Status LeaseWorkload::Step(LoadClient& client, TrackedLease& held) {
   }
   if (dice < 10 && held.renewals > 0) {
     --held.renewals;
-    return Renew(client, held);
+    return Renew(client, held, client.call_options());
   }
   if (dice < 11) return Revoke(client, held);
   return dice < 80 ? ReadKey(client, held) : ReadLease(client, held);
+}
+
+absl::Status LeaseWorkload::Hold(LoadClient& client, LeaseHolder& holder) {
+  std::this_thread::sleep_for(kHolderPause);
+  TrackedLease& held = holder.held;
+  if (held.lease == 0 || held.gone) {
+    held = {};
+    // A lease that a lagging member granted may be gone before its first renewal, so half come from the next.
+    CAIRN_RETURN_IF_ERROR(
+        Grant(client.rng().Chance(1, 2) ? client : *holder.rival, held, kShortestTtl, kHolderCalls));
+    held.renewals = 1;
+    holder.renew_at = client.recorder().Now() + std::chrono::nanoseconds(kShortestTtl).count() / 3;
+  }
+  if (!held.attached) return Attach(*holder.rival, held);
+  if (held.renewals == 0 || client.recorder().Now() < holder.renew_at) return ReadKey(*holder.rival, held);
+  --held.renewals;
+  return Renew(client, held, kHolderCalls);
 }
 
 absl::Status LeaseWorkload::Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
                                    absl::FunctionRef<absl::Status(Operation&)> invoke) {
   const Nanoseconds lower = context_.clocks().lower;
   return client.Invoke(effect, std::move(f), std::move(arguments), [&](Operation& operation) {
+    const auto began = std::chrono::steady_clock::now();
     absl::Status status = invoke(operation);
-    if (const Nanoseconds upper = context_.clocks().upper; upper > 0)
-      operation.fields["clocks"] = {lower, upper};
+    const Nanoseconds upper = context_.clocks().upper;
+    if (upper > 0) operation.fields["clocks"] = {lower, upper};
+    // The bounds differ during any clock fault. With a slow clock, a member cannot tell how late it responds.
+    if (operation.fields.contains("ttl") && upper == lower &&
+        context_.responds_promptly(client.node() - 1, began))
+      operation.fields["prompt"] = true;
     return status;
   });
 }
 
-absl::Status LeaseWorkload::Grant(LoadClient& client, TrackedLease& held, seconds ttl) {
+absl::Status LeaseWorkload::Grant(LoadClient& client, TrackedLease& held, seconds ttl,
+                                  const kv::client::CallOptions& options) {
   return Invoke(
       client, Effect::kWrite, "grant", {{"asked", ttl.count()}}, [&](Operation& operation) -> absl::Status {
         CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse response,
-                               client.client().lease().Grant(ttl, 0, client.call_options()));
+                               client.client().lease().Grant(ttl, 0, options));
         operation.revision = response.header().revision();
         operation.fields["lease"] = response.id();
         operation.fields["ttl"] = response.ttl();
@@ -147,10 +207,11 @@ absl::Status LeaseWorkload::Attach(LoadClient& client, TrackedLease& held) {
                 });
 }
 
-absl::Status LeaseWorkload::Renew(LoadClient& client, TrackedLease& held) {
+absl::Status LeaseWorkload::Renew(LoadClient& client, TrackedLease& held,
+                                  const kv::client::CallOptions& options) {
   return Invoke(client, Effect::kWrite, "renew", {{"lease", held.lease}}, [&](Operation& operation) {
     const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
-        client.client().lease().KeepAliveOnce(held.lease, client.call_options());
+        client.client().lease().KeepAliveOnce(held.lease, options);
     if (response.ok()) operation.fields["ttl"] = response->ttl();
     return RecordAlive(response, held, operation);
   });
@@ -196,11 +257,12 @@ absl::Status LeaseWorkload::ReadLease(LoadClient& client, TrackedLease& held) {
 
 // Only a healthy cluster has to expire a lease in time, so one is observed after the faults.
 absl::Status LeaseWorkload::AwaitExpiry() {
-  constexpr seconds kLate{11};  // More than the checker allows.
+  constexpr seconds kLate{6};  // More than the checker allows.
   LoadClient client(context_, 0);
   TrackedLease held;
   for (int attempt = 1; !held.attached && !held.gone; ++attempt) {
-    absl::Status status = held.lease == 0 ? Grant(client, held, kShortestTtl) : Attach(client, held);
+    absl::Status status =
+        held.lease == 0 ? Grant(client, held, kShortestTtl, client.call_options()) : Attach(client, held);
     if (!status.ok() && attempt > 5) return status;
   }
   const auto end = std::chrono::steady_clock::now() + kShortestTtl + kLate;

@@ -76,6 +76,10 @@ struct WorkloadContext {
   std::function<std::optional<Nanoseconds>()> healthy_since = [] { return std::nullopt; };
   // Thread-safe.
   std::function<ClocksGained()> clocks = [] { return ClocksGained(); };
+  // Whether a member, counted from 0, owes the TTL in a response from that response's arrival on, if the
+  // request began at `since`. Thread-safe.
+  std::function<bool(std::size_t node, std::chrono::steady_clock::time_point since)> responds_promptly =
+      [](std::size_t, std::chrono::steady_clock::time_point) { return false; };
   // The members of an etcd cluster that this one follows. The register workload has clients there too.
   std::vector<kv::client::Endpoint> source_endpoints = {};
   // False once reads from that cluster may be stale. Thread-safe.

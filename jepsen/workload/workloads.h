@@ -23,7 +23,8 @@ std::unique_ptr<Workload> StartContracts(const WorkloadContext& context);
 std::unique_ptr<Workload> StartCounter(const WorkloadContext& context);
 
 // The lease workload: leases with one key each are renewed for a while and then left to expire, while clients
-// poll their existence.
+// poll their existence. One more client per member waits for late responses as a stock client does, and polls
+// its key at the next member.
 std::unique_ptr<Workload> StartLease(const WorkloadContext& context);
 
 // The list-append workload: multi-key transactions that append to lists and read them. A list is one key's

@@ -120,6 +120,12 @@ TEST(HistoryCheckers, ReadLeases) {
       R"({"process":1,"f":"look","start":5,"end":6,"outcome":"ok","lease":7,"key":"k","alive":false})";
   EXPECT_EQ(CheckLeaseHistory(Lines({grant, attach})).validity, Validity::kValid);
   EXPECT_EQ(CheckLeaseHistory(Lines({grant, attach, gone})).reason, "expired early");
+  const std::string_view late =
+      R"({"process":2,"f":"grant","start":0,"end":5000000000,"outcome":"ok","asked":2,"lease":8,"ttl":2,)"
+      R"("prompt":true})";
+  const std::string_view missed =
+      R"({"process":2,"f":"look","start":5000000001,"end":5000000002,"outcome":"ok","lease":8,"alive":false})";
+  EXPECT_EQ(CheckLeaseHistory(Lines({late, missed})).reason, "holder outlived lease");
 }
 
 TEST(HistoryCheckers, ReadLocks) {

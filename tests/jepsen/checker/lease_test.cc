@@ -56,6 +56,69 @@ TEST(Leases, DoNotExpireEarly) {
   EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
 }
 
+// A renewal from 3 s to 9 s, with a TTL of 5 s.
+History LateRenewal() {
+  History history = {Do(Kind::kGrant, 0, 1), Do(Kind::kAttach, 1, 2), Do(Kind::kRenew, 3, 9)};
+  history.back().prompt = true;
+  return history;
+}
+
+TEST(Leases, LastFromTheArrivalOfAPromptResponse) {
+  History history = LateRenewal();
+  history.push_back(Do(Kind::kRead, 12, 12, false));
+  EXPECT_THAT(CheckLeases(history), Breaks("holder outlived lease", "rely on it until 14.000 s"));
+  history.back() = Do(Kind::kRead, 13, 13, false);
+  EXPECT_THAT(CheckLeases(history), IsLegal());  // The response may have been on its way for a second.
+}
+
+TEST(Leases, AreNotPromisedOnceTheyAreGone) {
+  History history = LateRenewal();
+  history.push_back(Do(Kind::kRead, 8, 8, false));
+  EXPECT_THAT(CheckLeases(history), Breaks("holder outlived lease", "was renewed"));
+}
+
+TEST(Leases, LastFromTheArrivalOfAGrantToo) {
+  History history = {Do(Kind::kGrant, 0, 6), Do(Kind::kAttach, 6, 7, false)};
+  history.front().prompt = true;
+  EXPECT_THAT(CheckLeases(history), Breaks("holder outlived lease", "was granted"));
+}
+
+TEST(Leases, ALateResponseIsLegalWithWhatRemainsOrFromAPausedMember) {
+  History history = LateRenewal();
+  history.push_back(Do(Kind::kRead, 10, 10, false));
+  history[2].ttl = kSecond;
+  EXPECT_THAT(CheckLeases(history), IsLegal());
+  history[2] = Do(Kind::kRenew, 3, 9);
+  EXPECT_THAT(CheckLeases(history), IsLegal());
+}
+
+TEST(Leases, AHolderIsNotProtectedFromARevocationOrAFastClock) {
+  History history = LateRenewal();
+  history.push_back(Do(Kind::kRead, 11, 11, false));
+  history.back().clock_gain_at_end = 2 * kSecond;
+  EXPECT_THAT(CheckLeases(history), IsLegal());
+  history.back() = Do(Kind::kRevoke, 10, 11);
+  EXPECT_THAT(CheckLeases(history), IsLegal());
+}
+
+TEST(Leases, ALowerTtlDoesNotTakeBackAnEarlierPromise) {
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRenew, 4, 5));
+  history.back().ttl = kSecond;
+  history.push_back(Do(Kind::kRead, 7, 7, false));
+  EXPECT_THAT(CheckLeases(history), Breaks("expired early", "until 8.000 s"));
+}
+
+TEST(Leases, MayLastTheirGrantedTtlWhateverTheResponseSaid) {
+  History history = {Do(Kind::kGrant, 0, 1), Do(Kind::kAttach, 1, 2), Do(Kind::kRead, 10, 10)};
+  history.front().asked_ttl = 5 * kSecond;
+  history.front().ttl = kSecond;
+  history.back().healthy_since = 0;
+  EXPECT_THAT(CheckLeases(history), IsLegal());
+  history.back().call = Ok(1, 11 * kSecond, 11 * kSecond);
+  EXPECT_THAT(CheckLeases(history), Breaks("never expired", "by 10.000 s"));
+}
+
 TEST(Leases, AreEndedByARevocationThatMayHaveHappened) {
   History history = RenewedLease();
   history.push_back(Do(Kind::kRead, 6, 7, false));
@@ -88,7 +151,7 @@ TEST(Leases, ExpireInAHealthyCluster) {
   history.push_back(Do(Kind::kRead, 40, 41));
   EXPECT_THAT(CheckLeases(history), IsLegal());  // There may have been no leader.
   history.back().healthy_since = 20 * kSecond;
-  EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have expired by 35.000 s"));
+  EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have expired by 29.000 s"));
   history.push_back({.call = Unknown(2, 30 * kSecond), .kind = Kind::kRenew, .lease = 7});
   EXPECT_THAT(CheckLeases(history), IsLegal());  // It may have been renewed.
 }
