@@ -87,4 +87,8 @@ std::unique_ptr<Nemesis> MakeStarvedCluster();
 std::unique_ptr<Nemesis> MakeHungDisk();
 std::unique_ptr<Nemesis> MakeHungStore();
 
+std::unique_ptr<Nemesis> MakeLastingSyncs();
+std::unique_ptr<Nemesis> MakeLastingBacklog();
+std::unique_ptr<Nemesis> MakeLastingMix();
+
 }  // namespace cairn::jepsen

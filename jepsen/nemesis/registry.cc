@@ -315,6 +315,25 @@ const std::vector<NemesisKind>& NemesisKinds() {
        {kThreeNodes, kCairn},
        MakeHungStore,
        /*in_all=*/false},
+
+      {"lasting-syncs",
+       "fsync takes up to 2 s and the leader is killed; progress without healing",
+       kExclusive,
+       {kThreeNodes},
+       MakeLastingSyncs,
+       /*in_all=*/false},
+      {"lasting-backlog",
+       "a follower lags by seconds on a thin line; progress without healing",
+       kExclusive,
+       {kThreeNodes},
+       MakeLastingBacklog,
+       /*in_all=*/false},
+      {"lasting-mix",
+       "random slow disks, lines and a backlog; progress without healing",
+       kExclusive,
+       {kThreeNodes},
+       MakeLastingMix,
+       /*in_all=*/false},
   };
   return kinds;
 }
