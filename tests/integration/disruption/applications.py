@@ -1,4 +1,4 @@
-"""The clients of one trial: those of clients.go, and the same application on each of the two transports."""
+"""The clients of one trial: those of clients.go, and the same application on each of the transports."""
 
 import contextlib
 import json
@@ -6,15 +6,16 @@ import os
 import subprocess
 import threading
 import time
+from collections.abc import Iterator
 
 from cluster import wait_for
-from disruption.transports import REQUEST_SECONDS, CCore, Gateway, NoListener, RequestFailed
+from disruption.deployment import Member
+from disruption.transports import REQUEST_SECONDS, CCore, Gateway, NoListener, RequestFailed, RoundRobin
 
 WRITE_INTERVAL = 0.5
 LEASE_SECONDS = 10
 GO_WATCHERS = 20
-APPLICATIONS = 9
-WATCHES = 2 * APPLICATIONS + 4 * GO_WATCHERS
+PINNED_HOLDERS = 6
 BULK_SECONDS = 30
 SETTLE_SECONDS = 40
 
@@ -58,7 +59,9 @@ class Application:
 
     def hold_lock(self):
         try:
-            lease = self.first_call("LeaseGrant", TTL=LEASE_SECONDS).ID
+            grant = self.first_call("LeaseGrant", TTL=LEASE_SECONDS)
+            self.journal.add("ttl", self.name, grant.TTL)
+            lease = grant.ID
             self.transport.call("Lock", name=f"lock/{self.name}".encode(), lease=lease)
         except RequestFailed as error:
             self.journal.add("lease", self.name, error=str(error))
@@ -69,6 +72,7 @@ class Application:
 
     def renew(self, lease):
         if renewal := self.request("renewal", "LeaseKeepAlive", ID=lease):
+            self.journal.add("ttl", self.name, renewal.TTL)
             self.journal.add("lease", self.name, error=None if renewal.TTL > 0 else "the lease expired")
 
     def watch(self, name, key):
@@ -101,32 +105,50 @@ class Application:
 
 
 class Clients:
-    def __init__(self, cluster, go_program):
-        self.cluster, self.journal, self.go_program = cluster, cluster.journal, go_program
+    """With `contended`, there are also round-robin applications, lock holders at n3 alone, and a rival for each lock."""
+
+    def __init__(self, cluster, go_program, contended):
+        self.cluster, self.journal, self.go_program, self.contended = cluster, cluster.journal, go_program, contended
         self.short_watch_interval = 0
+        self.spare = None  # The address of a member that is yet to be added. The clients that balance know it.
+        self.transports = {"c-core": CCore, "json": Gateway} | ({"round-robin": RoundRobin} if contended else {})
+        self.applications = len(cluster.first_nodes) * (len(self.transports) + 1)
+        self.pinned_holders = PINNED_HOLDERS if contended else 0
 
     def start(self):
-        background(self.run_go_clients)
+        background(self.run_go_clients, self.cluster.first_nodes, f"--interval={WRITE_INTERVAL}s",
+                   f"--timeout={REQUEST_SECONDS}s", f"--ttl={LEASE_SECONDS}", f"--watchers={GO_WATCHERS}",
+                   f"--arrivals={self.short_watch_interval}s", f"--pinned={self.pinned_holders}", f"--spare={self.spare or ''}")
         addresses = [member.client for member in self.cluster.first_nodes]
         for first in range(len(addresses)):
-            for kind, transport in (("c-core", CCore), ("json", Gateway)):
-                connection = transport(addresses[first:] + addresses[:first], self.cluster.tls_files)
+            for kind, transport in self.transports.items():
+                spare = [self.spare] if self.spare and transport is RoundRobin else []
+                connection = transport(addresses[first:] + addresses[:first] + spare, self.cluster.tls_files)
                 background(Application(f"{kind} {first + 1}", connection, self.cluster).run)
                 time.sleep(WRITE_INTERVAL / 6)
 
-    def run_go_clients(self):
-        command = [self.go_program, *self.cluster.client_flags(self.cluster.first_nodes), f"--interval={WRITE_INTERVAL}s",
-                   f"--timeout={REQUEST_SECONDS}s", f"--ttl={LEASE_SECONDS}", f"--watchers={GO_WATCHERS}",
-                   f"--arrivals={self.short_watch_interval}s"]
-        with open(self.cluster.logs / "go-clients.log", "wb") as log:
+    def start_rivals(self) -> None:
+        """They use n2, which no event with rivals stops or lets lag, so they learn at once that a holder's key is gone."""
+        holders = [record.name for record in self.journal.latest("lease")]
+        background(self.run_go_clients, [self.cluster.nodes[1]], "--rivals=" + ",".join(holders))
+        wait_for(lambda: self.lock_keys().count("lock/") >= 2 * len(holders), "the rivals to queue", SETTLE_SECONDS)
+
+    def lock_keys(self) -> str:
+        return self.cluster.ctl("get", "lock/", "--prefix", "--keys-only")
+
+    def run_go_clients(self, members, *flags):
+        command = [self.go_program, *self.cluster.client_flags(members), *flags]
+        with open(self.cluster.logs / "go-clients.log", "ab") as log:
             for line in subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log).stdout:
                 self.journal.add(**json.loads(line))
         raise RuntimeError("the Go clients exited")
 
     def wait_established(self):
         """The watchers of a member that is down cannot have begun."""
-        watches = WATCHES - GO_WATCHERS * (len(self.cluster.nodes) - len(self.cluster.running()))
-        wait_for(lambda: len(self.journal.latest("watch")) >= watches and len(self.journal.latest("lease")) == APPLICATIONS,
+        down = len(self.cluster.nodes) - len(self.cluster.running())
+        watches = 2 * self.applications + GO_WATCHERS * (len(self.cluster.first_nodes) + 1 - down)
+        leases = self.applications + self.pinned_holders
+        wait_for(lambda: len(self.journal.latest("watch")) >= watches and len(self.journal.latest("lease")) == leases,
                  "the clients to have their watches and locks", SETTLE_SECONDS)
 
     def bulk(self, member, count, size, at_once):
@@ -136,6 +158,19 @@ class Clients:
             pairs = [(b"bulk/%d" % i, os.urandom(size)) for i in range(first, first + at_once)]
             for error in connection.put_all(pairs, BULK_SECONDS):
                 self.journal.add("put", "bulk", error=error)
+
+    def steady_bulk(self, member: Member, seconds: int, bytes_per_second: int) -> None:
+        """Puts twenty values a second, of which none waits for the one before it."""
+        connection = CCore([member.client], self.cluster.tls_files)
+
+        def pairs() -> Iterator[tuple[bytes, bytes]]:
+            began = time.monotonic()
+            for i in range(20 * seconds):
+                time.sleep(max(0, began + i / 20 - time.monotonic()))
+                yield b"bulk/%d" % i, os.urandom(bytes_per_second // 20)
+
+        for error in connection.put_all(pairs(), BULK_SECONDS):
+            self.journal.add("put", "bulk", error=error)
 
     def settle(self):
         """Waits for every watch to deliver, every lease to be renewed and every request to end. Records those that do not."""
@@ -151,7 +186,7 @@ class Clients:
             wait_for(lambda: not silent() and not self.journal.in_flight(began), "the clients", SETTLE_SECONDS)
         for record in silent():
             self.journal.add(record.kind, record.name, error=f"nothing arrived within {SETTLE_SECONDS} s of the event's end")
-        locks = self.cluster.ctl("get", "lock/", "--prefix", "--keys-only")
+        locks, taken = self.lock_keys(), {record.name for record in self.journal.of("rival")}
         for record in self.journal.latest("lease"):
-            if f"lock/{record.name}/" not in locks:
+            if f"lock/{record.name}/" not in locks or record.name in taken:
                 self.journal.add("lease", record.name, error="the lock's key is gone")

@@ -23,13 +23,20 @@ var (
 	ttl       = flag.Int64("ttl", 0, "seconds that a lease lasts")
 	watchers  = flag.Int("watchers", 0, "clients that only watch: this many for each member, and for the whole cluster")
 	arrivals  = flag.Duration("arrivals", 0, "time between two short watches; 0 for none")
+	spare     = flag.String("spare", "", "client address of a member that is yet to be added; the applications know it too")
+	pinned    = flag.Int("pinned", 0, "clients that only hold a lock, and know only the last member")
+	rivals    = flag.String("rivals", "", "lock holders, separated by commas; if set, the program only waits for their locks")
 	caFile    = flag.String("cacert", "", "CA file, for TLS")
 	certFile  = flag.String("cert", "", "client certificate")
 	keyFile   = flag.String("key", "", "its key")
 )
 
 func report(kind, name string, began time.Time, failure error) {
-	record := map[string]any{"kind": kind, "name": name, "seconds": time.Since(began).Seconds()}
+	reportSeconds(kind, name, time.Since(began).Seconds(), failure)
+}
+
+func reportSeconds(kind, name string, seconds float64, failure error) {
+	record := map[string]any{"kind": kind, "name": name, "seconds": seconds}
 	if failure != nil {
 		record["error"] = failure.Error()
 	}
@@ -89,6 +96,7 @@ func holdLock(client *clientv3.Client, name string) error {
 	if err != nil {
 		return err
 	}
+	reportSeconds("ttl", name, float64(lease.TTL), nil)
 	session, err := concurrency.NewSession(client, concurrency.WithLease(lease.ID))
 	if err != nil {
 		return err
@@ -102,10 +110,28 @@ func holdLock(client *clientv3.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	for range renewals {
+	for renewal := range renewals {
+		reportSeconds("ttl", name, float64(renewal.TTL), nil)
 		report("lease", name, time.Now(), nil)
 	}
 	return fmt.Errorf("the session ended")
+}
+
+// awaitLocks queues behind each holder, on a lease that outlasts the trial, and records when it gets that holder's lock.
+func awaitLocks(client *clientv3.Client, holders []string) {
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(3600))
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, holder := range holders {
+		go func(holder string) {
+			for concurrency.NewMutex(session, "lock/"+holder).Lock(context.Background()) != nil {
+				time.Sleep(100 * time.Millisecond)
+			}
+			report("rival", holder, time.Now(), nil)
+		}(holder)
+	}
+	select {}
 }
 
 func write(client *clientv3.Client, name string) {
@@ -130,8 +156,15 @@ func application(name string, urls []string) {
 func main() {
 	flag.Parse()
 	urls := strings.Split(*endpoints, ",")
+	if *rivals != "" {
+		awaitLocks(connect(urls...), strings.Split(*rivals, ","))
+	}
+	known := urls
+	if *spare != "" {
+		known = append([]string{*spare}, urls...)
+	}
 	for member, url := range urls {
-		go application(fmt.Sprintf("go %d", member+1), urls)
+		go application(fmt.Sprintf("go %d", member+1), known)
 		for i := 0; i < *watchers; i++ {
 			go watch(connect(url), fmt.Sprintf("go n%d %d", member+1, i), "quiet")
 		}
@@ -139,6 +172,12 @@ func main() {
 	}
 	for i := 0; i < *watchers; i++ {
 		go watch(connect(urls...), fmt.Sprintf("go any %d", i), "quiet")
+	}
+	for i := 1; i <= *pinned; i++ {
+		go func(name string) {
+			report("lease", name, time.Now(), holdLock(connect(urls[len(urls)-1]), name))
+		}(fmt.Sprintf("go pinned %d", i))
+		time.Sleep(time.Duration(*ttl) * time.Second / time.Duration(3**pinned)) // Spreads their renewals evenly.
 	}
 	client := connect(urls...)
 	for now := range time.Tick(*arrivals) { // Blocks for ever if the interval is 0.

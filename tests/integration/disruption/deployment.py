@@ -139,17 +139,22 @@ class Deployment(Cluster):
             member.wait()
         self.journal.add("kill", "", time.monotonic() - began)
 
-    def join(self, host):
-        """Adds a member with an empty directory as a learner, starts it, and promotes it."""
+    def add(self, host: int, *flags: str) -> tuple[Member, str]:
+        """Adds a member with an empty directory, and starts it. Returns it and its ID."""
         if host > len(self.nodes):
             self.nodes.append(Member(self, host))
         member = self.nodes[host - 1]
         shutil.rmtree(member.data, ignore_errors=True)
-        added = json.loads(self.ctl("member", "add", member.name, "--learner", "--peer-urls", member.peer_url, "-w", "json"))
+        added = json.loads(self.ctl("member", "add", member.name, *flags, "--peer-urls", member.peer_url, "-w", "json"))
         member.join(",".join(f"{each.name}={each.peer_url}" for each in self.nodes))
+        return member, f"{added['member']['ID']:x}"
+
+    def join(self, host):
+        """Adds a member as a learner, and promotes it."""
+        member, member_id = self.add(host, "--learner")
         wait_for(member.status, f"{member.name} to start", STEP_SECONDS)
         time.sleep(2)
-        self.ctl("member", "promote", f"{added['member']['ID']:x}")
+        self.ctl("member", "promote", member_id)
         self.wait_serving(member)
 
     def stopped_since(self, moment, member_id):

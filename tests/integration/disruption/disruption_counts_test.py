@@ -42,6 +42,17 @@ class JournalTest(unittest.TestCase):
         self.assertTrue(journal_of(*records).in_flight(2))
         self.assertFalse(journal_of(*records, (5, "write", "a", 4)).in_flight(2))
 
+    def test_a_holder_relies_on_the_last_response_from_its_arrival(self) -> None:
+        def overlaps(*later: tuple) -> list[str]:
+            return journal_of((1, "ttl", "go 1", 10), (12, "rival", "go 1"), *later, (30, "ttl", "go 2", 10)).overlaps()
+
+        self.assertEqual(overlaps(), [])
+        self.assertEqual(overlaps((14, "ttl", "go 1", 10)), ["go 1: two holders for 12 s"])
+        self.assertEqual(overlaps((14, "ttl", "go 1", 10), (15, "lease", "go 1", 0, "ended"), (16, "ttl", "go 1", 10)),
+                         ["go 1: two holders for 3 s"])
+        self.assertEqual(overlaps((12, "ttl", "go 1", 1)), [])
+        self.assertEqual(overlaps((20, "ttl", "go 1", 0), (20, "lease", "go 1", 0, "expired")), [])
+
 
 class WatchTest(unittest.TestCase):
     def test_it_is_reopened_only_when_its_own_member_was_stopped(self):
@@ -82,6 +93,12 @@ class GateTest(unittest.TestCase):
         results = dict.fromkeys(("cairn", "etcd"), Result(watches=["a"], leases=["b"], requests=["c"]))
         self.assertEqual(table.violations(ROWS["leader-killed"], results), {"watches", "leases"})
         self.assertEqual(table.violations(ROWS["power-cut"], results), set())
+
+    def test_no_lock_may_have_two_holders(self) -> None:
+        results = dict.fromkeys(("cairn", "etcd"), Result(overlaps=["a"]))
+        self.assertEqual(table.violations(ROWS["lagging-follower"], results), {"overlaps"})
+        text = table.render(ROWS, {"burst": {"cairn": Result(), "etcd": Result()}, "lagging-follower": results}, markdown=True)
+        self.assertEqual([line.split(" | ")[3] for line in text.splitlines()[2:]], ["-", "**1 / 1**"])
 
     def test_a_cell_fails_if_it_is_worse_in_every_run(self):
         def against_clean_etcd(**fields):

@@ -11,6 +11,11 @@ import time
 import typing
 
 from cluster import wait_for
+from disruption.deployment import Deployment, Member
+from disruption.disks import slow_syncs
+
+if typing.TYPE_CHECKING:
+    from disruption.trial import Trial
 
 # gRPC's third attempt to connect comes 2.3 to 2.9 s after a loss. With the time that a member needs to stop and to start, one of
 # these downtimes makes clients arrive just as it opens its port.
@@ -25,6 +30,7 @@ class Row:
     quorum: bool = True  # A majority runs throughout.
     proxy: str = ""  # The mode of the proxies between the members.
     named: bool = False  # Peer URLs have names instead of addresses.
+    contended: bool = False  # See Clients.
 
 
 def restart(cluster, member, downtime=2):
@@ -206,6 +212,40 @@ def firewall(host):
     return event
 
 
+def slow_disks(hosts: tuple[int, ...], seconds: float) -> typing.Callable[["Trial", Deployment], None]:
+    def event(trial: "Trial", cluster: Deployment) -> None:
+        trial.begin()
+        first = cluster.nodes[0]
+        with slow_syncs([cluster.nodes[host - 1] for host in hosts], seconds):
+            time.sleep(4)
+            cluster.kill(first)
+            time.sleep(20)  # Twice the leases' TTL.
+        first.start()
+    return event
+
+
+def disk_stall(trial: "Trial", cluster: Deployment) -> None:
+    trial.begin()
+    with slow_syncs(cluster.nodes, seconds=60):
+        time.sleep(12)
+
+
+def lagging_follower(trial: "Trial", cluster: Deployment) -> None:
+    trial.begin()
+    cluster.network.shape(**THIN, hosts=[3])
+    trial.clients.steady_bulk(cluster.nodes[0], seconds=12, bytes_per_second=2_000_000)
+
+
+def voter_added(trial: "Trial", cluster: Deployment) -> None:
+    trial.clients.spare = Member(cluster, 4).client
+    cluster.found()
+    trial.clients.bulk(cluster.nodes[0], count=150, size=100_000, at_once=1)
+    trial.measure()
+    time.sleep(5)  # Until then etcd rejects the change, with a warning.
+    cluster.network.shape(**THIN, hosts=[4])
+    cluster.add(4)
+
+
 ROWS = {
     "first-start": Row(first_start, "the members start 3 s apart, and the clients with the first", quorum=False),
     "follower-restart": Row(follower_restart, "a follower is restarted three times"),
@@ -230,4 +270,9 @@ ROWS = {
     "firewall-follower": Row(firewall(3), "a firewall forgets a follower's peer connections"),
     "firewall-leader": Row(firewall(1), "a firewall forgets the leader's"),
     "proxy-firewall": Row(firewall(3), "a firewall forgets a follower's, behind HTTP proxies", proxy="http"),
+    "slow-disk-one": Row(slow_disks((3,), 0.4), "a follower's syncs take 400 ms, and the leader is killed", contended=True),
+    "slow-disk-all": Row(slow_disks((1, 2, 3), 0.2), "all syncs take 200 ms, and the leader is killed", contended=True),
+    "slow-disk-stall": Row(disk_stall, "all syncs hang for 12 s", quorum=False, contended=True),
+    "lagging-follower": Row(lagging_follower, "2 MB/s of puts for 12 s, with a follower at 5 Mbit/s", contended=True),
+    "voter-added": Row(voter_added, "a plain member add, and 15 MB to catch up on at 5 Mbit/s", contended=True),
 }

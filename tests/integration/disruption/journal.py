@@ -2,6 +2,7 @@
 
 import collections
 import itertools
+import math
 import threading
 import time
 
@@ -9,12 +10,16 @@ import time
 #   sent                 a write or a renewal began
 #   write, renewal, put  a request ended: a steady write, a lease's renewal, or a failed put of a bulk load
 #   watch, lease         it began, delivered an event or was renewed; with an error, it has ended for good
+#   ttl                  the response to a grant or renewal arrived; `seconds` is its TTL
+#   rival                another client got the lock of the holder `name`
 #   kill                 members were killed
 #   step                 an action of the operator, for the reader of the journal
 Record = collections.namedtuple("Record", "at kind name seconds error")
 REQUESTS = ("write", "renewal", "put")
 # For this long after a process has died, its peers and clients may not have seen its connections close.
 KILL_NOTICE_SECONDS = 0.02
+# A response takes time to reach a holder, and the Go client checks its deadlines only once a second.
+OVERLAP_SECONDS = 1
 NO_LISTENER = "no member accepts connections"
 
 
@@ -73,6 +78,17 @@ class Journal:
         return [reason(record) for record in self.measured(*REQUESTS) if record.error not in (None, NO_LISTENER)
                 and not any(began(record) <= kill.at + KILL_NOTICE_SECONDS and record.at >= began(kill) for kill in kills)]
 
+    def relied_until(self, holder: str) -> float:
+        """A holder relies on its lease for the TTL of the last response from its arrival, or until it learns of the end."""
+        ended = min((record.at for record in self.of("lease") if record.name == holder and record.error), default=math.inf)
+        last = [record for record in self.of("ttl") if record.name == holder and record.at <= ended and record.seconds > 0][-1]
+        return min(ended, last.at + last.seconds)
+
+    def overlaps(self) -> list[str]:
+        """The locks that a rival got while their holders still relied on them."""
+        return [f"{rival.name}: two holders for {seconds:.0f} s" for rival in self.of("rival")
+                if (seconds := self.relied_until(rival.name) - rival.at) > OVERLAP_SECONDS]
+
     def longest_pause(self):
         """The longest time from sending a write to that application's first success with it or a later one."""
         longest = 0
@@ -89,4 +105,4 @@ class Journal:
         offset = time.time() - self.clock()
         return "".join(f"{time.strftime('%T', time.gmtime(at + offset))}.{int((at + offset) % 1 * 1000):03} {kind} {name}"
                        + (f", after {seconds:.3f} s: {error}\n" if error else "\n")
-                       for at, kind, name, seconds, error in list(self.records) if error or kind == "step")
+                       for at, kind, name, seconds, error in list(self.records) if error or kind in ("step", "rival"))

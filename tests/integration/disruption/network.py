@@ -59,9 +59,9 @@ class Network:
         response = self.router.stdout.readline()
         assert response == "ok\n", f"cairn-router: {text}: {response}"
 
-    def shape(self, megabits, round_trip_ms):
+    def shape(self, megabits, round_trip_ms, hosts=HOSTS):
         """A round trip crosses the lines of two hosts twice."""
-        for host in HOSTS:
+        for host in hosts:
             self.order(host, f"delay_ms={round_trip_ms // 4} rate={megabits * 125_000} queue_ms=100 loss=0.0001")
 
     def move(self, host, subnet):

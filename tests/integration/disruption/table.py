@@ -3,8 +3,9 @@
 import collections
 import dataclasses
 
-HEADINGS = {"watches": "Watches ended", "leases": "Leases and locks lost", "requests": "Failed requests",
-            "pause": "Longest pause, s", "elections": "Elections", "warnings": "Warnings", "alerts": "Alerts"}
+HEADINGS = {"watches": "Watches ended", "leases": "Leases and locks lost", "overlaps": "Overlapping lock holders",
+            "requests": "Failed requests", "pause": "Longest pause, s", "elections": "Elections", "warnings": "Warnings",
+            "alerts": "Alerts"}
 COUNTED = [column for column in HEADINGS if column != "pause"]
 
 
@@ -13,6 +14,7 @@ class Result:
     """A counted column has one reason for each occurrence."""
     watches: list = ()
     leases: list = ()
+    overlaps: list = ()
     requests: list = ()
     elections: list = ()
     warnings: list = ()
@@ -32,6 +34,7 @@ def violations(row, results):
     limits = {column: len(getattr(results["etcd"], column)) for column in COUNTED} if "etcd" in results else {}
     if row.quorum:
         limits |= {"watches": 0, "leases": 0}
+    limits["overlaps"] = 0
     exceeded = {column for column, limit in limits.items() if len(getattr(cairn, column)) > limit}
     return exceeded | {"unfinished"} if cairn.unfinished else exceeded
 
@@ -51,6 +54,8 @@ def render(rows, results, markdown):
     for name, sides in results.items():
         marked = dict.fromkeys(violations(rows[name], sides), "**{}**" if markdown else "! {}")
         cells = [marked.get(column, "{}").format(" / ".join(each.cell(column) for each in sides.values())) for column in HEADINGS]
+        if not rows[name].contended:
+            cells[list(HEADINGS).index("overlaps")] = "-"
         lines.append([f"`{name}`" if markdown else name, *cells])
     if markdown:
         lines.insert(1, ["---", *["---:"] * len(HEADINGS)])

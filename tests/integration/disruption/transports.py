@@ -33,10 +33,13 @@ def describe(error):
 class CCore:
     """The library uses the first address that connects. Calls wait for a connection, as those of etcd's Go client do."""
 
+    OPTIONS: list[tuple[str, str]] = []
+
     def __init__(self, addresses, tls_files):
         # The options only make it a client of its own, and give a list of addresses a name that certificates have.
         self.channel = grpc_channel("ipv4:" + ",".join(addresses), tls_files,
-                                    [("grpc.use_local_subchannel_pool", 1), ("grpc.ssl_target_name_override", "127.0.0.1")])
+                                    [("grpc.use_local_subchannel_pool", 1), ("grpc.ssl_target_name_override", "127.0.0.1"),
+                                     *self.OPTIONS])
 
     def stub(self, kind, method):
         request, response = TYPES[method]
@@ -49,7 +52,7 @@ class CCore:
             raise RequestFailed(describe(error)) from error
 
     def put_all(self, pairs, seconds):
-        """Sends the puts at once. Returns the errors."""
+        """Sends each put without waiting for the others. Returns the errors."""
         put = self.stub(self.channel.unary_unary, "Put")
         calls = [put.future(TYPES["Put"][0](key=key, value=value), seconds, wait_for_ready=True) for key, value in pairs]
         return [describe(error) for call in calls if (error := call.exception())]
@@ -63,6 +66,12 @@ class CCore:
             raise RequestFailed(describe(error)) from error
         finally:
             requests.put(None)
+
+
+class RoundRobin(CCore):
+    """The library takes turns among all addresses that have completed the handshake, as etcd-cpp-apiv3 has it do."""
+
+    OPTIONS = [("grpc.lb_policy_name", "round_robin")]
 
 
 class Gateway:

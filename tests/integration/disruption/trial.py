@@ -37,7 +37,7 @@ class Trial:
             network.start_proxies(self.row.proxy)
         peer_prefix = "127.0.1." if self.row.proxy else "host" if self.row.named else "10.8.0."
         self.cluster = Deployment(isolated.CAIRND, isolated.CAIRNCTL, network, self.journal, pathlib.Path(logs), peer_prefix)
-        self.clients = Clients(self.cluster, go_clients)
+        self.clients = Clients(self.cluster, go_clients, self.row.contended)
         self.first_term = None
         self.log_offsets = {}
         self.unfinished = ""
@@ -55,6 +55,8 @@ class Trial:
         """Starts the clients, and counts from the moment at which they all run."""
         self.start_clients()
         self.clients.wait_established()
+        if self.row.contended:
+            self.clients.start_rivals()
         time.sleep(1)
         self.first_term = self.cluster.term()
         self.log_offsets = {member: len(member.log_text()) for member in self.cluster.nodes}
@@ -92,7 +94,7 @@ class Trial:
             raise RuntimeError(f"there is nothing to compare with: {self.unfinished}")
         (self.cluster.logs / "journal.log").write_text(self.journal.text())
         lines = [line for member in self.cluster.nodes for line in member.log_text()[self.log_offsets.get(member):].splitlines()]
-        return Result(watches=self.journal.ended("watch"), leases=self.journal.ended("lease"),
+        return Result(watches=self.journal.ended("watch"), leases=self.journal.ended("lease"), overlaps=self.journal.overlaps(),
                       requests=self.journal.failed_requests(), pause=self.journal.longest_pause(), elections=elections,
                       warnings=monitoring.warnings(lines), alerts=sorted(self.alerts.fired), unfinished=self.unfinished)
 
