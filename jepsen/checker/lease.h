@@ -48,7 +48,7 @@ struct LeaseRules {
   bool faults_lose_renewals = false;  // See kFaultsLoseRenewals.
 };
 
-// Checks each lease, in time linear in its operations for a bounded number of renewals. Rules:
+// Checks the lifetime of each lease. Rules:
 // - "expired early": it was gone within a response's TTL from the invocation of that grant or renewal.
 // - "holder outlived lease": it was gone within a prompt response's TTL from its arrival. A stock client
 //   relies on the lease for that long.

@@ -20,9 +20,11 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 // The bounds are multiples of a step, which is the slowest sync plus the longest round trip. An election
-// takes four syncs in a row, each of which may queue behind another, and a vote may split.
+// takes four syncs in a row, each of which may queue behind another, and a vote may split. Later, a slow
+// leader may hand over to a faster member, and expiry takes several commits after each change.
 constexpr int kStepsPerElection = 20;
-constexpr int kStepsPerCommit = 6;
+constexpr int kStepsPerCommit = 10;
+constexpr int kStepsPerExpiry = 16;
 constexpr int kStepsPerSnapshot = 20;
 // Added to each bound, for the election timeout and a busy machine.
 constexpr milliseconds kBusyMachine{5000};
@@ -196,6 +198,7 @@ class LastingFault final : public Nemesis {
     const milliseconds step = conditions_.step();
     const milliseconds election = kStepsPerElection * step + kBusyMachine;
     const milliseconds commit = kStepsPerCommit * step + kBusyMachine;
+    const milliseconds expiry = ttl_ + kExpiryDelay + kStepsPerExpiry * step + kBusyMachine;
     // Without the first leader, a majority may need the lagging member.
     const milliseconds backlog = IsEnded(first_leader_) ? catch_up_ : milliseconds(0);
     std::vector<std::string> times;
@@ -209,8 +212,7 @@ class LastingFault final : public Nemesis {
     CAIRN_RETURN_IF_ERROR(
         require("a leader", election + backlog, [&] { return Leader(cluster).has_value(); }));
     CAIRN_RETURN_IF_ERROR(require("a commit", commit + backlog, [&] { return Commits(cluster, commit); }));
-    CAIRN_RETURN_IF_ERROR(
-        require("an expiry", ttl_ + kExpiryDelay + commit, [&] { return Expired(cluster); }));
+    CAIRN_RETURN_IF_ERROR(require("an expiry", expiry, [&] { return Expired(cluster); }));
     CAIRN_RETURN_IF_ERROR(require("another commit", commit, [&] { return Commits(cluster, commit); }));
     return JoinText(times, ", ");
   }

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -32,6 +33,7 @@ constexpr kv::client::CallOptions kHolderCalls{
 struct TrackedLease {
   std::int64_t lease = 0;  // 0 if not granted yet.
   std::string key = {};
+  seconds ttl{0};  // The server raises one that is short for its election timeout.
   bool attached = false;
   bool gone = false;  // A response showed that it expired or was revoked.
   std::uint64_t renewals = 0;
@@ -182,6 +184,7 @@ absl::Status LeaseWorkload::Grant(LoadClient& client, TrackedLease& held, second
         operation.fields["ttl"] = response.ttl();
         held = {.lease = response.id(),
                 .key = fmt::format("{}e/{}", context_.prefix, ++keys_),
+                .ttl = std::max(ttl, seconds(response.ttl())),
                 .renewals = client.rng().Below(kMaxRenewals)};
         if (client.rng().Chance(1, 3)) {
           const std::chrono::nanoseconds after = ttl + std::chrono::milliseconds(client.rng().Below(500));
@@ -265,7 +268,7 @@ absl::Status LeaseWorkload::AwaitExpiry() {
         held.lease == 0 ? Grant(client, held, kShortestTtl, client.call_options()) : Attach(client, held);
     if (!status.ok() && attempt > 5) return status;
   }
-  const auto end = std::chrono::steady_clock::now() + kShortestTtl + kLate;
+  const auto end = std::chrono::steady_clock::now() + held.ttl + kLate;
   while (!held.gone && std::chrono::steady_clock::now() < end) {
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
     ReadKey(client, held).IgnoreError();
