@@ -33,6 +33,9 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.core.election_ticks = static_cast<int>(settings.election_timeout / kTick);
   // With its defaults, etcd leads for one to two seconds without a quorum.
   options.core.reconnect_ticks = static_cast<int>(std::chrono::milliseconds(1500) / kTick);
+  // With the two election timeouts that are added, a slow commit gets at least etcd's default of 7 s.
+  options.request_timeout =
+      std::max(options.request_timeout, std::chrono::milliseconds(7000) - 2 * settings.election_timeout);
   options.cluster = identity.cluster;
   options.origin = RandomNonZero();
   options.core.nonce = RandomNonZero();

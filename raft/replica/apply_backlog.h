@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <utility>
 
 #include "raft/base/assert.h"
 #include "raft/base/types.h"
@@ -11,8 +12,8 @@
 namespace cairn::raft {
 
 // Limits the unapplied entries in a leader's log, so that none waits for the applier much longer than
-// `wait_ticks`. Excess proposals stay queued, without a log index or timestamp. A long backlog would nearly
-// stop cluster time (ClusterClock), and would execute requests that have already timed out.
+// `wait_ticks`. Excess proposals stay queued, without a log index or timestamp. A long backlog would delay
+// the expiry of leases, and would execute requests that have already timed out.
 //
 // The size adapts to the applier's recent throughput. Not thread-safe; owned by Replica.
 class ApplyWindow {
@@ -67,6 +68,7 @@ class ApplyBacklog {
   void Applied(Index index, std::uint64_t tick) {
     CAIRN_ASSERT(index <= committed_, "applied={} committed={}", index, committed_);
     applied_ = std::max(applied_, index);
+    while (!exempt_.empty() && exempt_.front() <= index) exempt_.pop_front();
     while (!unapplied_.empty() && unapplied_.front().last <= index) {
       window_.RecordLatency(unapplied_.front().entries, tick - unapplied_.front().tick);
       applied_time_ = std::max(applied_time_, unapplied_.front().time);
@@ -87,11 +89,26 @@ class ApplyBacklog {
   [[nodiscard]] bool full() const {
     return committed_.value() - applied_.value() > limits_.entries || unapplied_bytes_ > limits_.bytes;
   }
-  // How many more entries the apply window admits to a log that ends at `last`.
-  [[nodiscard]] std::size_t EntryBudget(Index last) const {
-    const std::size_t waiting = last > applied_ ? last.value() - applied_.value() : 0;
-    return window_.size() - std::min(window_.size(), waiting);
+  // Call at every tick with the end of the log.
+  void Tick(Index last, std::uint64_t tick) {
+    if (tick % limits_.wait_ticks == 0) aged_ = std::exchange(aging_, last);
   }
+
+  // Excludes an entry from the apply window. REQUIRES: the caller bounds their rate.
+  void Exempt(Index index) { exempt_.push_back(index); }
+
+  // How many more entries the apply window admits to a log that ends at `last`. An entry that has waited for
+  // its commit for longer than the window lasts takes no place in it, or a slow disk would leave the applier
+  // idle.
+  [[nodiscard]] std::size_t EntryBudget(Index last) const {
+    const Index end = std::max(last, committed_);
+    const Index aged = std::clamp(aged_, committed_, end);
+    const auto counts = [&](Index index) { return index <= committed_ || (index > aged && index <= end); };
+    const std::size_t waiting = (committed_.value() - applied_.value()) + (end.value() - aged.value());
+    const auto exempt = static_cast<std::size_t>(std::ranges::count_if(exempt_, counts));
+    return window_.size() - std::min(window_.size(), waiting - std::min(waiting, exempt));
+  }
+
   [[nodiscard]] bool empty() const { return applied_ == committed_; }
   [[nodiscard]] Index committed() const { return committed_; }
   [[nodiscard]] Index applied() const { return applied_; }
@@ -113,6 +130,9 @@ class ApplyBacklog {
   ClusterTime applied_time_;
   std::deque<Batch> unapplied_;
   std::size_t unapplied_bytes_ = 0;  // Sum over unapplied_.
+  std::deque<Index> exempt_;
+  Index aging_;  // The end of the log up to `wait_ticks` ago,
+  Index aged_;   // and `wait_ticks` before that.
   ApplyWindow window_;
 };
 

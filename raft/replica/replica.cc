@@ -63,7 +63,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                   .peers = ports.peers,
                   .metrics = metrics},
                  timeout_ticks_),
-      served_(options.service, core_, clock_, options.max_pending_reads),
+      served_(options.service, core_, clock_, backlog_, options.max_pending_reads),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "the origin must not be 0");
   clock_.Applied(restored.base.time);
@@ -149,6 +149,7 @@ void Replica::Tick() {
   // outcome instead of a rejection. Under sustained overload, every dequeued proposal would be that old.
   if (leader_) clients_.proposals.RejectExpiringBy(request_tick_ + timeout_ticks_ / 3);
   if (LeaderlessForLong()) clients_.FailWithoutLeader();
+  backlog_.Tick(log_end_, tick_);
   TickSnapshots();
   SetThrottle();
   ReleaseLog();
@@ -371,7 +372,7 @@ void Replica::Run(MonotonicTime now) {
     ChangeMembershipNow(now);
     StartReadRound();
     SendCalls();
-    served_.Serve(now, backlog_.applied(), /*may_append=*/!TooFarBehind());
+    served_.Serve(now, /*may_append=*/!TooFarBehind());
     while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
@@ -435,14 +436,12 @@ void Replica::UpdateLeader(MonotonicTime now) {
 }
 
 void Replica::ProposeWaiting(MonotonicTime now) {
-  // The service's entries pass the apply window, and would keep a small one full.
-  const Index window_end{log_end_.value() - served_.EntriesAfter(backlog_.applied())};
   sent_ |= admission_.Admit({.now = now,
                              .tick = request_tick_,
                              .committed = backlog_.committed(),
                              .applied = backlog_.applied(),
                              .log_end = log_end_,
-                             .budget = throttle_.Budget(backlog_.EntryBudget(window_end)),
+                             .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),
                              .too_far_behind = TooFarBehind()});
 }
 

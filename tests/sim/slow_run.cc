@@ -44,7 +44,7 @@ class SlowRun {
     FailMinority();
     CheckCommits();
     CheckLeases();
-    cluster_.Heal();  // Ends the events that refer to the holders.
+    CheckStall();
   }
 
  private:
@@ -101,18 +101,22 @@ class SlowRun {
     conditions_ += fmt::format(", line of {} ms and {} B/s", delay / 1000, bytes_per_second);
   }
 
+  void WriteBacklog() {
+    for (std::size_t i = 0; i < kBacklogValues; ++i) {
+      etcdserverpb::PutRequest put;
+      put.set_key("backlog");
+      put.set_value(fmt::format("{:.<{}}", ++values_, kBacklogValueBytes));
+      if (const auto leader = cluster_.Leader())
+        cluster_.Propose(*leader, kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString()));
+    }
+  }
+
   // Members on thin lines fall behind. One that is down meanwhile may need a snapshot.
   void BuildBacklog() {
     const std::uint64_t absent = rng_.Between(1, cluster_.size());
     const bool stops = rng_.Chance(1, 3) && cluster_.Leader() != absent;
     if (stops) cluster_.Crash(absent, CrashKind::kProcess);
-    for (std::size_t i = 0; i < kBacklogValues; ++i) {
-      etcdserverpb::PutRequest put;
-      put.set_key("backlog");
-      put.set_value(fmt::format("{:.<{}}", i, kBacklogValueBytes));
-      if (const auto leader = cluster_.Leader())
-        cluster_.Propose(*leader, kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString()));
-    }
+    WriteBacklog();
     cluster_.Run(rng_.Between(kSecond / 2, 8 * kSecond));
     cluster_.Start(absent);
     cluster_.Run(rng_.Below(kSecond));
@@ -156,7 +160,8 @@ class SlowRun {
     puts.reserve(majority_.size());
     for (const std::uint64_t id : majority_) puts.push_back(cluster_.Put(id, "slow"));
     Require("a write through each member of the majority",
-            ElectionTime() + TransferTime(kCatchUpBytes) + 4 * CommitTime(), [&] {
+            ElectionTime() + TransferTime(kCatchUpBytes) + 2 * kBacklogValues * apply_ + 4 * CommitTime(),
+            [&] {
               for (std::size_t i = 0; i < puts.size(); ++i) {
                 if (puts[i]->calls > 0 && !puts[i]->status.ok()) puts[i] = cluster_.Put(majority_[i], "slow");
               }
@@ -182,38 +187,69 @@ class SlowRun {
     CAIRN_ASSERT(false, "no progress while slow: the leader keeps changing; {}", conditions_);
   }
 
-  // Returns false if the term ends.
-  bool CheckLeasesIn(raft::Term term) {
-    const auto require = [&](std::string_view what, Micros limit, const std::function<bool()>& condition) {
-      Require(what, limit, [&] { return Term() != term || condition(); });
-      return Term() == term;
-    };
+  // As Require(), but returns false if the term ends first.
+  bool RequireIn(raft::Term term, std::string_view what, Micros limit,
+                 const std::function<bool()>& condition) {
+    Require(what, limit, [&] { return Term() != term || condition(); });
+    return Term() == term;
+  }
+
+  // Starts a holder at each member of the majority. Once all have a lease, `disturb` runs, and they must keep
+  // their leases for `duration`. Returns them, dead, or none if the term ends.
+  std::vector<Holder*> HoldLeases(raft::Term term, Micros duration, const std::function<void()>& disturb) {
     std::vector<Holder*> holders;
     holders.reserve(majority_.size());
     for (const std::uint64_t id : majority_) holders.push_back(&AddHolder(kHolderTtl, id));
-    const auto all = [&](auto predicate) {
-      return [&holders, predicate] { return std::ranges::all_of(holders, predicate); };
-    };
-    if (!require("a lease for each holder", 15 * kSecond + 4 * CommitTime(),
-                 all([](const Holder* holder) { return holder->lease().has_value(); })))
-      return false;
-
-    static_cast<void>(cluster_.RunUntil([&] { return Term() != term; }, 2 * kHolderTtl * kSecond));
+    const auto has_lease = [](const Holder* holder) { return holder->lease().has_value(); };
+    if (RequireIn(term, "a lease for each holder", 15 * kSecond + 4 * CommitTime(),
+                  [&] { return std::ranges::all_of(holders, has_lease); })) {
+      disturb();
+      static_cast<void>(cluster_.RunUntil([&] { return Term() != term; }, duration));
+    }
     for (Holder* holder : holders) holder->Die();
-    if (Term() != term) return false;
-    CAIRN_ASSERT(all([](const Holder* holder) { return holder->leases_lost() == 0; })(),
-                 "a live holder lost its lease under one leader; {}", conditions_);
+    if (Term() != term) return {};
+    for (const Holder* holder : holders)
+      CAIRN_ASSERT(holder->leases_lost() == 0, "a live holder lost its lease under one leader; {}",
+                   conditions_);
+    return holders;
+  }
 
+  [[nodiscard]] bool HaveExpired(const std::vector<Holder*>& holders) const {
+    return std::ranges::all_of(
+        holders, [this](const Holder* holder) { return cluster_.oracle().HasExpired(*holder->lease()); });
+  }
+
+  // Returns false if the term ends.
+  bool CheckLeasesIn(raft::Term term) {
+    const std::vector<Holder*> holders =
+        HoldLeases(term, 2 * kHolderTtl * kSecond, [this] { WriteBacklog(); });
     // A clock entry may be in flight. The next one shows the deadline, and a third ends the lease.
-    return require(
-        "the end of the dead holders' leases", (kHolderTtl + 1) * kSecond + 3 * CommitTime(),
-        all([this](const Holder* holder) { return cluster_.oracle().HasExpired(*holder->lease()); }));
+    return !holders.empty() &&
+           RequireIn(term, "the end of the dead holders' leases",
+                     (kHolderTtl + 1) * kSecond + 3 * CommitTime(), [&] { return HaveExpired(holders); });
+  }
+
+  // All disks hang for longer than the TTL. Then a power loss takes the renewals of that time, and a fast
+  // cluster ends the leases as early as it may. The Oracle compares that with what the holders were told.
+  void CheckStall() {
+    const raft::Term term = Term();
+    const Micros duration = rng_.Between(kHolderTtl * kSecond, 2 * kHolderTtl * kSecond);
+    const std::vector<Holder*> holders = HoldLeases(term, duration, [this] {
+      for (std::uint64_t id = 1; id <= cluster_.size(); ++id) cluster_.member(id).StallDisk(3600 * kSecond);
+    });
+    for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
+      if (cluster_.member(id).up()) cluster_.Crash(id, CrashKind::kPower);
+    }
+    cluster_.Heal();
+    Require("the end of the leases after a restart", 2 * kHolderTtl * kSecond + 4 * ElectionTimeout(),
+            [&] { return HaveExpired(holders); });
   }
 
   Cluster& cluster_;
   Rng& rng_;
   std::deque<Holder> holders_;
   std::vector<std::uint64_t> majority_;
+  std::uint64_t values_ = 0;
   std::string conditions_;  // For the report of a violation.
   // The worst of all members.
   Micros sync_ = 0;
@@ -227,6 +263,7 @@ class SlowRun {
 ClusterOptions SlowRunOptions(std::uint64_t seed, std::uint64_t members) {
   MemberOptions member;
   member.replica.core.reconnect_ticks = 150;
+  member.replica.request_timeout = std::chrono::milliseconds(6400);
   if (seed % 8 == 0) {
     member.replica.core.election_ticks = 500;
     member.replica.core.heartbeat_ticks = 25;

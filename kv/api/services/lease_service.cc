@@ -15,6 +15,7 @@
 #include "kv/api/services/space_check.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
+#include "kv/lease/expiry.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -49,18 +50,29 @@ Awaitable AwaitPromise(UnaryCall& call, PromiseRequest request, LeaseId id, Leas
 }
 
 // The TTL began when the leader appended the grant. If that may be too long ago for the whole TTL, the lease
-// is renewed first, which its holder could not do without the ID.
+// is renewed first, which its holder could not do without the ID. In a session the result may be that
+// of an earlier attempt, whose age only the leader knows.
 Task RespondToGrant(UnaryCall& call, steady_clock::time_point proposed) {
   etcdserverpb::LeaseGrantResponse response;
   if (!call.result().status.ok() || !response.ParseFromString(Flatten(call.result().body)))
     co_return call.Respond(call.result());
-  LeasePromise promise = LeasePromise::From(proposed, response.ttl());
-  if (promise.SecondsAt(call.backend().options.lease_clock()) == response.ttl())
-    co_return call.Respond(call.result());
   const Revision revision = call.result().revision;
-  // If the renewal fails, the grant's own promise stands.
-  (co_await AwaitPromise(call, &LeasePromises::Renew, LeaseId{response.id()}, promise)).IgnoreError();
-  response.set_ttl(promise.SecondsAt(call.backend().options.lease_clock()));
+  const LeaseId id{response.id()};
+  LeasePromise promise;
+  if (call.in_session()) {
+    (co_await AwaitPromise(call, &LeasePromises::Inspect, id, promise)).IgnoreError();
+    promise.duration += kLeaseGrace;
+  } else {
+    promise = LeasePromise::From(proposed, response.ttl());
+  }
+  const auto& clock = call.backend().options.lease_clock;
+  std::int64_t ttl = promise.SecondsAt(clock());
+  if (ttl < response.ttl()) {
+    // If the renewal fails, the earlier promise stands.
+    (co_await AwaitPromise(call, &LeasePromises::Renew, id, promise)).IgnoreError();
+    ttl = promise.SecondsAt(clock());
+  }
+  response.set_ttl(ttl);
   if (response.ttl() == 0) co_return errors::Timeout();
   co_return call.Respond(ResultOf(response, revision));
 }

@@ -70,19 +70,21 @@ void ServedCalls::Add(NodeId from, std::vector<LeaderCalls::Call> calls) {
         {.body = std::move(call.body), .from = from, .token = call.token, .round = round_ + 1});
 }
 
-void ServedCalls::Serve(MonotonicTime now, Index applied, bool may_append) {
+void ServedCalls::Serve(MonotonicTime now, bool may_append) {
   if (idle() || !core_.has_current_commit()) return;
   if (!arrived_.empty()) core_.ReadIndex(ReadToken{kCallRoundBit | ++round_});
   const ClusterTime time = clock_.TimeForProposal(now);
   const auto append = [&](Payload command) -> std::optional<Index> {
     Proposal proposal{.id = {}, .payload = std::move(command)};
     if (!may_append || core_.Propose({&proposal, 1}, time).accepted == 0) return std::nullopt;
-    return appended_.emplace_back(core_.unapplied().back().id.index);
+    const Index index = core_.unapplied().back().id.index;
+    backlog_.Exempt(index);  // Such entries could keep a small window full.
+    return index;
   };
   std::vector<LeaderService::Call> responses = service_->Serve({.now = now,
                                                                 .time = time,
                                                                 .commit = core_.commit(),
-                                                                .applied = applied,
+                                                                .applied = backlog_.applied(),
                                                                 .unapplied = core_.unapplied(),
                                                                 .calls = std::exchange(arrived_, {}),
                                                                 .append = append});
@@ -114,12 +116,6 @@ void ServedCalls::NewLeader() {
   count_ = 0;
   arrived_.clear();
   unconfirmed_.clear();
-  appended_.clear();
-}
-
-std::size_t ServedCalls::EntriesAfter(Index applied) {
-  while (!appended_.empty() && appended_.front() <= applied) appended_.pop_front();
-  return appended_.size();
 }
 
 }  // namespace cairn::raft

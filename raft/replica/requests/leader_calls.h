@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "raft/core/core.h"
+#include "raft/replica/apply_backlog.h"
 #include "raft/replica/cluster_clock.h"
 #include "raft/replica/group.h"
 #include "raft/replica/ports.h"
@@ -68,14 +69,15 @@ class PendingCalls {
 class ServedCalls {
  public:
   // The references must outlive this. With a null `service`, calls are dropped.
-  ServedCalls(LeaderService* service, Core& core, ClusterClock& clock, std::size_t limit)
-      : service_(service), core_(core), clock_(clock), limit_(limit) {}
+  ServedCalls(LeaderService* service, Core& core, ClusterClock& clock, ApplyBacklog& backlog,
+              std::size_t limit)
+      : service_(service), core_(core), clock_(clock), backlog_(backlog), limit_(limit) {}
 
   // Drops the calls unless this member leads and has space for them. Their members send them again.
   void Add(NodeId from, std::vector<LeaderCalls::Call> calls);
 
   // Runs the service. It appends nothing unless `may_append`.
-  void Serve(MonotonicTime now, Index applied, bool may_append);
+  void Serve(MonotonicTime now, bool may_append);
 
   // Returns whether `ready` is the result of one of this object's rounds.
   [[nodiscard]] bool Ready(const ReadReady& ready);
@@ -86,14 +88,13 @@ class ServedCalls {
   // Call when the term or the leader has changed.
   void NewLeader();
 
-  // How many of the service's entries follow `applied`.
-  [[nodiscard]] std::size_t EntriesAfter(Index applied);
   [[nodiscard]] bool idle() const { return count_ == 0 && (service_ == nullptr || service_->idle()); }
 
  private:
   LeaderService* const service_;
   Core& core_;
   ClusterClock& clock_;
+  ApplyBacklog& backlog_;
   const std::size_t limit_;
 
   std::size_t count_ = 0;  // The calls in arrived_, in the service and in unconfirmed_.
@@ -101,7 +102,6 @@ class ServedCalls {
   std::vector<LeaderService::Call> unconfirmed_;  // With their responses.
   std::uint64_t round_ = 0;                       // The latest one started.
   std::uint64_t confirmed_round_ = 0;
-  std::deque<Index> appended_;
 };
 
 }  // namespace cairn::raft

@@ -51,6 +51,29 @@ class SessionCalls : public ApiOnDatabase {
   std::int64_t id_ = 0;
 };
 
+TEST_F(SessionCalls, ARetriedGrantPromisesNoTimeForALeaseThatHasEnded) {
+  const auto grant = [this] {
+    etcdserverpb::LeaseGrantRequest request;
+    request.set_id(5);
+    request.set_ttl(60);
+    etcdserverpb::LeaseGrantResponse response;
+    grpc::ClientContext context;
+    SetDeadline(context);
+    for (const auto& [key, text] : Place(1)) context.AddMetadata(key, text);
+    const grpc::Status status = lease_->LeaseGrant(&context, request, &response);
+    return status.ok() ? std::to_string(response.ttl()) : status.error_message();
+  };
+  EXPECT_EQ(grant(), "60");
+  EXPECT_EQ(grant(), "60");
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(5);
+  etcdserverpb::LeaseRevokeResponse revoked;
+  grpc::ClientContext context;
+  SetDeadline(context);
+  ASSERT_TRUE(lease_->LeaseRevoke(&context, revoke, &revoked).ok());
+  EXPECT_EQ(grant(), "etcdserver: request timed out");
+}
+
 TEST_F(SessionCalls, ARetryGetsTheCachedResponse) {
   ASSERT_TRUE(PutWith(Place(1), "one").ok());
   etcdserverpb::PutResponse first;
