@@ -42,6 +42,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.tick = kTick;
   options.priority_of = PriorityOfCommand;
   options.keys_of = KeysOfCommand;
+  options.no_op = EncodeCommand(CommandKind::kLeaseExpire, "");
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
   options.max_pending_bytes = std::max(options.max_pending_bytes, 2 * options.max_payload_bytes);
   options.core.max_uncommitted_bytes =

@@ -14,6 +14,9 @@ namespace {
 // well beyond a merely slow write.
 constexpr std::uint64_t kDiskStallTimeouts = 8;
 
+// Election timeouts without a completed write until a leader appends a probe.
+constexpr std::uint64_t kProbeTimeouts = 2;
+
 // Election timeouts allowed for a transfer and the election that follows.
 constexpr std::uint64_t kTransferTimeouts = 2;
 
@@ -46,30 +49,44 @@ bool LeadershipTransfer::transferring(std::uint64_t tick) const {
   return core_.is_leader() && tick < stop_waits_until_;
 }
 
-void LeadershipTransfer::CheckDisk(const LogQueue& log, std::uint64_t tick) {
-  const std::optional<std::uint64_t> waits_since = log.waits_since();
-  const std::uint64_t stall_ticks = kDiskStallTimeouts * election_ticks_;
-  const bool stalled = waits_since && tick - *waits_since >= stall_ticks;
+void LeadershipTransfer::CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
+  const std::uint64_t waited = tick - waits_since.value_or(tick);
+  const bool stalled = waited >= kDiskStallTimeouts * election_ticks_;
   if (stalled != std::exchange(stalled_, stalled)) stalled ? core_.StorageStalled() : core_.StorageResumed();
 
-  const bool outrun = waits_since && core_.is_leader() && IsOutrun();
-  outrun_since_ =
-      outrun ? std::optional(std::max(outrun_since_.value_or(tick - 1), *waits_since)) : std::nullopt;
-  // A disk whose last write took as long is slow, and a successor's may be no faster.
-  if (outrun && tick - *outrun_since_ >= std::max(stall_ticks, 2 * log.last_write_ticks()))
-    return HandOver(tick);
-  resign_at_.reset();
+  if (!core_.is_leader() || waited < kProbeTimeouts * election_ticks_) {
+    probe_.reset();
+    resign_at_.reset();
+    return;
+  }
+  if (!probe_) Probe();
+  if (stalled && IsOutrun()) HandOver(tick);
 }
 
-// Whether a follower has synced more than this leader, and a quorum may be able to. A silent follower counts
-// for that quorum, because the others may reach it.
+// A probe that is itself late gets none, or an idle cluster on slow disks would never stop writing.
+void LeadershipTransfer::Probe() {
+  const Index last = core_.status().last.index;
+  if (last != last_no_op_) {
+    Proposal proposal{.id = {}, .payload = no_op_};
+    const ProposeResult result = core_.Propose({&proposal, 1}, ClusterTime{});
+    if (result.accepted == 0) {
+      if (result.rejection == ProposeRejection::kOverloaded) probe_ = last;
+      return;
+    }
+    last_no_op_ = Next(last);
+  }
+  probe_ = Next(last);
+}
+
+// Whether a voter has synced the probe, and a quorum may be able to. A silent follower counts for that
+// quorum, because the others may reach it.
 bool LeadershipTransfer::IsOutrun() const {
+  if (!probe_) return false;
   const CoreStatus status = core_.status();
-  const auto is_ahead = [&](const PeerStatus& peer) { return peer.match > status.durable; };
-  return std::ranges::any_of(
-             status.peers,
-             [&](const PeerStatus& peer) { return status.config.IsVoter(peer.id) && is_ahead(peer); }) &&
-         QuorumAgrees(status.config, [&](NodeId id) {
+  const auto is_ahead = [&](const PeerStatus& peer) {
+    return status.config.IsVoter(peer.id) && peer.match >= *probe_;
+  };
+  return std::ranges::any_of(status.peers, is_ahead) && QuorumAgrees(status.config, [&](NodeId id) {
            const auto peer = std::ranges::find(status.peers, id, &PeerStatus::id);
            return peer != status.peers.end() && (is_ahead(*peer) || !peer->recently_active);
          });

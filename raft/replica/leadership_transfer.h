@@ -4,10 +4,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "raft/base/types.h"
 #include "raft/core/core.h"
-#include "raft/replica/log_queue.h"
 
 namespace cairn::raft {
 
@@ -17,13 +17,14 @@ namespace cairn::raft {
 // persist neither entries nor a vote, so one more failure can stop the cluster. After a timeout it therefore
 // transfers leadership, and steps down if that fails. It does not campaign until the disk recovers.
 //
-// The timeout runs only while the others may be able to commit without this disk. Otherwise no successor
-// could be elected, and the leader still serves reads and renews leases.
+// That helps only if the others' disks work. If they hang too, no successor could be elected, while the
+// leader still serves reads and renews leases. So it appends a probe entry once its write is late, and hands
+// over only if followers sync that.
 class LeadershipTransfer {
  public:
-  // `core` must outlive it.
-  LeadershipTransfer(Core& core, std::uint64_t election_ticks)
-      : core_(core), election_ticks_(election_ticks) {}
+  // `core` must outlive it. `no_op` is the command of a probe entry.
+  LeadershipTransfer(Core& core, std::uint64_t election_ticks, Payload no_op)
+      : core_(core), election_ticks_(election_ticks), no_op_(std::move(no_op)) {}
 
   // The recently active voter with the highest match index, excluding any that lost acknowledged entries.
   [[nodiscard]] std::optional<NodeId> BestFollower() const;
@@ -38,20 +39,23 @@ class LeadershipTransfer {
   // Whether a stopping leader should keep waiting for its transfer.
   [[nodiscard]] bool transferring(std::uint64_t tick) const;
 
-  // Call once per tick.
-  void CheckDisk(const LogQueue& log, std::uint64_t tick);
+  // Call once per tick with LogQueue::waits_since().
+  void CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
   [[nodiscard]] bool disk_stalled() const { return stalled_; }
 
  private:
+  void Probe();
   [[nodiscard]] bool IsOutrun() const;
   void HandOver(std::uint64_t tick);
 
   Core& core_;
   const std::uint64_t election_ticks_;
+  const Payload no_op_;
   std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
   bool stalled_ = false;
-  std::optional<std::uint64_t> outrun_since_;  // The last tick before IsOutrun() began to hold.
-  std::optional<std::uint64_t> resign_at_;     // The tick at which a stalled leader's transfer has failed.
+  std::optional<Index> probe_;  // The first entry after the present write became late.
+  Index last_no_op_;
+  std::optional<std::uint64_t> resign_at_;  // The tick at which a stalled leader's transfer has failed.
 };
 
 }  // namespace cairn::raft

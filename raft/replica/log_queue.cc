@@ -49,7 +49,6 @@ std::vector<Envelope> LogQueue::HoldUntil(WriteNumber core_write, std::vector<En
 
 LogQueue::Done LogQueue::Persisted(WriteNumber number, std::uint64_t tick) {
   CAIRN_ASSERT(number <= last_task_, "persisted={} submitted={}", number, last_task_);
-  last_write_ticks_ = tick - waits_since().value_or(tick);
   last_completion_ = tick;
   Done done;
   const std::uint64_t left = last_task_.value() - number.value();

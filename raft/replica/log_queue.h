@@ -46,9 +46,6 @@ class LogQueue {
     return tasks_.empty() ? std::nullopt : std::optional(std::max(tasks_.front().since, last_completion_));
   }
 
-  // How long the last completion had to be waited for.
-  [[nodiscard]] std::uint64_t last_write_ticks() const { return last_write_ticks_; }
-
  private:
   // Exactly one of the first two fields is set.
   struct Task {
@@ -67,7 +64,6 @@ class LogQueue {
   WriteNumber last_task_;              // In the port's numbering.
   WriteNumber persisted_;              // In the core's numbering.
   std::uint64_t last_completion_ = 0;  // Tick of the last completion.
-  std::uint64_t last_write_ticks_ = 0;
   std::size_t unpersisted_bytes_ = 0;  // Sum over tasks_.
   std::deque<Held> held_;              // In rising order of `until`.
 };

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "raft/base/types.h"
+#include "raft/core/entry.h"
 #include "raft/core/options.h"
 #include "raft/replica/fairness/flow.h"
 #include "raft/replica/priority.h"
@@ -34,6 +35,7 @@ struct ReplicaOptions {
 
   PriorityOf priority_of = AllOrdinary;
   KeysOf keys_of = OneKey;
+  Payload no_op = {};  // A command that changes nothing, for the replica's own use.
 
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.

@@ -51,7 +51,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       peers_(self_, std::move(peers_of), ports.peers),
       retention_(options, restored, ports.machine.flushed().index),
       snapshots_(ports.peers, retention_, metrics, election_ticks_),
-      transfer_(core_, election_ticks_),
+      transfer_(core_, election_ticks_, options.no_op),
       backlog_(restored.applied, {.entries = options.max_unapplied_entries,
                                   .bytes = options.max_unapplied_bytes,
                                   .wait_ticks = std::max<std::uint64_t>(election_ticks_ / 2, 1)}),
@@ -142,7 +142,7 @@ void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
   core_.Tick();
-  transfer_.CheckDisk(log_, tick_);
+  transfer_.CheckDisk(log_.waits_since(), tick_);
   if (!ReportCongestion() || tick_ % kCongestedTimeoutFactor == 0)
     clients_.Tick(++request_tick_, election_ticks_, leader_, metrics_);
   // A proposal sent just before its deadline would time out and still commit: wasted work, and an unknown

@@ -1,6 +1,7 @@
 #include "tests/sim/holder.h"
 
 #include "etcd/rpc.pb.h"
+#include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "tests/sim/cluster.h"
 

@@ -113,6 +113,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   raft::ReplicaOptions options = options_.replica;
   options.priority_of = kv::PriorityOfCommand;
   options.keys_of = kv::KeysOfCommand;
+  options.no_op = kv::EncodeCommand(kv::CommandKind::kLeaseExpire, "");
   options.core.self = id_;
   options.core.seed = env_.rng.Next();
   options.origin = id_.value() * 1'000'000 + start_;

@@ -232,6 +232,10 @@ class SlowRun {
   // All disks hang for longer than the TTL. Then a power loss takes the renewals of that time, and a fast
   // cluster ends the leases as early as it may. The Oracle compares that with what the holders were told.
   void CheckStall() {
+    // A leader whose write was late before the stall would rightly hand over.
+    for (std::uint64_t id = 1; id <= cluster_.size(); ++id) cluster_.member(id).SlowDown(0, 0);
+    cluster_.Run(CommitTime());
+    CheckCommits();
     const raft::Term term = Term();
     const Micros duration = rng_.Between(kHolderTtl * kSecond, 2 * kHolderTtl * kSecond);
     const std::vector<Holder*> holders = HoldLeases(term, duration, [this] {

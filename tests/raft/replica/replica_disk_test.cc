@@ -120,9 +120,9 @@ TEST(Replica, ALeaderWithAStalledDiskTransfersLeadership) {
   node.Lead();
   node.Propose("a");
   node.Turn();
+  TickHearing(node, 79);
   node.AcknowledgeAll(kPeer);
   node.AcknowledgeAll(kOther);
-  TickHearing(node, 79);
   EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), IsEmpty());
   EXPECT_FALSE(node.replica.Describe().disk_stalled);
   TickHearing(node, 1);
@@ -131,30 +131,42 @@ TEST(Replica, ALeaderWithAStalledDiskTransfersLeadership) {
   EXPECT_TRUE(node.replica.core().is_leader());
 }
 
-TEST(Replica, AStalledLeaderStaysWhileTheOthersCannotCommitWithoutIt) {
+// The followers were quicker with the last write before the storage of all members hung.
+TEST(Replica, AStalledLeaderStaysIfTheOthersAreStalledToo) {
   OneReplica node;
   node.Lead();
   node.Propose("a");
   node.Turn();
+  node.AcknowledgeAll(kPeer);
   node.AcknowledgeAll(kOther);
-  TickHearing(node, 300);  // kPeer responds, but its disk is stalled too.
+  TickHearing(node, 300);
   EXPECT_TRUE(node.replica.Describe().disk_stalled);
   EXPECT_TRUE(node.replica.core().is_leader());
-  EXPECT_THAT(node.Sent<TimeoutNow>(kOther), IsEmpty());
+  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), IsEmpty());
 }
 
-TEST(Replica, ALeaderWhoseWritesAreAllSlowDoesNotCountAsStalledAtEach) {
+TEST(Replica, AStalledLeaderStaysIfOnlyAMinorityCanWrite) {
   OneReplica node;
   node.Lead();
-  for (int write = 0; write < 3; ++write) {
-    node.Propose("a");
-    node.Turn();
-    if (write > 0) node.AcknowledgeAll(kPeer);
-    TickHearing(node, 120);
-    node.Persist();
-  }
+  node.Propose("a");
+  node.Turn();
+  TickHearing(node, 30);
+  node.AcknowledgeAll(kOther);
+  TickHearing(node, 300);  // kPeer responds, but its disk is stalled too.
   EXPECT_TRUE(node.replica.core().is_leader());
-  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), IsEmpty());
+}
+
+TEST(Replica, AnIdleLeaderOnASlowDiskProbesOnlyOnce) {
+  OneReplica node;
+  node.Lead();
+  node.Propose("a");
+  node.Turn();
+  for (int write = 0; write < 3; ++write) {
+    const WriteNumber in_flight = node.log.last;
+    TickHearing(node, 50);
+    node.replica.OnLogPersisted(in_flight);
+  }
+  EXPECT_EQ(node.last(), Index{3});
 }
 
 TEST(Replica, AStalledLeaderStepsDownAfterAFailedTransferAndDoesNotCampaign) {
@@ -162,9 +174,9 @@ TEST(Replica, AStalledLeaderStepsDownAfterAFailedTransferAndDoesNotCampaign) {
   node.Lead();
   const auto put = node.Propose("a");
   node.Turn();
-  TickHearing(node, 30);  // kOther counts as silent by then.
-  node.AcknowledgeAll(kPeer);
-  TickHearing(node, 99);
+  TickHearing(node, 30);
+  node.AcknowledgeAll(kPeer);  // kOther is silent, but kPeer may reach it.
+  TickHearing(node, 69);
   EXPECT_TRUE(node.replica.core().is_leader());
   const Term term = node.term();
   TickHearing(node, 1);

@@ -120,6 +120,7 @@ TEST(ReplicaLinks, HeartbeatsDoNotWidenAFullWindowOnACongestedLink) {
   node.peers.sent.clear();
   for (int i = 0; i < 3; ++i) node.Propose("put");
   node.Turn();
+  node.Persist();
   ExchangeHeartbeats(node);
   EXPECT_EQ(EntriesSentTo(node, kPeer), 1U);
   node.peers.links.clear();
