@@ -19,6 +19,7 @@ void Dialer::SetTargets(std::vector<std::string> targets) {
   if (targets == targets_) return;
   targets_ = std::move(targets);
   target_ = 0;
+  yielded_ = false;
   channel_.reset();
   pause_ = std::chrono::milliseconds(0);
   if (exchange_ != nullptr) {
@@ -53,7 +54,8 @@ void Dialer::RedialTls() {
 void Dialer::Dial() {
   CAIRN_ASSERT(exchange_ == nullptr && !timer_, "peer={}", peer_);
   if (targets_.empty()) return;
-  if (is_passive() && host_.IsConnected(peer_)) return DialAfter(environment_.options.late_dial_pause);
+  if ((is_passive() || yielded_) && host_.IsConnected(peer_))
+    return DialAfter(environment_.options.late_dial_pause);
   has_dialled_ = true;
   dialled_tls_ = IsTlsTarget(targets_[target_]);
   if (channel_ == nullptr) channel_ = DialPeer(targets_[target_], environment_.options);
@@ -80,9 +82,11 @@ void Dialer::DropStaleChannel() {
 
 void Dialer::OnClosed(const Exchange& exchange) {
   if (exchange_.get() != &exchange) return;
+  yielded_ = exchange.yielded();
   exchange_.reset();
   DropStaleChannel();
   if (exchange.rejected()) return DialAfter(environment_.options.rejected_pause);
+  if (yielded_) return Dial();  // It pauses, unless the other stream has broken meanwhile.
   if (is_passive() && exchange.established()) return DialAfter(environment_.options.late_dial_pause);
   const auto now = CompletionLoop::Clock::now();
   if (exchange.established() && now - *exchange.established_at() > environment_.options.reconnect_max) {

@@ -21,7 +21,8 @@ namespace cairn::raft {
 
 // Dials one peer, rotating through its addresses. A peer with a higher ID is dialled at once, then with
 // exponential backoff. A peer with a lower ID should dial this member, but may not know it yet, so it is
-// dialled after TransportOptions::late_dial_pause. Use only in a loop turn.
+// dialled after TransportOptions::late_dial_pause. A stream that the peer has dialled is kept. Use only in a
+// loop turn.
 class Dialer {
  public:
   Dialer(const Environment& environment, CompletionLoop& loop, ExchangeHost& host, NodeId peer)
@@ -36,7 +37,8 @@ class Dialer {
   // Call when a stream that this dialer opened has ended.
   void OnClosed(const Exchange& exchange);
 
-  // Call after a membership change: a peer that rejected this member may now accept it.
+  // Call after a membership change, since a peer that rejected this member may now accept it, and when a
+  // stream that the peer has dialled breaks.
   void Redial();
   // Makes the first attempt now, for a peer that cannot dial this member.
   void SkipFirstPause();
@@ -54,6 +56,9 @@ class Dialer {
   ExchangeHost& host_;
   const NodeId peer_;
   bool has_dialled_ = false;
+  // The last attempt reached the peer and yielded to its stream. Until then a peer with a higher ID is
+  // dialled although it is connected, because TransportHooks::admits_run must learn who responds at its URL.
+  bool yielded_ = false;
   bool dialled_tls_ = false;  // The last attempt used TLS.
   std::vector<std::string> targets_;
   std::size_t target_ = 0;                      // Index into targets_.

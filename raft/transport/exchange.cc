@@ -141,13 +141,8 @@ void Exchange::HandleHello(const Frame& frame) {
     reason_ = kNotAdmitted;
     return dialled() ? Cancel() : stream_->Finish(grpc::Status(grpc::StatusCode::UNAVAILABLE, reason_));
   }
-  // Each pair has one stream. The higher ID dials only if there is none, so a caller that claims that ID
-  // cannot displace an established stream.
-  if (!dialled() && hello.member > environment_.self.self && host_.IsConnected(hello.member)) {
-    return Reject(absl::FailedPreconditionError(fmt::format(
-        "member {:x} dialled member {:x}, but {}", hello.member, environment_.self.self, kAlreadyConnected)));
-  }
   hello_ = hello;
+  if (!dialled() && MustYield()) return Yield();
   if (dialled()) {
     Establish();
   } else {
@@ -164,11 +159,30 @@ void Exchange::HandleHello(const Frame& frame) {
   }
 }
 
+// Each pair has one stream, and replacing it loses the messages in flight. Only a call from the lower ID does
+// so, because that member confirms a call only while it has no stream. This also settles two dials that
+// cross, and a caller that claims the higher ID cannot displace a stream.
+bool Exchange::MustYield() const {
+  return (dialled() || hello_->member > environment_.self.self) && host_.IsConnected(hello_->member);
+}
+
+void Exchange::Yield() {
+  if (!dialled()) {
+    return Reject(
+        absl::FailedPreconditionError(fmt::format("member {:x} dialled member {:x}, but {}", hello_->member,
+                                                  environment_.self.self, kAlreadyConnected)));
+  }
+  state_ = State::kRejected;
+  reason_ = kAlreadyConnected;
+  Cancel();  // Without the confirmation, the peer keeps the other stream too.
+}
+
 void Exchange::Establish() {
   // The accepting side checks again: the membership may have changed since the hello, and a change closes
   // only established streams.
   absl::StatusOr<std::shared_ptr<PeerLink>> link = host_.Admit(*hello_);
   if (!link.ok()) return Reject(link.status());
+  if (MustYield()) return Yield();
   link_ = *std::move(link);
   if (dialled()) Write(Frame());
   if (timer_) loop_.Cancel(*std::exchange(timer_, std::nullopt));

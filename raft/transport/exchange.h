@@ -130,6 +130,8 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   [[nodiscard]] bool rejected() const { return rejected_; }
   // Whether the peer rejected this member as removed from the cluster.
   [[nodiscard]] bool rejected_as_removed() const { return rejected_as_removed_; }
+  // Whether this member's call reached the peer, but was dropped because the two already had a stream.
+  [[nodiscard]] bool yielded() const { return reason_ == kAlreadyConnected; }
   // Whether and when the handshake completed.
   [[nodiscard]] bool established() const { return established_at_.has_value(); }
   [[nodiscard]] std::optional<CompletionLoop::Clock::time_point> established_at() const {
@@ -158,6 +160,8 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
 
   absl::StatusOr<Frame> Check(const grpc::ByteBuffer& message);
   void HandleHello(const Frame& frame);
+  [[nodiscard]] bool MustYield() const;  // To an established stream. REQUIRES: hello_.
+  void Yield();
   void Establish();
   void Reject(const absl::Status& why);
   // Ends an established stream after a damaged frame.

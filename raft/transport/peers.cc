@@ -245,6 +245,9 @@ void Peers::OnClosed(const std::shared_ptr<Exchange>& exchange, bool broken) {
   if (exchange->dialled()) {
     const auto dialer = dialers_.find(exchange->peer());
     if (dialer != dialers_.end()) dialer->second->OnClosed(*exchange);
+  } else if (broken) {
+    const auto dialer = dialers_.find(exchange->link()->id());
+    if (dialer != dialers_.end()) dialer->second->Redial();
   }
 }
 

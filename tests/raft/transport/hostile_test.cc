@@ -352,6 +352,66 @@ TEST_F(BetweenHelloAndConfirmation, AnIncarnationThatIsNotTheRightOneStaysOut) {
   ExpectTurnedAway(call, "lost its data");
 }
 
+// Members 1 and 2 dial each other. The test plays member 2, and chooses which handshake completes first.
+class CrossingDials : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    a_.options.hello_timeout = std::chrono::minutes(1);
+    a_.options.late_dial_pause = std::chrono::minutes(1);
+    ASSERT_TRUE(a_.Start().ok());
+    a_.transport->SetPeers({{.id = NodeId{2}, .urls = {port_of_b_.url()}, .incarnation = {}}});
+    ASSERT_TRUE(port_of_b_.Accept() && port_of_b_.Read());
+    call_of_b_.emplace(a_.port(), testing::kExchangeMethod);
+    ASSERT_TRUE(call_of_b_->Write(HelloOfB()) && call_of_b_->Read());
+  }
+
+  [[nodiscard]] grpc::ByteBuffer HelloOfB() const {
+    Frame frame;
+    frame.hello = Hello{.cluster = a_.options.cluster,
+                        .member = NodeId{2},
+                        .receiver = a_.id(),
+                        .incarnation = Incarnation{2}};
+    return EncodeFrame(frame);
+  }
+
+  static grpc::ByteBuffer Message(std::uint64_t number) {
+    return EncodeFrame({.hello = {}, .rejected = {}, .messages = {Numbered(number)}, .ping = {}, .pong = {}});
+  }
+
+  bool HasReceived(std::size_t count) {
+    return a_.recorder.WaitFor([count](const Seen& seen) { return seen.messages.size() == count; });
+  }
+
+  testing::RawServer port_of_b_;
+  TestMember a_{1};
+  std::optional<RawCall> call_of_b_;
+};
+
+TEST_F(CrossingDials, ALateDialKeepsTheWorkingStreamAndFollowsItsEnd) {
+  ASSERT_TRUE(call_of_b_->Write(Message(1)) && HasReceived(1));
+  ASSERT_TRUE(port_of_b_.Write(HelloOfB()));
+  ASSERT_FALSE(port_of_b_.Read()) << "the late dial was confirmed";
+  EXPECT_TRUE(call_of_b_->Write(Message(2)) && HasReceived(2));
+  EXPECT_EQ(a_.StatsOf(NodeId{2}).streams_opened, 1U);
+
+  call_of_b_.reset();
+  // The probe is a call too, but sends no hello.
+  const auto is_dial = [this] {
+    const auto first = port_of_b_.Accept() ? port_of_b_.Read() : std::nullopt;
+    return first && DecodeFrame(*first).ok();
+  };
+  EXPECT_TRUE(is_dial() || is_dial());
+}
+
+TEST_F(CrossingDials, ALateConfirmationOfTheHigherIdKeepsTheWorkingStream) {
+  ASSERT_TRUE(port_of_b_.Write(HelloOfB()) && port_of_b_.Read());
+  call_of_b_->Write(EncodeFrame(Frame()));
+  ASSERT_FALSE(call_of_b_->Read());
+  EXPECT_EQ(call_of_b_->Finish().error_code(), grpc::StatusCode::FAILED_PRECONDITION);
+  EXPECT_TRUE(port_of_b_.Write(Message(1)) && HasReceived(1));
+  EXPECT_EQ(a_.StatsOf(NodeId{2}).streams_opened, 1U);
+}
+
 // The peer may send a rejection at any time and leave the call open; this side then ends it.
 TEST(MisbehavingPeer, RejectsAnEstablishedStreamAndKeepsItOpen) {
   testing::RawServer b;
