@@ -16,7 +16,8 @@ find_library(CAIRN_NGHTTP2 nghttp2 REQUIRED)
 # Separate, because its fuzzers need no services.
 cairn_library(cairn_api_http2
   SOURCES protocol/call_stream.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc protocol/wire.cc
-          port/http2/buffer_pool.cc port/http2/flow_control.cc port/http2/frame_limits.cc port/http2/grpc_framing.cc
+          port/http2/buffer_pool.cc port/http2/diversion.cc port/http2/flow_control.cc port/http2/frame_limits.cc
+          port/http2/grpc_framing.cc
           port/http2/grpc_stream.cc port/http2/http2_connection.cc port/http2/http2_server.cc port/http2/http2_session.cc
           port/http2/http2_stream.cc port/http2/http_stream.cc port/http2/request_head.cc port/http2/stream_buffer.cc
           port/peer/peer_port_server.cc
@@ -50,7 +51,7 @@ cairn_library(cairn_api
   SOURCES async/completion_queue.cc async/worker.cc
           access/access_control.cc access/access_table.cc access/phase_table.cc
           backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
-          backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc
+          backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc backend/start_timeline.cc
           rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/poller.cc rpc/server_call.cc rpc/unary_call.cc
           services/auth_service.cc services/cluster_service.cc services/diagnostics.cc services/dispatch.cc
           services/health_service.cc services/history_service.cc services/internal_request.cc services/kv_service.cc

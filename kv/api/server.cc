@@ -1,14 +1,17 @@
 #include "kv/api/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <thread>
 #include <utility>
 
 #include "kv/api/admin/http_routes.h"
 #include "kv/api/admin/profile_routes.h"
 #include "kv/api/backend/backend.h"
+#include "kv/api/backend/start_timeline.h"
 #include "kv/api/gateway/gateway.h"
 #include "kv/api/port/http/http_server.h"
+#include "kv/api/port/http2/diversion.h"
 #include "kv/api/port/net/acceptor.h"
 #include "kv/api/port/net/socket.h"
 #include "kv/api/rpc/poller.h"
@@ -22,6 +25,7 @@ namespace {
 
 using api::Acceptor;
 using api::Backend;
+using api::Diversion;
 using api::Gateway;
 using api::HttpBody;
 using api::HttpRequest;
@@ -132,7 +136,8 @@ class OnePortServer final : public ApiServer {
                            .ping_interval_min = options.ping_interval_min,
                            .keepalive_interval = options.keepalive_interval,
                            .keepalive_timeout = options.keepalive_timeout,
-                           .settings_timeout = options.half_open_deadline});
+                           .settings_timeout = options.half_open_deadline,
+                           .diversion = &diversion_});
     const auto start = [this](const char* name) -> Poller& {
       Poller::Options poller{.name = name, .begin_call = &api::DispatchCall};
       if (pollers_.empty()) poller.on_tick = std::bind_front(&OnePortServer::Tick, this);
@@ -147,8 +152,29 @@ class OnePortServer final : public ApiServer {
     backend_.lease_renewals.Tick(now);
     backend_.leader_wait.Tick(now);
     backend_.start_gate->Tick(now, backend_.leader_wait.leaderless_time());
+    if (!Serves()) start_mode_ = start_timeline_.Step(now, Follows());
     backend_.requests.Tick();
     backend_.limits.Tick(now, backend_.deps.reader.sizes().leases);
+  }
+
+  // Whether the start is over. A member that has enrolled itself rejects most calls until it is promoted.
+  bool Serves() {
+    if (serves_.load(std::memory_order_relaxed)) return true;
+    if (!backend_.start_gate->is_open()) return false;
+    const std::shared_ptr<const Members> members = backend_.deps.members();
+    const MemberInfo* const self = members->Find(raft::NodeId{backend_.deps.identity.member_id});
+    if (self != nullptr && self->enrolled) return false;
+    serves_.store(true, std::memory_order_relaxed);
+    return true;
+  }
+
+  [[nodiscard]] bool Follows() const {
+    const raft::GroupStatus status = backend_.deps.group.status();
+    return status.leader && !status.is_leader();
+  }
+
+  Diversion::Mode DiversionMode() {
+    return Serves() || backend_.draining.load() ? Diversion::Mode::kOff : start_mode_.load();
   }
 
   [[nodiscard]] bool MayConnect(int descriptor) {
@@ -244,6 +270,10 @@ class OnePortServer final : public ApiServer {
   }
 
   Backend backend_;
+  api::StartTimeline start_timeline_{backend_.started, backend_.options.min_stream_grace};  // For Tick().
+  std::atomic<Diversion::Mode> start_mode_{Diversion::Mode::kUndecided};
+  std::atomic<bool> serves_{false};
+  Diversion diversion_{[this] { return DiversionMode(); }};
   api::Diagnostics diagnostics_{backend_};
   HttpRoutes routes_{backend_, api::HttpPort::kClient};
   api::ProfileRoutes profiles_{backend_};

@@ -12,6 +12,7 @@ bool IsRejectionBeforeProposal(const grpc::Status& status) {
   const std::string message = status.error_message();  // By value: a view would dangle.
   return message == "etcdserver: no leader" || message == "etcdserver: too many requests" ||
          message == "etcdserver: the data of this member is damaged, ask another one" ||
+         message == "etcdserver: this member is catching up, ask another one" ||
          message == "etcdserver: this member is stalled, ask another one";
 }
 

@@ -76,6 +76,7 @@ class Availability(unittest.TestCase):
         rpc = Rpc(self.cluster.nodes[0].client)
         wait_for(lambda: outcome(rpc.MemberAdd, peerURLs=[learner.peer_url], isLearner=True) == "OK", "the new member")
         learner.join(f"{self.cluster.founders},learner={learner.peer_url}")
+        wait_for(lambda: outcome(Rpc(learner.client).Range, key=b"k", serializable=True) == "OK", "the learner to catch up")
         for version in ("3.4", "3.5", "3.6", "3.10", ""):
             rpc = Rpc(learner.client, [("client-api-version", version)])
             code = "UNAVAILABLE" if version in ("3.4", "3.5") else "FAILED_PRECONDITION"

@@ -16,7 +16,7 @@ namespace cairn::kv::api {
 // Holds client calls from a member's start until its state is known to be current. Without it, a client that
 // returns at once could read an older revision than before, get a member list without URLs, or hear "no
 // leader" from a healthy cluster. etcd keeps its port silent for that time. cairn cannot, because diagnosis
-// and backups must work without a quorum.
+// and backups must work without a quorum. If the start lasts, a Diversion keeps balanced calls from arriving.
 //
 // The limits on requests in flight and on the port's memory bound the held calls. Thread-safe.
 class StartGate : public std::enable_shared_from_this<StartGate> {

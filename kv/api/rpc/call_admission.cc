@@ -65,6 +65,8 @@ StartGate::Clock::duration HoldBeforeRetry(const Backend& backend, const CallCon
 
 }  // namespace
 
+// These calls are those that the Diversion has not sent elsewhere, above all while there is no leader.
+//
 // A held call has had no effect. etcd's Go client spreads its calls over all members whose port is open, so
 // it gets an error that it retries on the next one; other clients would report any error, so they wait. A
 // watch is never told "no leader" here: after a power cut it has to outlast the members that return first.

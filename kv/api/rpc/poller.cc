@@ -101,7 +101,8 @@ void Poller::Run() {
   while (!ending_ || calls_ > 0) {
     if (!has_more_events && !http2_.has_turns() && !HasPacedWork()) {
       if (round_interval_.get().count() > 0) std::this_thread::sleep_until(now + round_interval_.get());
-      loop_.RunOneUntil(calls_ == 0 && !options_.on_tick ? next_tick + kIdleTickDelay : next_tick);
+      const bool is_idle = calls_ == 0 && !options_.on_tick && !http2_.holds_handshakes();
+      loop_.RunOneUntil(is_idle ? next_tick + kIdleTickDelay : next_tick);
     }
     has_more_events = loop_.RunReady();
     now = std::chrono::steady_clock::now();

@@ -11,6 +11,7 @@ cairn_test(kv_api_test
           gateway/gateway_stream_test.cc gateway/gateway_test.cc
           async/task_test.cc async/worker_test.cc
           backend/client_limits_test.cc backend/lease_renewals_test.cc backend/request_queue_test.cc
+          backend/start_timeline_test.cc
           rpc/call_admission_test.cc rpc/completion_pacer_test.cc rpc/keepalive_test.cc rpc/limits_test.cc rpc/poller_test.cc
           rpc/read_limits_test.cc
           protocol/methods_test.cc protocol/wire_test.cc

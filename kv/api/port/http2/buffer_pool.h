@@ -61,6 +61,7 @@ class BufferPool {
   std::optional<bool> can_spill_;  // Kept until the next tick.
 };
 
+class Diversion;
 class HttpServer;
 
 // What the HTTP/2 connections of all loops share; outlives them. Thread-safe.
@@ -82,6 +83,7 @@ struct Http2Port {
   const std::chrono::milliseconds keepalive_interval = std::chrono::hours(2);
   const std::chrono::milliseconds keepalive_timeout = std::chrono::seconds(20);
   const std::chrono::milliseconds settings_timeout = std::chrono::seconds(10);
+  Diversion* diversion = nullptr;  // Null on the peer port.
 
   std::atomic<std::size_t> memory_used{0};  // Updated once in a connection's turn.
   std::atomic<std::size_t> connections{0};

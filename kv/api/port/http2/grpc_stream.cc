@@ -24,9 +24,10 @@ constexpr std::size_t kPeerWindowBytes = 8 << 20;
 class GrpcStream final : public Http2Stream, private CallStream {
  public:
   GrpcStream(Http2Session& session, Http2Session::StreamId id, const RequestHead& head,
-             const std::shared_ptr<ClientConnection>& client, CallReceiver& receiver)
+             const std::shared_ptr<ClientConnection>& client, CallReceiver& receiver, absl::Status rejection)
       : Http2Stream(session, id, head.bytes()), receiver_(receiver), context_{.connection = client} {
     input_error_ = ParseHead(head);
+    input_error_.Update(std::move(rejection));
   }
 
  private:
@@ -242,8 +243,8 @@ class GrpcStream final : public Http2Stream, private CallStream {
 std::unique_ptr<Http2Stream> MakeGrpcStream(Http2Session& session, Http2Session::StreamId id,
                                             const RequestHead& head,
                                             const std::shared_ptr<ClientConnection>& client,
-                                            CallReceiver& receiver) {
-  return std::make_unique<GrpcStream>(session, id, head, client, receiver);
+                                            CallReceiver& receiver, absl::Status rejection) {
+  return std::make_unique<GrpcStream>(session, id, head, client, receiver, std::move(rejection));
 }
 
 }  // namespace cairn::kv::api

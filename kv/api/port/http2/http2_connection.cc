@@ -1,6 +1,7 @@
 #include "kv/api/port/http2/http2_connection.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "kv/api/port/http/http_server.h"
@@ -144,11 +145,12 @@ int Http2Connection::OnHeader(std::string_view name, std::string_view value) {
 
 void Http2Connection::OnData(StreamId id, std::string_view bytes) {
   session_.received_bytes += bytes.size();
+  if (unprocessed_) CheckRepeatable(id, bytes);
   if (Http2Stream* const stream = Http2Stream::Find(session_.get(), id)) stream->OnData(bytes);
 }
 
 void Http2Connection::OnFrame(const nghttp2_frame& frame) {
-  if (frame.hd.type == NGHTTP2_SETTINGS) has_settings_ = true;
+  if (frame.hd.type == NGHTTP2_SETTINGS) return OnSettings(frame.settings);
   if (frame.hd.type == NGHTTP2_PING) return OnPing(frame.ping);
   if (!CarriesStream(frame.hd)) return;
   const bool opens = frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST;
@@ -175,7 +177,9 @@ void Http2Connection::OnPing(const nghttp2_ping& ping) {
 }
 
 void Http2Connection::OpenStream(StreamId id) {
-  highest_opened_ = id;
+  const StreamId previous = std::exchange(highest_opened_, id);
+  skips_handshake_ |= !has_settings_ack_;
+  hold_ = Hold::kNone;
   const auto reject = [&](std::uint32_t code) {
     nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, id, code);
   };
@@ -191,7 +195,7 @@ void Http2Connection::OpenStream(StreamId id) {
   }
   if (is_grpc) {
     had_grpc_ = true;
-    streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
+    streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver, MaybeDivert(previous)));
   } else {
     const HttpStreamOrigin origin{
         .loop = loop_.events, .address = client_->address, .serves_http = serves_http_};
@@ -216,6 +220,84 @@ void Http2Connection::OnFrameSent(const nghttp2_frame_hd& frame) {
     nghttp2_submit_ping(session_.get(), NGHTTP2_FLAG_NONE, AsOctets(kGoawayPing));
   if (!EndsStream(frame)) return;
   if (Http2Stream* const stream = Http2Stream::Find(session_.get(), frame.stream_id)) stream->OnEndSent();
+}
+
+// --- Diversion ---
+
+Diversion::Mode Http2Connection::DiversionMode() const {
+  return loop_.port.diversion == nullptr ? Diversion::Mode::kOff : loop_.port.diversion->mode();
+}
+
+void Http2Connection::OnSettings(const nghttp2_settings& settings) {
+  has_settings_ack_ |= (settings.hd.flags & NGHTTP2_FLAG_ACK) != 0;
+  if (std::exchange(has_settings_, true)) return;
+  bool is_own_client = false;
+  for (const auto& [id, value] : std::span(settings.iv, settings.niv)) {
+    first_settings_ |= std::uint64_t{1} << (static_cast<std::uint32_t>(id) % 64);
+    is_own_client |= id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == Diversion::kOwnClientTableSize;
+  }
+  if (hold_ == Hold::kNone) return;
+  hold_ = is_own_client ? Hold::kNone : ChooseHold();
+  loop_.holds_handshakes |= hold_ != Hold::kNone;
+}
+
+Http2Connection::Hold Http2Connection::ChooseHold() {
+  const Diversion::Mode mode = DiversionMode();
+  if (mode == Diversion::Mode::kOff) return Hold::kNone;
+  if (mode == Diversion::Mode::kUndecided) return Hold::kWhileUndecided;
+  const auto client = Diversion::Client::At(client_->address, first_settings_);
+  return loop_.port.diversion->TakeReconnect(client, Clock::now()) ? Hold::kWhileDiverting : Hold::kNone;
+}
+
+void Http2Connection::MaybeEndHold(Clock::time_point now) {
+  if (hold_ == Hold::kNone || hold_ == Hold::kUntilSettings) return;
+  const auto holding = hold_ == Hold::kWhileUndecided ? Diversion::Mode::kUndecided : Diversion::Mode::kOn;
+  if (now < hold_until_ && DiversionMode() == holding) {
+    loop_.holds_handshakes = true;
+    return;
+  }
+  hold_ = Hold::kNone;
+  Wake();
+}
+
+absl::Status Http2Connection::MaybeDivert(StreamId previous) {
+  using enum Diversion::Action;
+  if (skips_handshake_ || DiversionMode() != Diversion::Mode::kOn) return absl::OkStatus();
+  const Diversion::Action action = Diversion::ActionFor(head_);
+  if (action == kUnprocessed && !unprocessed_) unprocessed_ = Unprocessed{.after = previous};
+  // `etcdctl endpoint status --cluster` makes one such call and connects anew, which must not be held.
+  if (action == kGoaway || (action == kRetryGoClient && std::exchange(had_go_retry_, true))) {
+    ExpectReconnect();
+    BeginGoaway();
+  }
+  return Diversion::ErrorOf(action);
+}
+
+void Http2Connection::ExpectReconnect() {
+  if (std::exchange(diverted_, true)) return;
+  loop_.port.diversion->ExpectReconnect(Diversion::Client::At(client_->address, first_settings_),
+                                        Clock::now());
+}
+
+void Http2Connection::CheckRepeatable(StreamId id, std::string_view bytes) {
+  if (id <= unprocessed_->sized || bytes.size() < kMessagePrefixBytes) return;
+  unprocessed_->sized = id;
+  // Sizes are big-endian, so their bytes compare as they do.
+  if (bytes.substr(1, 4) > MessagePrefix(Diversion::kMaxRepeatedBytes).substr(1))
+    unprocessed_->repeatable = false;
+}
+
+// The client repeats these calls, so they must never run. No handler runs while the input is parsed.
+void Http2Connection::ExcludeUnprocessed() {
+  const Unprocessed calls = *std::exchange(unprocessed_, std::nullopt);
+  ExpectReconnect();
+  if (!calls.repeatable || last_stream_chosen_) return BeginGoaway();
+  for (const auto& [id, stream] : streams_) {
+    if (id > calls.after) stream->MarkClosed();
+  }
+  last_stream_chosen_ = true;
+  awaits_goaway_ack_ = false;
+  nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE, calls.after, NGHTTP2_NO_ERROR, nullptr, 0);
 }
 
 // --- Turns ---
@@ -283,7 +365,10 @@ void Http2Connection::Parse(std::string_view bytes) {
     if (!limits_.AllowReset(last_read_)) violation_ = "too_many_resets";
   }
   if (has_settings_) close_at_ = Clock::time_point::max();
-  if (result >= 0 && violation_.empty()) return ReturnWindow();
+  if (result >= 0 && violation_.empty()) {
+    if (unprocessed_) ExcludeUnprocessed();
+    return ReturnWindow();
+  }
   if (result >= 0) {
     SubmitGoaway(NGHTTP2_ENHANCE_YOUR_CALM, violation_);
     WriteBatch();
@@ -304,14 +389,18 @@ void Http2Connection::ReturnWindow() {
     nghttp2_submit_window_update(session_.get(), NGHTTP2_FLAG_NONE, 0, static_cast<std::int32_t>(increment));
 }
 
+bool Http2Connection::MayWrite() const {
+  return hold_ == Hold::kNone && !loop_.output_held && !socket_->blocked();
+}
+
 void Http2Connection::Send() {
   DeliverWritten();
-  has_more_output_ = !loop_.output_held && !socket_->blocked();
+  has_more_output_ = MayWrite();
   for (int i = 0; i < kWritesPerTurn && has_more_output_; ++i) has_more_output_ = WriteBatch();
   DestroyClosedStreams();
   if (state_ != State::kOpen) return;
   if (nghttp2_session_want_write(session_.get()) != 0) {
-    has_more_output_ = !loop_.output_held && !socket_->blocked();
+    has_more_output_ = MayWrite();
   } else if (nghttp2_session_want_read(session_.get()) == 0) {
     Linger(kLastResponsesTimeout);
   }
@@ -363,6 +452,7 @@ void Http2Connection::AwaitSocket() {
 void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
+  MaybeEndHold(now);
   session_.PublishMemory();  // The session's buffers may have moved to files.
   // gRPC pings a server from which it reads nothing for 2 s. Behind a snapshot of release 0.5.0 that ping
   // would time out on a thin link, so a slow upload gets its window back early.
@@ -388,7 +478,8 @@ void Http2Connection::Tick(Clock::time_point now) {
 
 // RFC 9113 §6.8: the first GOAWAY allows every stream, and the second follows a round trip later.
 void Http2Connection::BeginGoaway() {
-  if (state_ != State::kOpen) return;
+  MaybeEndHold(Clock::now());  // A shutdown ends it. A connection that stays held has no calls to move.
+  if (state_ != State::kOpen || hold_ != Hold::kNone) return;
   if (!last_stream_chosen_ && !std::exchange(awaits_goaway_ack_, true))
     nghttp2_submit_shutdown_notice(session_.get());
   Wake();

@@ -3,8 +3,10 @@
 #include <array>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 
+#include "kv/api/port/http2/diversion.h"
 #include "kv/api/port/http2/flow_control.h"
 #include "kv/api/port/http2/frame_limits.h"
 #include "kv/api/port/http2/http2_stream.h"
@@ -24,6 +26,7 @@ struct Http2Loop {
   BufferPool buffers{port.memory_bytes / 2 / port.loops, port.files};
   std::deque<std::shared_ptr<Http2Connection>> turns = {};
   bool output_held = false;
+  bool holds_handshakes = false;  // Each tick finds it out anew.
   // Used within a turn, so that an idle connection has no buffers.
   std::array<char, 32 << 10> input = {};
   std::string output = {};
@@ -59,6 +62,14 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
  private:
   enum class State : std::uint8_t { kOpen, kLingering, kClosed };
   using StreamId = Http2Session::StreamId;
+  // How long the handshake is held.
+  enum class Hold : std::uint8_t { kNone, kUntilSettings, kWhileUndecided, kWhileDiverting };
+  // The calls that a GOAWAY is to exclude when the present input is parsed. None of them has begun.
+  struct Unprocessed {
+    StreamId after;          // They are all streams above this one.
+    StreamId sized = after;  // The last stream whose first message has shown its size.
+    bool repeatable = true;  // No message is too large for the client to repeat it.
+  };
 
   static const nghttp2_session_callbacks& Callbacks();
   void CountFrame(const nghttp2_frame_hd& frame);
@@ -71,12 +82,22 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   int AppendDataFrame(StreamId id, const std::uint8_t* header, std::size_t bytes);
   void OnFrameSent(const nghttp2_frame_hd& frame);
 
+  [[nodiscard]] Diversion::Mode DiversionMode() const;
+  Hold ChooseHold();
+  void OnSettings(const nghttp2_settings& settings);
+  void MaybeEndHold(Clock::time_point now);
+  absl::Status MaybeDivert(StreamId previous);  // Returns the error for the call in head_, if any.
+  void ExpectReconnect();
+  void CheckRepeatable(StreamId id, std::string_view bytes);
+  void ExcludeUnprocessed();
+
   void Receive();
   [[nodiscard]] bool MayRead() const;
   std::string_view ReadSome();
   void Parse(std::string_view bytes);
   [[nodiscard]] std::size_t UnreturnedBytes() const;
   void ReturnWindow();
+  [[nodiscard]] bool MayWrite() const;
   void Send();
   bool WriteBatch();  // True if more may be ready.
   void DeliverWritten();
@@ -100,6 +121,16 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   StreamId highest_opened_ = 0;
   StreamId highest_reset_ = 0;  // By us. Up to it, frames for a closed stream may have been in flight.
   std::string_view violation_;  // The limit that the client has exceeded.
+
+  Hold hold_ = DiversionMode() == Diversion::Mode::kOff ? Hold::kNone : Hold::kUntilSettings;
+  const Clock::time_point hold_until_ = Clock::now() + Diversion::kMaxHold;
+  std::optional<Unprocessed> unprocessed_;
+  std::uint64_t first_settings_ = 0;  // As in Diversion::Client.
+  bool has_settings_ack_ = false;
+  // The client has not waited for the handshake, as proxies do not, so a hold would not keep its calls away.
+  bool skips_handshake_ = false;
+  bool had_go_retry_ = false;
+  bool diverted_ = false;
 
   State state_ = State::kOpen;
   bool has_turn_ = false;  // In the loop's queue, or running.

@@ -29,6 +29,8 @@ void Http2Server::Add(AcceptedConnection accepted) {
 
 bool Http2Server::has_turns() const { return !loop_->turns.empty(); }
 
+bool Http2Server::holds_handshakes() const { return loop_->holds_handshakes; }
+
 void Http2Server::RunTurns() {
   for (std::size_t left = std::min(loop_->turns.size(), kTurnsPerRound); left > 0; --left) {
     const std::shared_ptr<Http2Connection> connection = std::move(loop_->turns.front());
@@ -41,6 +43,7 @@ void Http2Server::RunTurns() {
 void Http2Server::Tick(EventLoop::Clock::time_point now) {
   // A peer's buffers refer to no cache, and copying a large message would delay heartbeats.
   if (!loop_->port.is_for_peers()) loop_->buffers.Tick();
+  loop_->holds_handshakes = false;
   for (const auto& connection : connections_) connection->Tick(now);
   if (!loop_->port.is_for_peers()) CloseIdleHttpConnections(now);
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });

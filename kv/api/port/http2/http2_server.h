@@ -22,6 +22,7 @@ class Http2Server {
   void Add(AcceptedConnection accepted);
 
   [[nodiscard]] bool has_turns() const;
+  [[nodiscard]] bool holds_handshakes() const;  // Only Tick() releases them.
   void RunTurns();  // At most one for each connection, so that the loop finds new input in between.
   void Tick(EventLoop::Clock::time_point now);
 

@@ -1,6 +1,9 @@
 #include <future>
 #include <map>
 
+#include "kv/client/endpoint.h"
+#include "kv/client/retry.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {
@@ -132,6 +135,79 @@ TEST_F(LeaderRules, AMemberThatCatchesUpForwardsRenewals) {
   stream->Write({});
   stream->Finish();
   EXPECT_EQ(group_.proposals(), 1U);
+}
+
+// The fixture's member follows a leader and does not serve yet.
+class CatchingUp : public LeaderRules {
+ protected:
+  static constexpr std::string_view kRejection = "etcdserver: this member is catching up, ask another one";
+
+  void StartFollowing() {
+    options_.leader_timeout = std::chrono::minutes(1);
+    group_.SetLeader(raft::NodeId{0xb2});
+    StartUnconfirmed();
+    UseChannel(client::MakeChannel({.name = "", .target = Address(port_), .tls = nullptr}, {}));
+    // Only a member that diverts responds, so every other attempt times out.
+    ASSERT_TRUE(Eventually([this] {
+      grpc::ClientContext context;
+      SetDeadline(context, std::chrono::seconds(1));
+      context.AddMetadata("hasleader", "true");
+      etcdserverpb::PutResponse response;
+      return kv_->Put(&context, {}, &response).error_message() == kRejection;
+    }));
+  }
+
+  static std::string Address(std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
+  void UseChannel(const std::shared_ptr<grpc::Channel>& channel) { kv_ = etcdserverpb::KV::NewStub(channel); }
+};
+
+TEST_F(CatchingUp, ABalancedClientIsServedByTheOtherMember) {
+  ASSERT_NO_FATAL_FAILURE(StartFollowing());
+  ApiDependencies serving = Dependencies();
+  serving.cluster.confirm_start = nullptr;
+  const std::unique_ptr<ApiServer> other = ApiServer::Start(options_, std::move(serving)).value();
+  grpc::ChannelArguments arguments;
+  arguments.SetLoadBalancingPolicyName("round_robin");
+  // The balancer shares this connection, so it has the member in its rotation from the first call on.
+  const auto connected =
+      grpc::CreateCustomChannel("ipv4:" + Address(port_), grpc::InsecureChannelCredentials(), arguments);
+  ASSERT_TRUE(connected->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(20)));
+  UseChannel(grpc::CreateCustomChannel("ipv4:" + Address(port_) + "," + Address(other->ports().at(0)),
+                                       grpc::InsecureChannelCredentials(), arguments));
+  for (int i = 0; i < 100; ++i) ASSERT_EQ(PutError({}), "") << "put " << i;
+  EXPECT_EQ(group_.proposals(), 100U);
+  kv_.reset();
+}
+
+TEST_F(CatchingUp, TheOwnClientFailsOverAndStillGetsTheStatus) {
+  ASSERT_NO_FATAL_FAILURE(StartFollowing());
+  const client::Attempt attempt{.status = {grpc::StatusCode::UNAVAILABLE, PutError(HasLeader())}};
+  EXPECT_EQ(client::Judge(client::CallKind::kWrite, attempt), client::Verdict::kTryElsewhere);
+  grpc::ClientContext context;
+  SetDeadline(context);
+  etcdserverpb::StatusResponse status;
+  EXPECT_TRUE(maintenance_->Status(&context, {}, &status).ok());
+}
+
+TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
+  ASSERT_NO_FATAL_FAILURE(StartFollowing());
+  UseChannel(channel_);
+  ASSERT_TRUE(channel_->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(20)));
+  auto put = std::async(std::launch::async, [this] { return PutError({}); });
+  EXPECT_TRUE(Eventually([this] { return channel_->GetState(false) == GRPC_CHANNEL_CONNECTING; }));
+  EXPECT_EQ(put.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+  is_current_ = true;
+  EXPECT_EQ(put.get(), "");
+  EXPECT_EQ(group_.proposals(), 1U);
+}
+
+TEST_F(CatchingUp, AMemberThatHasEnrolledItselfDivertsUntilItIsPromoted) {
+  Members members = *members_;
+  members.members[0].learner = members.members[0].enrolled = true;
+  members_ = std::make_shared<const Members>(members);
+  is_learner_ = is_current_ = true;
+  ASSERT_NO_FATAL_FAILURE(StartFollowing());
+  EXPECT_EQ(PutError(HasLeader()), kRejection);
 }
 
 TEST_F(LeaderRules, AStopEndsTheHeldCalls) {
