@@ -15,12 +15,12 @@ void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
 
 // The time for the next entry, by which every member expires leases and sessions. Cluster time follows the
-// leader's monotonic clock, but advances at most one election timeout beyond the last applied entry or the
+// leader's monotonic clock, but advances at most the maximum gap beyond the last applied entry or the
 // last moment at which leases could be renewed. A longer gap means that the leader was paused or had no
 // quorum. Counting that gap would expire the leases of live clients.
 ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const std::uint64_t elapsed = now > anchor_now_ ? now.value() - anchor_now_.value() : 0;
-  const ClusterTime limit{std::max(applied_, idle_).value() + election_timeout_ms_};
+  const ClusterTime limit{std::max(applied_, idle_).value() + max_gap_ms_};
   const ClusterTime wanted{anchor_time_.value() + elapsed};
   if (wanted > limit) CAIRN_PROBE("replica_cluster_time_capped");
   // Moving the anchor discards the capped time. An anchor above the limit stays: time never decreases.

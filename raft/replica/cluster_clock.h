@@ -10,7 +10,7 @@ namespace cairn::raft {
 using MonotonicTime = Strong<struct MonotonicTimeTag>;
 
 // Computes the cluster time for a leader's new entries. It continues from the cluster time at the election,
-// advances with the leader's monotonic clock, and never decreases. It is capped at one election timeout past
+// advances with the leader's monotonic clock, and never decreases. It is capped at a maximum gap past
 // the last applied entry or the last call of Run(), and time lost to the cap is not made up. So time in which
 // clients had no chance to renew their leases does not count.
 class ClusterClock {
@@ -18,7 +18,9 @@ class ClusterClock {
   // How long the replica calls Run() while its log makes no progress.
   static constexpr std::uint64_t kMaxIdleMs = 6000;
 
-  explicit ClusterClock(std::uint64_t election_timeout_ms) : election_timeout_ms_(election_timeout_ms) {}
+  explicit ClusterClock(std::uint64_t max_gap_ms) : max_gap_ms_(max_gap_ms) {}
+
+  void SetMaxGap(std::uint64_t max_gap_ms) { max_gap_ms_ = max_gap_ms; }
 
   // Call on election. `time` is that of the log's last entry.
   void StartLeading(ClusterTime time, MonotonicTime now);
@@ -33,7 +35,7 @@ class ClusterClock {
   [[nodiscard]] ClusterTime TimeForProposal(MonotonicTime now);
 
  private:
-  const std::uint64_t election_timeout_ms_;
+  std::uint64_t max_gap_ms_;
   ClusterTime anchor_time_;  // Cluster time at anchor_now_; a lower bound of proposed times.
   MonotonicTime anchor_now_;
   ClusterTime applied_;

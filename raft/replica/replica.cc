@@ -29,6 +29,10 @@ constexpr int kMaxDeferredBusyTicks = 4;
 // needs longer than that, and would fail although it is about to commit.
 constexpr std::uint64_t kCongestedTimeoutFactor = 4;
 
+// A pause of the leader counts against leases for this long, or for two heartbeats. It exceeds the deferred
+// ticks.
+constexpr std::uint64_t kMinClockGapMs = 300;
+
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
 }
@@ -390,24 +394,34 @@ void Replica::Run(MonotonicTime now) {
 // waits, or the leader responds to calls without its log. A log that has made no progress for seconds stops
 // the clock all the same, because sessions need a commit to be renewed, and so do clients that write first.
 void Replica::RunClock(MonotonicTime now) {
-  if (!allows_idle_time_ || leader_ != self_) return;
-  if ((tick_ - progress_tick_) * static_cast<std::uint64_t>(options_.tick.count()) > ClusterClock::kMaxIdleMs)
-    return;
-  const bool serves_calls = std::exchange(clock_tick_, tick_) != tick_ && CanServeCalls();
+  if (leader_ != self_) return;
+  bool serves_calls = false;
+  if (std::exchange(clock_tick_, tick_) != tick_) {
+    const bool has_calls = allows_idle_time_ && AllRenewByCalls();
+    serves_calls = TakeQuorumContact() && has_calls && core_.has_current_commit() && !TooFarBehind();
+    // Without calls only commits move the clock on, and operators choose the election timeout to cover one.
+    const std::uint64_t contact_ms =
+        std::max(kMinClockGapMs, MsOf(2 * static_cast<std::uint64_t>(options_.core.heartbeat_ticks)));
+    clock_.SetMaxGap(has_calls ? std::min(contact_ms, MsOf(election_ticks_)) : MsOf(election_ticks_));
+  }
+  if (!allows_idle_time_ || MsOf(tick_ - progress_tick_) > ClusterClock::kMaxIdleMs) return;
   if (serves_calls || backlog_.applied() == log_end_) clock_.Run(now);
 }
 
 // Each result of true needs new messages from a quorum.
-bool Replica::CanServeCalls() {
+bool Replica::TakeQuorumContact() {
   const auto was_heard = [this](NodeId id) { return id == self_ || std::ranges::count(heard_, id) > 0; };
   if (!QuorumAgrees(core_.config(), was_heard)) return false;
   heard_.clear();
-  // The clients of an earlier release renew only through the log.
+  return true;
+}
+
+// The clients of an earlier release renew only through the log.
+bool Replica::AllRenewByCalls() const {
   const auto needs_log = [this](NodeId id) {
     return id != self_ && ports_.peers.LinkTo(id).knows_calls == false;
   };
-  return options_.service != nullptr && core_.has_current_commit() && !TooFarBehind() &&
-         std::ranges::none_of(core_.config().All(), needs_log);
+  return options_.service != nullptr && std::ranges::none_of(core_.config().All(), needs_log);
 }
 
 void Replica::NoteIdleness() {

@@ -138,7 +138,11 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool IsRejecting() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RejectionReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
-  [[nodiscard]] bool CanServeCalls();
+  [[nodiscard]] bool TakeQuorumContact();
+  [[nodiscard]] bool AllRenewByCalls() const;
+  [[nodiscard]] std::uint64_t MsOf(std::uint64_t ticks) const {
+    return ticks * static_cast<std::uint64_t>(options_.tick.count());
+  }
   [[nodiscard]] bool Advances(const AppendRequest& append) const;  // The log or the commit index.
   // Whether the applier or disk lags so far that new entries would only accumulate in memory.
   [[nodiscard]] bool TooFarBehind() const {
@@ -178,7 +182,7 @@ class Replica final : public ReplicaEvents {
   bool allows_idle_time_ = false;
   std::uint64_t progress_tick_ =
       0;  // When an entry was last applied, or appended to a log that was all applied.
-  std::uint64_t clock_tick_ = 0;  // Of the last CanServeCalls().
+  std::uint64_t clock_tick_ = 0;  // Of the last RunClock().
   std::vector<NodeId> heard_;     // On a leader: the peers heard since it last found a quorum among them.
   std::optional<NodeId> leader_;  // As of the last turn.
   Term term_;                     // As of the last turn.

@@ -139,6 +139,19 @@ TEST_F(ReplicaCalls, ClusterTimeStopsWithoutAQuorum) {
   EXPECT_EQ(TimeOfNewEntry() - began_, 110U);
 }
 
+TEST_F(ReplicaCalls, APauseCountsLittleWhateverTheElectionTimeout) {
+  ReplicaOptions options = OptionsWithService();
+  options.core.election_ticks = 500;
+  OneReplica node(options);
+  node.Lead();
+  node.replica.AllowIdleTime(true);
+  node.Tick();
+  node.now = MonotonicTime{node.now.value() + 60'000};
+  node.Propose("x");
+  node.Turn();
+  EXPECT_EQ(node.replica.core().status().time, ClusterTime{310});
+}
+
 TEST_F(ReplicaCalls, ClusterTimeWaitsForTheLogBesideAnEarlierRelease) {
   node_.peers.links[kOther].knows_calls = false;
   LeadWithSlowLog();
