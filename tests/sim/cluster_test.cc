@@ -192,16 +192,18 @@ TEST(Replica, LeaderWithStalledDiskIsReplacedWithoutDisruption) {
   cluster.HealAndCheck();
 }
 
-TEST(Replica, SingleMemberStepsDownWhileItsDiskStalls) {
+TEST(Replica, SingleMemberServesReadsAndFailsWritesWhileItsDiskStalls) {
   Cluster cluster(OptionsOf(1, 14));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
+  cluster.Run(kSecond);
   cluster.member(1).StallDisk(10 * kSecond);
   const auto write = cluster.Put(1, "k");
-  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.Leader().has_value(); }, 5 * kSecond));
-  ASSERT_TRUE(cluster.RunUntil([&] { return write->calls == 1; }, 5 * kSecond));
-  EXPECT_FALSE(write->status.ok());
-  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 10 * kSecond));
+  cluster.Run(5 * kSecond);
+  EXPECT_EQ(raft::RaftErrorOf(write->status), raft::RaftError::kTimeout);
+  const auto read = cluster.Read(1, "k");
+  cluster.Run(100 * kMillisecond);
+  EXPECT_TRUE(read->status.ok()) << read->status;
   cluster.HealAndCheck();
 }
 

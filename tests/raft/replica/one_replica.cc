@@ -124,7 +124,7 @@ void OneReplica::Settle() {
 
 void OneReplica::Lead() {
   for (int i = 0; Sent<VoteRequest>(kPeer).empty(); ++i) {
-    CAIRN_ASSERT(i < 100, "no election after {} ticks", i);
+    CAIRN_ASSERT(i < 10 * options.core.election_ticks, "no election after {} ticks", i);
     Tick();
   }
   const Term asked = Next(term());

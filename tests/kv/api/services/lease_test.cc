@@ -92,6 +92,15 @@ TEST_F(LeaseApi, ALateTimeToLiveHasOnlyTheTimeThatIsLeft) {
   group_->Hold();
   std::thread client([&] { EXPECT_EQ(TimeToLive(5).ttl(), 39); });
   group_->AwaitHeld(1);
+  // The read barrier passes, and the clock entry after it is held.
+  const raft::AwaitedStatus passed;
+  group_->ReadBarrier([this, set = passed.Setter()](const absl::Status& status) {
+    group_->Hold();
+    set(status);
+  });
+  group_->Release();
+  EXPECT_TRUE(passed.Wait().ok());
+  group_->AwaitHeld(1);
   lease_clock_ms_ = 20'000;
   group_->Release();
   client.join();
