@@ -20,7 +20,7 @@ constexpr std::uint64_t kMaxLogWaitMs = 500;
 constexpr std::uint64_t kFreshMs = 100;
 
 // See Lessor::IsBatchDue().
-constexpr std::uint64_t kPauseMsPerRenewal = 4;
+constexpr std::uint64_t kPauseMsPerRenewal = 8;
 constexpr std::uint64_t kMaxPauseMs = 50;
 constexpr std::size_t kFullBatch = 64;
 

@@ -76,12 +76,13 @@ void LeasePromises::OnResponse(Request request, Time sent, const absl::StatusOr<
 void LeasePromises::SendThroughLog(Request request) {
   if (!request.renews) return request.done(absl::UnimplementedError("the leader does not keep the leases"));
   const LeaseId id = request.id;
-  renew_in_log_(
-      id, [this, sent = now_(), request = std::move(request)](absl::StatusOr<std::int64_t> ttl) mutable {
-        if (!ttl.ok()) return request.done(std::move(ttl).status());
-        const LeasePromise promise = LeasePromise::From(sent, *ttl);
-        IsUsable(request, promise) ? request.done(promise) : Repeat(std::move(request));
-      });
+  renew_in_log_(id, [this, sent = now_(),
+                     request = std::move(request)](absl::StatusOr<AppliedRenewal> renewal) mutable {
+    if (!renewal.ok()) return request.done(std::move(renewal).status());
+    const LeasePromise promise =
+        LeasePromise::From(renewal->age ? now_() - *renewal->age : sent, renewal->ttl_seconds);
+    IsUsable(request, promise) ? request.done(promise) : Repeat(std::move(request));
+  });
 }
 
 // etcd always responds with the granted TTL, and one slow commit is no reason to differ. So a renewal whose

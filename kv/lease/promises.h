@@ -34,6 +34,12 @@ struct LeasePromise {
   std::chrono::milliseconds duration = {};
 };
 
+// The result of a renewal that a member has proposed itself.
+struct AppliedRenewal {
+  std::int64_t ttl_seconds = 0;                       // As granted; 0 if the lease does not exist.
+  std::optional<std::chrono::milliseconds> age = {};  // Of the TTL. Empty: as old as the proposal.
+};
+
 // Renews leases at the leader's Lessor for a member's clients, and decides what they may be told (ADR 8).
 //
 // A client counts a TTL from the arrival of the response. So a promise is counted from the moment at which
@@ -46,8 +52,8 @@ class LeasePromises {
   using Time = LeasePromise::Time;
   // Called exactly once, on any thread; must not block.
   using Done = absl::AnyInvocable<void(absl::StatusOr<LeasePromise>)>;
-  // Proposes a renewal, and reports the granted TTL, or 0, once it is applied on this member.
-  using RenewInLog = std::function<void(LeaseId, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)>)>;
+  // Proposes a renewal, and reports it once it is applied on this member.
+  using RenewInLog = std::function<void(LeaseId, absl::AnyInvocable<void(absl::StatusOr<AppliedRenewal>)>)>;
 
   // `group` outlives it. `renew_in_log` is for a leader without a Lessor: one of an earlier release, or one
   // that follows etcd.

@@ -390,21 +390,22 @@ void Replica::Run(MonotonicTime now) {
   clients_.DeliverResponses(metrics_);
 }
 
-// Decides whether time counts against leases (ADR 8). It does while a client could renew: either no entry
-// waits, or the leader responds to calls without its log. A log that has made no progress for seconds stops
-// the clock all the same, because sessions need a commit to be renewed, and so do clients that write first.
+// Decides whether time counts against leases (ADR 8). It does while a client could renew: the log takes
+// entries, and either none waits, or the leader responds to calls without its log. A log that has made no
+// progress for seconds stops the clock all the same, because sessions need a commit to be renewed, and so do
+// clients that write first.
 void Replica::RunClock(MonotonicTime now) {
   if (leader_ != self_) return;
   bool serves_calls = false;
   if (std::exchange(clock_tick_, tick_) != tick_) {
     const bool has_calls = allows_idle_time_ && AllRenewByCalls();
-    serves_calls = TakeQuorumContact() && has_calls && core_.has_current_commit() && !TooFarBehind();
+    serves_calls = TakeQuorumContact() && has_calls && core_.has_current_commit();
     // Without calls only commits move the clock on, and operators choose the election timeout to cover one.
     const std::uint64_t contact_ms =
         std::max(kMinClockGapMs, MsOf(2 * static_cast<std::uint64_t>(options_.core.heartbeat_ticks)));
     clock_.SetMaxGap(has_calls ? std::min(contact_ms, MsOf(election_ticks_)) : MsOf(election_ticks_));
   }
-  if (!allows_idle_time_ || MsOf(tick_ - progress_tick_) > ClusterClock::kMaxIdleMs) return;
+  if (!allows_idle_time_ || TooFarBehind() || MsOf(tick_ - progress_tick_) > ClusterClock::kMaxIdleMs) return;
   if (serves_calls || backlog_.applied() == log_end_) clock_.Run(now);
 }
 

@@ -230,7 +230,8 @@ void SimProcess::Serve() {
   hub_->Tick(std::chrono::floor<std::chrono::seconds>(time));
 }
 
-void SimProcess::RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)> done) {
+void SimProcess::RenewInLog(kv::LeaseId id,
+                            absl::AnyInvocable<void(absl::StatusOr<kv::AppliedRenewal>)> done) {
   kv::v1::RenewLeases renew;
   renew.add_ids(id.value());
   Propose(kv::EncodeCommand(kv::CommandKind::kLeaseRenew, renew.SerializeAsString()),
@@ -240,7 +241,7 @@ void SimProcess::RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::Status
             const bool parsed =
                 renewed.ParseFromString(Flatten(static_cast<const kv::KvResult&>(**result).body));
             CAIRN_ASSERT(parsed && renewed.ttls_size() == 1, "a renewal has {} results", renewed.ttls_size());
-            done(renewed.ttls(0));
+            done(kv::AppliedRenewal{.ttl_seconds = renewed.ttls(0)});
           });
 }
 

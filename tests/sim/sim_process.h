@@ -170,7 +170,7 @@ class SimProcess final : public raft::Group,
   // The main thread, every 100 ms.
   void Serve();
 
-  void RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)> done);
+  void RenewInLog(kv::LeaseId id, absl::AnyInvocable<void(absl::StatusOr<kv::AppliedRenewal>)> done);
   void BeginSupervision() { env_.supervise(id_); }
 
   // The log's thread.

@@ -109,6 +109,7 @@ class OrderedRequests : private Completion {
     return CallbackFor(first_number_);
   }
   [[nodiscard]] const std::deque<Pending>& pending() const { return pending_; }
+  [[nodiscard]] std::deque<Pending>& pending() { return pending_; }  // Only Add() and Pop() may resize it.
   [[nodiscard]] Pending& front() { return pending_.front(); }
   void Pop() {
     pending_.pop_front();

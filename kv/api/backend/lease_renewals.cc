@@ -89,11 +89,13 @@ void LeaseRenewals::OnProposalDone(Batch batch, int attempt,
   }
   const std::optional<v1::LeasesRenewed> renewed =
       TtlsIn(static_cast<const KvResult&>(**result), batch.size());
+  std::optional<std::chrono::milliseconds> age;
+  if (renewed && renewed->has_age_ms()) age.emplace(renewed->age_ms());
   for (std::size_t i = 0; i < batch.size(); ++i) {
     if (renewed && renewed->ttls(static_cast<int>(i)) < 0) {
       Renew(batch[i].id, std::move(batch[i].done));  // Deferred by a member that follows etcd.
     } else if (renewed) {
-      std::move(batch[i].done)(renewed->ttls(static_cast<int>(i)));
+      std::move(batch[i].done)(AppliedRenewal{.ttl_seconds = renewed->ttls(static_cast<int>(i)), .age = age});
     } else {
       std::move(batch[i].done)(absl::InternalError("the response to renewals cannot be decoded"));
     }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "kv/lease/promises.h"
 #include "kv/model/revision.h"
 #include "raft/base/types.h"
 #include "raft/replica/group.h"
@@ -25,9 +26,9 @@ namespace cairn::kv::api {
 // Thread-safe. `group` must outlive it, and it must outlive its pending callbacks from `group`.
 class LeaseRenewals {
  public:
-  // Receives the granted TTL once the renewal is applied here, or 0 if the lease does not exist. Called
-  // exactly once, on the caller's or the group's thread; must not block.
-  using Done = absl::AnyInvocable<void(absl::StatusOr<std::int64_t> ttl_seconds)>;
+  // Receives the result once the renewal is applied here. Called exactly once, on the caller's or the group's
+  // thread; must not block.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<AppliedRenewal>)>;
 
   explicit LeaseRenewals(raft::Group& group) : group_(group) {}
   LeaseRenewals(const LeaseRenewals&) = delete;

@@ -53,8 +53,9 @@ void InternalRequest::Propose(CommandKind kind, const google::protobuf::MessageL
 void InternalRequest::ProposeAsRoot(CommandKind kind, const google::protobuf::MessageLite& request,
                                     Next next) {
   Payload command = EncodeCommand(kind, request.SerializeAsString(), call_.backend().options.wall_clock());
-  Submit({.deadline = call_.leader_limit().deadline, .wait = call_.leader_limit().wait},
-         AsRoot(*call_.backend().access.state(), std::move(command)), std::move(next));
+  LeaderWait::Limit limit = call_.leader_limit();
+  limit.cancelled = nullptr;
+  Submit(limit, AsRoot(*call_.backend().access.state(), std::move(command)), std::move(next));
 }
 
 void InternalRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {
@@ -70,6 +71,15 @@ void InternalRequest::ReadBarrier(Next next) {
   call_.backend().leader_wait.ReadBarrier(call_.leader_limit(), [this](absl::Status status) {
     if (status.ok()) return Complete(KvResult());
     Complete(std::move(status));
+  });
+}
+
+void InternalRequest::InspectLease(LeaseId id, LeasePromise& left, Next next) {
+  Begin(std::move(next));
+  call_.backend().lease_promises.Inspect(id, [this, &left](absl::StatusOr<LeasePromise> promise) {
+    if (!promise.ok()) return Complete(std::move(promise).status());
+    left = *promise;
+    Complete(KvResult());
   });
 }
 

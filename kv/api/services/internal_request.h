@@ -56,6 +56,9 @@ class InternalRequest final : private Completion {
   void ProposeAsRoot(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
   // Waits until a local read is linearizable.
   void ReadBarrier(Next next);
+  // Stores the result of LeasePromises::Inspect() in `left`, which must outlive the request.
+  void InspectLease(LeaseId id, LeasePromise& left, Next next);
+
   // Reads local state.
   void Read(ReadJob job, Next next);
 

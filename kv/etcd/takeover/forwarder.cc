@@ -212,10 +212,12 @@ Forwarded ForwardingGroup::Renew(std::string_view body, absl::Time deadline) {
     CAIRN_ASSIGN_OR_RETURN(
         const std::vector<std::int64_t> ttls,
         RenewAtSource(forwarder_.source, {request.ids().begin(), request.ids().end()}, deadline));
+    const absl::Time responded = MonotonicNow();
     CAIRN_RETURN_IF_ERROR(local_.Propose(CommandKind::kLeaseRenew, body));
     if (HasTakenOver(local_.phase())) return nullptr;  // etcd's response may be outdated.
     v1::LeasesRenewed renewed;
     renewed.mutable_ttls()->Add(ttls.begin(), ttls.end());
+    renewed.set_age_ms(static_cast<std::uint64_t>(absl::ToInt64Milliseconds(MonotonicNow() - responded)));
     return std::make_unique<KvResult>(api::ResultOf(renewed, local_.revision()));
   });
 }

@@ -50,7 +50,7 @@ class Promises : public testing::Test {
 
   CallingGroup group_;
   LeasePromise::Time now_;
-  absl::AnyInvocable<void(absl::StatusOr<std::int64_t>)> in_log_;
+  absl::AnyInvocable<void(absl::StatusOr<AppliedRenewal>)> in_log_;
   LeasePromises promises_{group_, [this](LeaseId /*id*/, auto done) { in_log_ = std::move(done); },
                           [this] { return now_; }};
   std::string told_;
@@ -105,8 +105,16 @@ TEST_F(Promises, ARenewalThroughTheLogAgesAlike) {
   Renew();
   Complete(absl::UnimplementedError("an earlier release"));
   now_ += milliseconds(7000);
-  in_log_(10);
+  in_log_(AppliedRenewal{.ttl_seconds = 10});
   EXPECT_EQ(told_, "3");
+}
+
+TEST_F(Promises, ARenewalAtEtcdAgesFromItsResponse) {
+  Renew();
+  Complete(absl::UnimplementedError("etcd keeps the leases"));
+  now_ += milliseconds(7000);
+  in_log_(AppliedRenewal{.ttl_seconds = 10, .age = milliseconds(2000)});
+  EXPECT_EQ(told_, "8");
 }
 
 TEST_F(Promises, TheTimeLeftHasNoGracePeriod) {

@@ -14,6 +14,7 @@
 #include "kv/api/services/concurrency/queue_cleanup.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/lease_service.h"
+#include "kv/lease/expiry.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
@@ -155,26 +156,41 @@ class QueueCall final : public StreamDriver {
     if (!view->own_key_exists) return OnKeyGone();
     if (view->before) return Await(*view->before, Next(result->revision));
     if (must_write_) return WriteKey(TouchIfCreatedAt(key().key(), created_));
-    if (!IsConfirmed()) return Confirm();
+    if (!IsConfirmed()) return confirmed_ && !left_ ? InspectLease() : Confirm();
     if (Failed(RequireAccess())) return;  // WriteAndFinish() would report a denial and leave the key.
     call_.WriteAndFinish(recipe_.encode_response(
         call_.backend(), {.key = key(), .created = created_, .revision = result->revision}));
   }
 
   // A lagging member completes a request to Raft late, and its state may be as old as that request. The lease
-  // must then have had more time left than has passed, or another client may hold the lock by now.
+  // must then be known to have time left, or another client may hold the lock by now.
   [[nodiscard]] bool IsConfirmed() {
     if (!confirmed_) return false;
-    const Clock::duration age = Clock::now() - *confirmed_;
+    const ApiOptions& options = call_.backend().options;
+    if (Clock::now() - *confirmed_ < std::min(options.election_timeout, kLeaseGrace)) return true;
+    return left_ && left_->SecondsAt(options.lease_clock()) > 0;
+  }
+
+  void InspectLease() {
+    internal_.InspectLease(key().lease(), left_.emplace(), [this](const StepResult& result) {
+      if (absl::IsUnimplemented(result.status())) left_ = LeftByLocalState();
+      if (!Failed(absl::OkStatus())) CheckPosition();  // After an error, another barrier decides.
+    });
+  }
+
+  // For a leader of an earlier release.
+  [[nodiscard]] LeasePromise LeftByLocalState() {
     Backend& backend = call_.backend();
-    if (age < backend.options.election_timeout) return true;
     const auto lease = backend.deps.reader.FindLease(key().lease(), Reader::LeaseKeys::kNone, {});
-    if (!lease.ok() || !lease->has_value()) return false;
-    return (*lease)->remaining_ttl >= std::chrono::ceil<std::chrono::seconds>(age).count();
+    if (!lease.ok() || !lease->has_value()) return {};
+    const auto age = std::chrono::floor<std::chrono::seconds>(Clock::now() - *confirmed_).count();
+    return LeasePromise::From(backend.options.lease_clock(),
+                              std::max<std::int64_t>((*lease)->remaining_ttl - age, 0));
   }
 
   void Confirm() {
     confirmed_ = Clock::now();
+    left_.reset();
     internal_.ReadBarrier([this](const StepResult& result) {
       if (!Failed(result.status())) CheckPosition();
     });
@@ -237,6 +253,7 @@ class QueueCall final : public StreamDriver {
   bool must_write_ = false;            // The call that created the key could still delete it at the front.
   // The start of the last request to Raft, unless the call has waited since.
   std::optional<Clock::time_point> confirmed_;
+  std::optional<LeasePromise> left_;    // Of its lease, if that confirmation was late.
   std::optional<absl::Status> ending_;  // The final status; once set, only cleanup runs.
 };
 

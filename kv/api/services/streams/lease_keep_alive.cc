@@ -25,9 +25,14 @@ absl::Status ErrorOf(const absl::Status& status) {
 struct Renewal {
   std::int64_t id;
   Revision revision;
+  LeasePromise::Time arrived;
+  bool responded = false;  // Ahead of an earlier request.
 };
 
-// Responds in request order, whatever the order in which renewals complete.
+// Responds in request order, as etcd does, unless a renewal waits for longer than this. One lease without
+// certain time must not cost the client its others.
+constexpr std::chrono::seconds kMaxWaitForOrder{1};
+
 class KeepAliveDriver final : public StreamDriver,
                               private OrderedRequests<Renewal, absl::StatusOr<LeasePromise>> {
  public:
@@ -46,7 +51,8 @@ class KeepAliveDriver final : public StreamDriver,
     }
     Backend& backend = call_.backend();
     // As in etcd, the header has the revision before the renewal.
-    const Renewal renewal{.id = request.id(), .revision = backend.deps.reader.current_revision()};
+    const Renewal renewal{
+        .id = request.id(), .revision = backend.deps.reader.current_revision(), .arrived = Now()};
     const absl::Status permitted =
         backend.access.Check(call_.caller(), AccessLevel::kPermission, [&](const auth::Rights& rights) {
           return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
@@ -80,24 +86,48 @@ class KeepAliveDriver final : public StreamDriver,
     call_.DestroyIfDone();  // May destroy this.
   }
 
+  [[nodiscard]] LeasePromise::Time Now() const { return call_.backend().options.lease_clock(); }
+
+  // The TTL to send. Nullopt if the lease exists, but its promise has run out behind earlier responses.
+  [[nodiscard]] std::optional<std::int64_t> TtlOf(const LeasePromise& promise) const {
+    const std::int64_t ttl = promise.SecondsAt(Now());
+    return ttl > 0 || promise.ttl_seconds == 0 ? std::optional(ttl) : std::nullopt;
+  }
+
   void Pump() {
     if (writing_ || call_.finished() || call_.done()) return;
+    while (!pending().empty() && front().request.responded) Pop();
     if (pending().empty()) {
       // A client that has half-closed waits for the end of the stream.
       if (call_.half_closed()) call_.Finish(absl::OkStatus());
       return;
     }
-    const auto& [renewal, promise] = front();
-    if (!promise) return;
+    auto& [renewal, promise] = front();
+    if (!promise) return MaybeOvertake();
     if (!promise->ok()) return call_.Finish(ErrorOf(promise->status()));
-    // The promise may have aged behind earlier responses.
-    const std::int64_t ttl = (*promise)->SecondsAt(call_.backend().options.lease_clock());
-    if (ttl == 0 && (*promise)->ttl_seconds > 0) return Renew(renewal.id, RepeatFront());
+    const std::optional<std::int64_t> ttl = TtlOf(**promise);
+    if (!ttl) return Renew(renewal.id, RepeatFront());
+    const Renewal responded = renewal;
+    Pop();
+    Respond(responded, *ttl);
+  }
+
+  void MaybeOvertake() {
+    if (Now() - front().request.arrived < kMaxWaitForOrder) return;
+    for (auto& [renewal, promise] : pending()) {
+      if (renewal.responded || !promise || !promise->ok()) continue;
+      if (const std::optional<std::int64_t> ttl = TtlOf(**promise)) {
+        renewal.responded = true;
+        return Respond(renewal, *ttl);
+      }
+    }
+  }
+
+  void Respond(const Renewal& renewal, std::int64_t ttl) {
     etcdserverpb::LeaseKeepAliveResponse response;
     FillHeader(call_.backend(), renewal.revision, response);
     response.set_id(renewal.id);
     response.set_ttl(ttl);
-    Pop();
     writing_ = true;
     call_.Write(EncodeMessage(response));
   }

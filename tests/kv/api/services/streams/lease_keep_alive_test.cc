@@ -155,6 +155,25 @@ TEST_F(KeepAlive, ALateResponseHasOnlyTheTimeThatIsLeft) {
   EXPECT_EQ(Next(), "5 40@1");
 }
 
+TEST_F(KeepAlive, ALeaseWithoutCertainTimeDoesNotHoldBackTheOthers) {
+  Grant(5, 2);
+  Grant(6, 60);
+  group_->Hold();
+  Send(5);
+  Send(6);
+  group_->AwaitHeld(2);
+  lease_clock_ms_ = 5000;
+  group_->ReadBarrier(
+      [this](const absl::Status& /*status*/) { group_->Hold(); });  // The repetition for lease 5.
+  group_->Release();
+  EXPECT_EQ(Next(), "6 55@1");
+  group_->AwaitHeld(1);
+  group_->Release();
+  EXPECT_EQ(Next(), "5 2@1");
+  Send(6);
+  EXPECT_EQ(Next(), "6 60@1");
+}
+
 TEST_F(KeepAlive, WithoutAQuorumEndsAsWithoutALeader) {
   group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
   Send(5);
