@@ -102,6 +102,8 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
       seen_time_ = state.time;
       seen_at_ = now;
     }
+    if (!state.expiry_suspended && !state.leases->DueBy(state.time, 1).empty())
+      return true;  // In its grace period.
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - *seen_at_);
     if (age < std::min(kMinClockInterval, options_.election_timeout / 4)) return false;
     // Without idle time, the clock stops an election timeout after the last entry.
@@ -122,13 +124,11 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     body.mutable_ids()->Reserve(static_cast<int>(due.leases.size()));
     for (const LeaseId id : due.leases) body.add_ids(id.value());
     for (const SessionId id : due.sessions) body.add_sessions(id.value());
-    // The entry may leave leases with many keys for the next one.
-    const bool more = !due.none();
-    group_.Propose(
-        EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString(), options_.wall_clock()),
-        [self = shared_from_this(), more](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-          self->OnProposalDone(result.ok() && more);
-        });
+    // The entry may leave leases with many keys for the next one, or move the time past a grace period.
+    group_.Propose(EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString(), options_.wall_clock()),
+                   [self = shared_from_this()](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+                     self->OnProposalDone(result.ok());
+                   });
   }
 
   // Runs on the applier or replica thread. After an error, the next Step() retries.

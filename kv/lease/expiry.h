@@ -13,9 +13,9 @@
 
 namespace cairn::kv {
 
-// Expiry is proposed this long after the deadline. A renewal in flight during a leader change then still
-// succeeds, and a response that is no older than this can carry the whole TTL.
-inline constexpr std::chrono::milliseconds kLeaseGrace{300};
+// Expiry is proposed this long after the deadline. A response that is no older than this can carry the whole
+// TTL, also between distant members. The rest of a second is for noticing the deadline.
+inline constexpr std::chrono::milliseconds kLeaseGrace{700};
 
 struct LeaseExpiryOptions {
   std::chrono::milliseconds election_timeout{300};

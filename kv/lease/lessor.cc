@@ -11,17 +11,16 @@ namespace {
 
 using Response = v1::LeaseCallResponse;
 
-// A renewal waits for the log for a quarter of the time that its lease has left, within these bounds.
-constexpr std::uint64_t kMinLogWaitMs = 200;
-constexpr std::uint64_t kMaxLogWaitMs = 500;
+// A call waits this long for the log. With its way to the caller, it then still fits into kLeaseGrace, and
+// into what etcd's Go client has left of a TTL of 2 s when it renews.
+constexpr std::uint64_t kLogWaitMs = 500;
 
 // A lease that was renewed this recently needs no commit for a response with its whole TTL. The rest of
 // kLeaseGrace is for the response's way to the caller.
 constexpr std::uint64_t kFreshMs = 100;
 
 // See Lessor::IsBatchDue().
-constexpr std::uint64_t kPauseMsPerRenewal = 8;
-constexpr std::uint64_t kMaxPauseMs = 50;
+constexpr std::uint64_t kPauseMs = 50;
 constexpr std::size_t kFullBatch = 64;
 
 constexpr std::size_t kMaxLeasesPerEntry = 4096;
@@ -43,7 +42,8 @@ void Respond(raft::LeaderService::Call call, const Response& response,
 
 std::vector<Lessor::Call> Lessor::Serve(Turn turn) {
   tail_.Update(turn.applied, turn.unapplied);
-  while (!uncommitted_.empty() && uncommitted_.front().index <= turn.commit) uncommitted_.pop_front();
+  for (; !uncommitted_.empty() && uncommitted_.front().index <= turn.commit; uncommitted_.pop_front())
+    last_delay_ms_ = turn.now.value() - uncommitted_.front().began.value();
   const LeaseState state = state_();
   std::vector<Call> responses;
   for (Call& call : turn.calls) {
@@ -73,22 +73,19 @@ void Lessor::Accept(Call call, const Turn& turn, const LeaseTable& leases, std::
   if (waiting.renews && response.result() != Response::MISSING && !tail_.IsRenewedAt(waiting.id, turn.time)) {
     if (batch_.ids.empty()) batch_.began = turn.now;
     batch_.ids.insert(waiting.id);
-    batch_.urgent |= response.certain_ms() < TtlMs(response) / 3;
+    batch_.urgent |= request.at_once() || response.certain_ms() < TtlMs(response) / 3;
     waiting.in_batch = true;
   }
   if (IsFinal(response, waiting.renews)) return Respond(std::move(waiting.call), response, responses);
-  waiting.max_wait_ms = std::clamp(response.certain_ms() / 4, kMinLogWaitMs, kMaxLogWaitMs);
   waiting_.push_back(std::move(waiting));
 }
 
-// A call waits no longer than its limit, and not at all if an earlier renewal has already waited that long.
 void Lessor::RespondToWaiting(const Turn& turn, const LeaseTable& leases, std::vector<Call>& responses) {
   const std::pair position(turn.commit, turn.applied);
   const bool progressed = std::exchange(decided_at_, position) != position;
-  const std::uint64_t log_delay_ms = LogDelayMs(turn.now);
+  const bool is_slow = IsLogSlow(turn.now);
   std::erase_if(waiting_, [&](Waiting& waiting) {
-    const bool late =
-        std::max(log_delay_ms, turn.now.value() - waiting.arrived.value()) >= waiting.max_wait_ms;
+    const bool late = is_slow || turn.now.value() - waiting.arrived.value() >= kLogWaitMs;
     if (!late && (!progressed || waiting.in_batch)) return false;
     const Response response = Decide(waiting, turn.commit, leases);
     if (!late && !IsFinal(response, waiting.renews)) return false;
@@ -110,23 +107,20 @@ Response Lessor::Decide(const Waiting& waiting, raft::Index commit, const LeaseT
   return response;
 }
 
-// The age of the oldest renewal that is not committed.
-std::uint64_t Lessor::LogDelayMs(raft::MonotonicTime now) const {
-  if (!uncommitted_.empty()) return now.value() - uncommitted_.front().began.value();
-  return batch_.ids.empty() ? 0 : now.value() - batch_.began.value();
+// Whether waiting is useless, because the last renewal has needed longer, or an earlier one already does.
+bool Lessor::IsLogSlow(raft::MonotonicTime now) const {
+  if (last_delay_ms_ >= kLogWaitMs) return true;
+  if (!uncommitted_.empty()) return now.value() - uncommitted_.front().began.value() >= kLogWaitMs;
+  return !batch_.ids.empty() && now.value() - batch_.began.value() >= kLogWaitMs;
 }
 
-// Each entry costs every member a sync, so renewals that come steadily share one. But a client that renews
-// its leases one after the other must not wait for company. So the pause after an entry grows with the
-// renewals that shared it, and there is none after a single one that has committed. A lease in the last third
-// of its TTL never waits, so the pause cannot make such a client too slow for its leases.
+// Each entry costs every member a sync, so once renewals have shared an entry, the next one follows after a
+// pause. A client that renews its leases one after the other must not pay that for each. So there is no pause
+// for a renewal that its member takes for such a one, or for a lease in the last third of its TTL.
 bool Lessor::IsBatchDue(raft::MonotonicTime now) const {
   if (batch_.ids.empty()) return false;
-  if (batch_.ids.size() >= kFullBatch || (batch_.urgent && uncommitted_.empty())) return true;
-  const std::uint64_t shared = std::max<std::size_t>(appended_size_, 1) - 1;
-  const std::uint64_t pause_ms =
-      uncommitted_.empty() ? std::min(shared * kPauseMsPerRenewal, kMaxPauseMs) : kMaxPauseMs;
-  return now.value() - appended_at_.value() >= pause_ms;
+  if (batch_.ids.size() >= kFullBatch || now.value() - appended_at_.value() >= kPauseMs) return true;
+  return uncommitted_.empty() && (batch_.urgent || appended_size_ <= 1);
 }
 
 void Lessor::AppendBatch(const Turn& turn) {

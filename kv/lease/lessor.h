@@ -31,7 +31,9 @@ class Lessor final : public raft::LeaderService {
   explicit Lessor(std::function<LeaseState()> state) : state_(std::move(state)) {}
 
   std::vector<Call> Serve(Turn turn) override;
-  [[nodiscard]] bool idle() const override { return waiting_.empty() && batch_.ids.empty(); }
+  [[nodiscard]] bool idle() const override {
+    return waiting_.empty() && batch_.ids.empty() && uncommitted_.empty();
+  }
   void Reset() override { *this = Lessor(std::move(state_)); }
 
  private:
@@ -40,8 +42,7 @@ class Lessor final : public raft::LeaderService {
     LeaseId id;
     bool renews = false;
     raft::MonotonicTime arrived;
-    ClusterTime time;               // At its arrival.
-    std::uint64_t max_wait_ms = 0;  // For the log.
+    ClusterTime time;  // At its arrival.
     bool in_batch = false;
   };
   // The renewals for the next entry.
@@ -59,7 +60,7 @@ class Lessor final : public raft::LeaderService {
   void RespondToWaiting(const Turn& turn, const LeaseTable& leases, std::vector<Call>& responses);
   [[nodiscard]] v1::LeaseCallResponse Decide(const Waiting& waiting, raft::Index commit,
                                              const LeaseTable& leases) const;
-  [[nodiscard]] std::uint64_t LogDelayMs(raft::MonotonicTime now) const;
+  [[nodiscard]] bool IsLogSlow(raft::MonotonicTime now) const;
   [[nodiscard]] bool IsBatchDue(raft::MonotonicTime now) const;
   void AppendBatch(const Turn& turn);
 
@@ -69,6 +70,7 @@ class Lessor final : public raft::LeaderService {
   std::pair<raft::Index, raft::Index> decided_at_;  // The commit and applied index of the last turn.
   Batch batch_;                                     // Bounded by the number of leases.
   std::deque<Appended> uncommitted_;
+  std::uint64_t last_delay_ms_ = 0;  // Of the last renewal that committed.
   raft::MonotonicTime appended_at_;
   std::size_t appended_size_ = 0;  // The leases in the last entry.
 };

@@ -21,8 +21,8 @@ constexpr seconds kSlownessLasts{30};
 
 }  // namespace
 
-LeasePromise LeasePromise::From(Time start, std::int64_t ttl_seconds) {
-  return {.ttl_seconds = ttl_seconds, .start = start, .duration = seconds(ttl_seconds) + kLeaseGrace};
+LeasePromise LeasePromise::From(Time start, std::int64_t ttl_seconds, std::chrono::milliseconds grace) {
+  return {.ttl_seconds = ttl_seconds, .start = start, .duration = seconds(ttl_seconds) + grace};
 }
 
 std::int64_t LeasePromise::SecondsAt(Time now) const {
@@ -34,6 +34,10 @@ void LeasePromises::Renew(LeaseId id, Done done) {
   Send({.id = id, .renews = true, .done = std::move(done), .began = now_()});
 }
 
+void LeasePromises::RenewAtOnce(LeaseId id, Done done) {
+  Send({.id = id, .renews = true, .at_once = true, .done = std::move(done), .began = now_()});
+}
+
 void LeasePromises::Inspect(LeaseId id, Done done) {
   Send({.id = id, .renews = false, .done = std::move(done), .began = now_()});
 }
@@ -42,6 +46,7 @@ void LeasePromises::Send(Request request) {
   v1::LeaseCall call;
   call.set_id(request.id.value());
   call.set_renew(request.renews);
+  call.set_at_once(request.at_once);
   group_.CallLeader(call.SerializeAsString(), [this, sent = now_(), request = std::move(request)](
                                                   const absl::StatusOr<std::string>& body) mutable {
     OnResponse(std::move(request), sent, body);
@@ -57,6 +62,7 @@ void LeasePromises::OnResponse(Request request, Time sent, const absl::StatusOr<
   if (!response.ParseFromString(*body))
     return request.done(absl::InternalError("the leader's response about a lease cannot be decoded"));
   if (response.result() == v1::LeaseCallResponse::USE_LOG) return SendThroughLog(std::move(request));
+  grace_ = kLeaseGrace;
   if (response.result() == v1::LeaseCallResponse::MISSING) return request.done(LeasePromise());
   if (response.result() != v1::LeaseCallResponse::EXISTS) return Repeat(std::move(request));
 
@@ -74,6 +80,7 @@ void LeasePromises::OnResponse(Request request, Time sent, const absl::StatusOr<
 }
 
 void LeasePromises::SendThroughLog(Request request) {
+  grace_ = LeasePromise::kEarlierGrace;
   if (!request.renews) return request.done(absl::UnimplementedError("the leader does not keep the leases"));
   const LeaseId id = request.id;
   renew_in_log_(id, [this, sent = now_(),

@@ -22,8 +22,12 @@ namespace cairn::kv {
 struct LeasePromise {
   using Time = std::chrono::steady_clock::time_point;
 
+  // The grace period of releases up to 0.6.0, with their default election timeout.
+  static constexpr std::chrono::milliseconds kEarlierGrace{300};
+
   // For a lease whose TTL began at `start` or later.
-  static LeasePromise From(Time start, std::int64_t ttl_seconds);
+  static LeasePromise From(Time start, std::int64_t ttl_seconds,
+                           std::chrono::milliseconds grace = kEarlierGrace);
 
   // The TTL for a response that is sent at `now`: the whole seconds left, and at most the granted TTL.
   [[nodiscard]] std::int64_t SecondsAt(Time now) const;
@@ -64,8 +68,12 @@ class LeasePromises {
 
   // Yields a promise of at least a second, or one for a missing lease. Errors are those of raft::Group.
   void Renew(LeaseId id, Done done);
+  void RenewAtOnce(LeaseId id, Done done);  // Does not wait for other renewals to share its entry.
   // Yields the time until the lease's deadline, without the grace period. Unimplemented without a Lessor.
   void Inspect(LeaseId id, Done done);
+
+  // The grace period of the leader that responded last.
+  [[nodiscard]] std::chrono::milliseconds grace() const { return grace_; }
 
   // The renewals that no entry of this member's carried.
   [[nodiscard]] std::uint64_t renewed_by_calls() const { return renewed_by_calls_; }
@@ -79,6 +87,7 @@ class LeasePromises {
   struct Request {
     LeaseId id;
     bool renews = false;
+    bool at_once = false;
     Done done;
     Time began;
   };
@@ -94,6 +103,7 @@ class LeasePromises {
   const RenewInLog renew_in_log_;
   const std::function<Time()> now_;
   std::atomic<std::uint64_t> renewed_by_calls_{0};
+  std::atomic<std::chrono::milliseconds> grace_{LeasePromise::kEarlierGrace};
 
   absl::Mutex mu_;
   std::vector<Request> repeated_ ABSL_GUARDED_BY(mu_);     // The callers bound their requests.

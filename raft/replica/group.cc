@@ -38,6 +38,7 @@ absl::Status MakeRaftError(RaftError error, std::string_view detail) {
   return status;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep the request.
 void Group::CallLeader(std::string /*request*/, CallDone done) {
   done(absl::UnimplementedError("the leader takes no calls"));
 }

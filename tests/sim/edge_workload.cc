@@ -93,7 +93,7 @@ void EdgeWorkload::RenewLate() {
     SendAfter(0, kv::EncodeCommand(kv::CommandKind::kLeaseGrant, grant.SerializeAsString()));
     kv::v1::RenewLeases renew;
     renew.add_ids(last_id_);
-    SendAfter(cluster_.rng().Between(2300 * kMillisecond, 2450 * kMillisecond),
+    SendAfter(cluster_.rng().Between(2700 * kMillisecond, 2850 * kMillisecond),
               kv::EncodeCommand(kv::CommandKind::kLeaseRenew, renew.SerializeAsString()));
   }
 }

@@ -42,7 +42,8 @@ void Holder::Grant() {
   grant.set_id(--last_id_);
   grant.set_ttl(ttl_);
   SimMember& member = cluster_.member(*member_);
-  const kv::LeasePromise promise = kv::LeasePromise::From(member.local_time(), ttl_);
+  const kv::LeasePromise promise =
+      kv::LeasePromise::From(member.local_time(), ttl_, member.process().lease_promises().grace());
   Payload command = kv::EncodeCommand(kv::CommandKind::kLeaseGrant, grant.SerializeAsString());
   if (cluster_.oracle().store().auth().has_version())
     command = kv::EncodeAsUser({.user = "root"}, command.bytes());

@@ -17,8 +17,8 @@ namespace {
 class IdleClock : public testing::TestWithParam<std::uint64_t> {
  protected:
   static constexpr std::int64_t kElectionTimeout = 300;
-  // The grace period, and up to three steps of LeaseExpiry.
-  static constexpr std::int64_t kExpiryDelay = kElectionTimeout + 300;
+  // The grace period, and a step of LeaseExpiry with its commits.
+  static constexpr std::int64_t kExpiryDelay = kv::kLeaseGrace.count() + 120;
   static constexpr std::int64_t kRounding = 2;
   static constexpr std::int64_t kLongLease = 1;
 

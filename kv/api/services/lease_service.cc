@@ -63,13 +63,13 @@ Task RespondToGrant(UnaryCall& call, steady_clock::time_point proposed) {
     (co_await AwaitPromise(call, &LeasePromises::Inspect, id, promise)).IgnoreError();
     promise.duration += kLeaseGrace;
   } else {
-    promise = LeasePromise::From(proposed, response.ttl());
+    promise = LeasePromise::From(proposed, response.ttl(), call.backend().lease_promises.grace());
   }
   const auto& clock = call.backend().options.lease_clock;
   std::int64_t ttl = promise.SecondsAt(clock());
   if (ttl < response.ttl()) {
     // If the renewal fails, the earlier promise stands.
-    (co_await AwaitPromise(call, &LeasePromises::Renew, id, promise)).IgnoreError();
+    (co_await AwaitPromise(call, &LeasePromises::RenewAtOnce, id, promise)).IgnoreError();
     ttl = promise.SecondsAt(clock());
   }
   response.set_ttl(ttl);

@@ -66,11 +66,11 @@ class Expiry : public testing::Test {
 };
 
 TEST_F(Expiry, ProposesAGracePeriodAfterTheDeadlineAndNotBefore) {
-  Add(7, 9'701);
+  Add(7, 9'301);
   Step(0);
-  EXPECT_EQ(Proposed(), "none");
+  EXPECT_EQ(Proposed(), "[]") << "each step moves the time during the grace period";
   time_ = ClusterTime{10'001};
-  Step(1);
+  Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "[7]");
 }
 
@@ -146,7 +146,7 @@ TEST_F(Expiry, TreatsSessionsLikeLeases) {
   Step(100);
   EXPECT_EQ(Proposed(), "[]") << "it is over, but not by the grace period";
   Respond(absl::OkStatus());
-  time_ = ClusterTime{10'400};
+  time_ = ClusterTime{10'700};
   Step(101);
   EXPECT_EQ(Proposed(), "[] and sessions [5]");
 }

@@ -39,6 +39,7 @@ class LessorTest : public testing::Test {
       v1::LeaseCall call;
       call.set_id(id);
       call.set_renew(renew);
+      call.set_at_once(at_once_);
       calls.push_back({.body = call.SerializeAsString(), .from = raft::NodeId{1}});
     }
     const auto append = [this](Payload command) { return std::optional(Append(std::move(command))); };
@@ -62,6 +63,7 @@ class LessorTest : public testing::Test {
 
   std::shared_ptr<LeaseTable> table_ = std::make_shared<LeaseTable>();
   bool suspended_ = false;
+  bool at_once_ = false;
   Lessor lessor_{[this] {
     return LeaseState{.leases = table_, .sessions = nullptr, .time = {}, .expiry_suspended = suspended_};
   }};
@@ -128,7 +130,7 @@ TEST_F(LessorTest, ALeaseWhoseGrantIsCommittedIsNotMissing) {
   Append(EncodeCommand(CommandKind::kLeaseGrant, grant.SerializeAsString()));
   Commit();
   EXPECT_EQ(Turn({1}), "");
-  now_ += 200;
+  now_ += 500;
   EXPECT_EQ(Turn(), "UNDECIDED");
 }
 
@@ -152,6 +154,28 @@ TEST_F(LessorTest, ASequentialClientNeverWaitsForCompany) {
     Commit();
     ASSERT_EQ(Turn(), "10000") << id;
   }
+}
+
+TEST_F(LessorTest, AfterASharedEntryOnlyARenewalOfASequentialClientSkipsThePause) {
+  for (std::int64_t id = 1; id <= 4; ++id) Grant(id, 10'000);
+  Turn({1, 2});
+  Commit();
+  Turn({3});
+  EXPECT_EQ(log_.size(), 1U);
+  at_once_ = true;
+  Turn({4});
+  EXPECT_EQ(log_.size(), 2U);
+}
+
+TEST_F(LessorTest, AfterASlowCommitNoRenewalWaitsUntilOneIsQuick) {
+  for (std::int64_t id = 1; id <= 3; ++id) Grant(id, 10'000);
+  Turn({1});
+  now_ += 1000;
+  Commit();
+  Turn();
+  EXPECT_EQ(Turn({2}), "6000");
+  Commit();
+  EXPECT_EQ(Turn({3}), "");
 }
 
 // 2,000 instances renew a TTL of 10 s after a third of it. Their first second may cost more.

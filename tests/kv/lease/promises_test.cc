@@ -58,7 +58,7 @@ class Promises : public testing::Test {
 
 TEST_F(Promises, AResponseWithinTheGracePeriodHasTheWholeTtl) {
   Renew();
-  Respond(300, 10'000);
+  Respond(700, 10'000);
   EXPECT_EQ(told_, "10");
   EXPECT_EQ(promises_.renewed_by_calls(), 1U);
 }
@@ -79,17 +79,17 @@ TEST_F(Promises, OneSlowCommitShortensNoResponseAndLastingSlownessDelaysNone) {
   Renew();
   Respond(500, 7000);
   Respond(500, 7000);
-  EXPECT_EQ(told_, "6");
-  Renew();
-  Respond(1, 7000);
   EXPECT_EQ(told_, "7");
+  Renew();
+  Respond(1, 8000);
+  EXPECT_EQ(told_, "8");
 }
 
 TEST_F(Promises, LessThanASecondIsNeverReportedAsGone) {
   Renew();
-  for (int i = 0; i < 19; ++i) Respond(500, 1000);
+  for (int i = 0; i < 19; ++i) Respond(500, 700);
   EXPECT_EQ(told_, "nothing");
-  Respond(500, 1000);
+  Respond(500, 700);
   EXPECT_EQ(told_, "no time could be promised");
 }
 

@@ -26,7 +26,7 @@ RestoredState OneReplica::Fresh(std::vector<NodeId> voters) {
 }
 
 OneReplica::OneReplica(ReplicaOptions replica_options, const RestoredState& restored)
-    : options(replica_options),
+    : options(std::move(replica_options)),
       replica(
           options, restored, {.log = log, .apply = apply, .peers = peers, .machine = machine},
           [this](const Membership& membership) {

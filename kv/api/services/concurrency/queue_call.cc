@@ -14,7 +14,6 @@
 #include "kv/api/services/concurrency/queue_cleanup.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/lease_service.h"
-#include "kv/lease/expiry.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
@@ -167,7 +166,8 @@ class QueueCall final : public StreamDriver {
   [[nodiscard]] bool IsConfirmed() {
     if (!confirmed_) return false;
     const ApiOptions& options = call_.backend().options;
-    if (Clock::now() - *confirmed_ < std::min(options.election_timeout, kLeaseGrace)) return true;
+    if (Clock::now() - *confirmed_ < std::min(options.election_timeout, LeasePromise::kEarlierGrace))
+      return true;
     return left_ && left_->SecondsAt(options.lease_clock()) > 0;
   }
 
