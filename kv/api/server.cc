@@ -275,7 +275,7 @@ class OnePortServer final : public ApiServer {
   api::StartTimeline start_timeline_{backend_.started, backend_.options.min_stream_grace};  // For Tick().
   std::atomic<Diversion::Mode> start_mode_{Diversion::Mode::kUndecided};
   std::atomic<bool> serves_{false};
-  Diversion diversion_{[this] { return DiversionMode(); }};
+  Diversion diversion_{[this] { return DiversionMode(); }, [this] { return backend_.IsLearner(); }};
   api::Diagnostics diagnostics_{backend_};
   HttpRoutes routes_{backend_, api::HttpPort::kClient};
   api::ProfileRoutes profiles_{backend_};

@@ -33,13 +33,15 @@ Diversion::Client Diversion::Client::At(std::string_view address, std::uint64_t 
   return {.host = std::string(address.substr(0, address.rfind(':'))), .settings = settings};
 }
 
-Diversion::Action Diversion::ActionFor(const RequestHead& call) {
+Diversion::Action Diversion::ActionFor(const RequestHead& call) const {
   const std::optional<MethodIndex> index = FindMethod(call.Find(":path"));
   if (!index) return Action::kNone;
   const MethodInfo& method = Methods()[*index];
   if (method.allowed_at_start || method.allowed_in_quarantine) return Action::kNone;
   if (!call.Find("client-api-version").empty()) return Action::kRetryGoClient;
-  if (method.forwarded_when_stalled) return Action::kNone;  // HoldUntilStarted() lets it pass.
+  // HoldUntilStarted() lets a renewal pass. A member that joins would reject it, since it counts as a
+  // learner.
+  if (method.forwarded_when_stalled && !is_learner_()) return Action::kNone;
   const std::string_view agent = call.Find("user-agent");
   // cairn's client asks for a leader in each call that it can take to another member.
   const bool needs_leader = call.Find("hasleader") == "true";

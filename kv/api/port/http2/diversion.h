@@ -63,12 +63,13 @@ class Diversion {
   // After 20 s gRPC gives a connection up, fails the calls that wait for it, and backs off.
   static constexpr std::chrono::seconds kMaxHold{19};
 
-  // `mode` is called on any thread, for every connection and call.
-  explicit Diversion(std::function<Mode()> mode) : mode_(std::move(mode)) {}
+  // Both are called on any thread, `mode` for every connection and call.
+  Diversion(std::function<Mode()> mode, std::function<bool()> is_learner)
+      : mode_(std::move(mode)), is_learner_(std::move(is_learner)) {}
 
   [[nodiscard]] Mode mode() const { return mode_(); }
 
-  [[nodiscard]] static Action ActionFor(const RequestHead& call);
+  [[nodiscard]] Action ActionFor(const RequestHead& call) const;
   [[nodiscard]] static absl::Status ErrorOf(Action action);  // OK if the action has none.
 
   // Records that a connection of `client` was diverted.
@@ -83,6 +84,7 @@ class Diversion {
   };
 
   const std::function<Mode()> mode_;
+  const std::function<bool()> is_learner_;
   absl::Mutex mu_;
   std::deque<Expected> expected_ ABSL_GUARDED_BY(mu_);  // Oldest first.
 };

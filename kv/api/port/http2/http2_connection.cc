@@ -263,7 +263,7 @@ void Http2Connection::MaybeEndHold(Clock::time_point now) {
 absl::Status Http2Connection::MaybeDivert(StreamId previous) {
   using enum Diversion::Action;
   if (skips_handshake_ || DiversionMode() != Diversion::Mode::kOn) return absl::OkStatus();
-  const Diversion::Action action = Diversion::ActionFor(head_);
+  const Diversion::Action action = loop_.port.diversion->ActionFor(head_);
   if (action == kUnprocessed && !unprocessed_) unprocessed_ = Unprocessed{.after = previous};
   // `etcdctl endpoint status --cluster` makes one such call and connects anew, which must not be held.
   if (action == kGoaway || (action == kRetryGoClient && std::exchange(had_go_retry_, true))) {

@@ -37,7 +37,8 @@ class DivertingPort : public testing::Test {
 
   const Diversion::Clock::time_point began_ = Diversion::Clock::now();
   Diversion::Mode mode_ = Diversion::Mode::kOn;
-  Diversion diversion_{[this] { return mode_; }};
+  bool is_learner_ = false;
+  Diversion diversion_{[this] { return mode_; }, [this] { return is_learner_; }};
   PortHarness harness_;
 };
 
@@ -140,6 +141,16 @@ TEST_F(DivertingPort, ProbesAndRenewalsKeepTheirConnection) {
                            "/etcdserverpb.Maintenance/Snapshot", "/etcdserverpb.Lease/LeaseKeepAlive"})
     EXPECT_EQ(harness_.Await(client, Call(client, path, CCore())), "0") << path;
   EXPECT_TRUE(client.goaways.empty());
+}
+
+TEST_F(DivertingPort, AMemberThatJoinsExcludesRenewalsToo) {
+  is_learner_ = true;
+  Http2Client& client = harness_.Connect();
+  Call(client, "/etcdserverpb.Lease/LeaseKeepAlive", CCore());
+  harness_.Run();
+  ASSERT_EQ(client.goaways.size(), 1U);
+  EXPECT_EQ(client.goaways[0].last_stream, 0U);
+  EXPECT_TRUE(harness_.calls.empty());
 }
 
 TEST_F(DivertingPort, TheClientOfAnEarlierReleaseKeepsItsConnection) {
