@@ -146,5 +146,11 @@ TEST_P(IdleClock, LeaderChangesOnlyDelayDeadlinesAndWithinTheBound) {
 INSTANTIATE_TEST_SUITE_P(Seeds, IdleClock, testing::Range<std::uint64_t>(1, 3));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, IdleClock, testing::Range<std::uint64_t>(3, 7));
 
+TEST(DriftingClock, NeverGoesBack) {
+  const Conditions slow{.drift_ppm = -20'000};
+  for (SimClock::Micros now = 0; now < 5 * kMillisecond; ++now)
+    ASSERT_LE(slow.LocalTime(now), slow.LocalTime(now + 1)) << now;
+}
+
 }  // namespace
 }  // namespace cairn::sim

@@ -53,7 +53,7 @@ SimClock::Micros Conditions::LocalTime(SimClock::Micros now) const {
   const auto since = static_cast<std::int64_t>(now - drift_since);
   // An hour after the start of the machine: clocks do not begin at 0.
   return static_cast<SimClock::Micros>(static_cast<std::int64_t>(now) + 3'600'000'000 + clock_offset +
-                                       since / 1'000 * drift_ppm / 1'000);
+                                       since * drift_ppm / 1'000'000);
 }
 
 SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& options,
