@@ -30,16 +30,18 @@ cairn_library(cairn_store
           store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
           store/range/scratch_file.cc store/range/sorted_runs.cc
           store/response/response_memory.cc store/response/spill_files.cc
-          store/attached_keys.cc store/compare.cc store/digest.cc store/generation.cc store/record_cache.cc store/store.cc
-          store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc store/writer.cc
-          store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/reclaimer.cc
+          store/attached_keys.cc store/compare.cc store/deletion_price.cc store/digest.cc store/generation.cc
+          store/record_cache.cc store/store.cc store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc store/writer.cc
+          store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/plan.cc store/compaction/reclaimer.cc
+          store/compaction/steps.cc store/compaction/table_merges.cc store/compaction/tombstones.cc
           store/count/count_keys.cc store/count/key_change_log.cc store/count/rank_cache.cc store/count/stored_ranks.cc
           store/directory/disk_store_directory.cc store/directory/incoming_files.cc store/directory/snapshot_transfer.cc
           store/directory/store_directory.cc
           store/index/index_writer.cc store/index/key_index.cc store/index/key_table.cc
           store/prefix_quota/quota_ledger.cc store/prefix_quota/quota_rows.cc store/prefix_quota/recount.cc
-          store/rocksdb/atomic_flush.cc store/rocksdb/compaction_backlog.cc store/rocksdb/rocks_bulk_write.cc
-          store/rocksdb/rocks_directory.cc store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
+          store/rocksdb/atomic_flush.cc store/rocksdb/compaction_backlog.cc store/rocksdb/merge_space.cc
+          store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc
+          store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
           store/rocksdb/rocks_tables.cc
           store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc
           store/schema/lease_rows.cc store/schema/schema.cc store/schema/session_rows.cc store/schema/stored_responses.cc
@@ -57,7 +59,7 @@ cairn_library(cairn_apply
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
           apply/state_machine.cc apply/txn.cc apply/validate.cc
-          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc
+          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc space/space_account.cc
   DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable
        absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::synchronization Boost::headers
   PCH grpc)

@@ -76,6 +76,13 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDisk(ApplyContext& context,
   Alarms alarms = context.writer.alarms();
   SetListed(alarms.low_on_disk, context.writer.members().config, raft::NodeId{report.member_id()},
             report.low());
+  if (context.on_disk_report && report.spendable_plus_one() > 0) {
+    context.on_disk_report({.member = raft::NodeId{report.member_id()},
+                            .low = report.low(),
+                            .spendable = report.spendable_plus_one() - 1,
+                            .claimed = report.claimed(),
+                            .store_bytes = report.store_bytes()});
+  }
   if (alarms != context.writer.alarms()) context.writer.SetAlarms(std::move(alarms));
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

@@ -29,6 +29,7 @@ class StoreDatabase final : public KvDatabase {
                            .response_memory = options.response_memory,
                            .detector = options.detector,
                            .on_login = options.on_login,
+                           .on_disk_report = options.on_disk_report,
                            .allow_overlapping_writes = options.allow_overlapping_writes}) {}
 
   [[nodiscard]] Reader& reader() override { return store_->reader(); }
@@ -83,9 +84,9 @@ class StoreDatabase final : public KvDatabase {
     store_->WhenCompacted(revision, std::move(done));
   }
   [[nodiscard]] Revision removed_revision() const override {
-    return store_->generation()->compactor().done();
+    return store_->generation()->compactor().status().done;
   }
-  void ReclaimSpace(std::uint64_t room) override { store_->ReclaimSpace(room); }
+  void ReclaimSpace(Room room) override { store_->ReclaimSpace(room); }
   absl::Status Defragment() override { return store_->Defragment(); }
   void CancelWaiters(absl::Status error) override { store_->CancelWaiters(error); }
   [[nodiscard]] std::vector<std::string> Tables() const override {

@@ -51,6 +51,7 @@ struct DatabaseOptions {
   // Receives the members' digest reports. May be null. Must outlive the database.
   DivergenceDetector* detector = nullptr;
   LoginListener on_login = nullptr;
+  DiskReportListener on_disk_report = nullptr;
   // Only for replaying etcd's log: a transaction may put a key that it also deletes. etcd's check misses that
   // for a range without an end.
   bool allow_overlapping_writes = false;
@@ -128,13 +129,11 @@ class KvDatabase {
   // has, else from the background thread. Passes an error if background work fails, the database is destroyed
   // or CancelWaiters() is called. `done` must not block. Thread-safe.
   virtual void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
-  // The revision up to which it has done so. Thread-safe.
+  // The compact revision up to which it has freed what was worth it. Thread-safe.
   [[nodiscard]] virtual Revision removed_revision() const = 0;
 
-  // `room` is what the quota and the disk would leave free without any dead bytes. The less it is, the fewer
-  // may stay. Call a few times a second, because it also resumes work that a reader has postponed.
-  // Thread-safe.
-  virtual void ReclaimSpace(std::uint64_t room) = 0;
+  // Call a few times a second, because it also resumes work that a reader has postponed. Thread-safe.
+  virtual void ReclaimSpace(Room room) = 0;
 
   // Rewrites the store to reclaim the disk space of deleted and compacted keys. Blocks until it is done or
   // CancelWaiters() is called; reads and writes continue. Thread-safe.

@@ -33,6 +33,7 @@ struct ApplyContext {
   LeaseCounts& leases;
   OperationCounts& operation_counts;
   std::vector<DigestReport>& digest_reports;
+  const DiskReportListener& on_disk_report;  // May be empty.
   raft::Term term;
   AuthEffects& auth_effects;
   Principal principal = {};

@@ -37,10 +37,12 @@ KvStateMachine::KvStateMachine(Store& store, const Options& options)
     : store_(store), options_(options), writer_(NewWriter()) {}
 
 std::unique_ptr<Writer> KvStateMachine::NewWriter() {
-  return std::make_unique<Writer>(
-      store_.generation(), WriterOptions{.batch_bytes = options_.batch_bytes,
-                                         .feed_bytes = options_.feed_bytes,
-                                         .between_batches = [this] { store_.FreezeIndex(Freeze::kIfFull); }});
+  return std::make_unique<Writer>(store_.generation(), WriterOptions{.batch_bytes = options_.batch_bytes,
+                                                                     .feed_bytes = options_.feed_bytes,
+                                                                     .between_batches = [this] {
+                                                                       store_.FreezeIndex(Freeze::kIfFull);
+                                                                       return store_.AwaitDiskSpace();
+                                                                     }});
 }
 
 raft::SnapshotMeta KvStateMachine::recovered() const {
@@ -127,6 +129,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raf
                        .leases = lease_counts_,
                        .operation_counts = store_.reader().operation_counts(),
                        .digest_reports = digest_reports_,
+                       .on_disk_report = options_.on_disk_report,
                        .term = entry.id.term,
                        .auth_effects = auth_effects_,
                        .wants_response = wants_response,
@@ -175,6 +178,7 @@ absl::Status KvStateMachine::Commit() {
   // Runs after the responses, because a full key index blocks until the write-behind catches up.
   if (visible.compacted) store_.StartCompaction();
   store_.FreezeIndex(Freeze::kIfFull);
+  if (visible.skipped || !visible.revisions.empty()) CAIRN_RETURN_IF_ERROR(store_.AwaitDiskSpace());
   writer_->RefreshView();
   return absl::OkStatus();
 }
@@ -192,7 +196,7 @@ std::uint64_t KvStateMachine::unflushed_bytes() const { return store_.generation
 
 bool KvStateMachine::has_compaction_backlog() const {
   const std::shared_ptr<Generation> generation = store_.generation();
-  return generation->compactor().lagging() || generation->kv().has_compaction_backlog();
+  return generation->compactor().status().lagging || generation->kv().has_compaction_backlog();
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> KvStateMachine::OpenSnapshot() {

@@ -29,6 +29,7 @@ class KvStateMachine final : public raft::StateMachine {
     ResponseMemory* response_memory = nullptr;
     DivergenceDetector* detector = nullptr;
     LoginListener on_login = nullptr;
+    DiskReportListener on_disk_report = nullptr;
     bool allow_overlapping_writes = false;
   };
 

@@ -19,7 +19,8 @@ namespace cairn::kv {
 std::vector<LeaseId> ExpiryOrder::Next(const LeaseTable& leases, ClusterTime time) {
   std::vector<LeaseId> due = NextInPass(leases, time);
   if (!due.empty()) return due;
-  due = leases.DueBy(time, kMaxPassEntries * per_entry_);
+  due = leases.DueBy(time, kMaxPassEntries * per_entry_ + postponed_.size());
+  std::erase_if(due, [this](LeaseId id) { return postponed_.contains(id); });
   if (due.size() < kMinPassEntries * per_entry_) {
     due.resize(std::min(due.size(), per_entry_));
     return due;
@@ -33,7 +34,7 @@ std::vector<LeaseId> ExpiryOrder::NextInPass(const LeaseTable& leases, ClusterTi
   std::vector<LeaseId> due;
   for (; !pass_.empty() && due.size() < per_entry_; pass_.pop_back()) {
     const std::optional<GrantedLease> lease = leases.Find(pass_.back());
-    if (lease && lease->deadline <= time) due.push_back(pass_.back());
+    if (lease && lease->deadline <= time && !postponed_.contains(pass_.back())) due.push_back(pass_.back());
   }
   // The entry may fail, or leave some of them for the next one.
   pass_.insert(pass_.end(), due.rbegin(), due.rend());
@@ -50,6 +51,8 @@ constexpr std::chrono::milliseconds kMinClockInterval{75};
 constexpr std::chrono::milliseconds kMaxClockInterval{5000};
 constexpr std::uint64_t kClockIntervalsUntilDeadline = 50;
 static_assert(kMaxClockInterval < std::chrono::milliseconds(raft::ClusterClock::kMaxIdleMs));
+
+constexpr std::chrono::seconds kPostponement{1};  // Of a lease whose keys do not fit.
 
 struct Due {
   std::vector<LeaseId> leases;
@@ -70,6 +73,11 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     if (std::exchange(term_, status.term) != status.term) elected_at_ = now;
     const LeaseState state = state_();
     if (state.leases->size() == 0 && state.sessions->size() == 0) return;
+    if (now - resumed_at_ >= kPostponement) {
+      resumed_at_ = now;
+      absl::MutexLock lock(&mu_);
+      order_.Resume();
+    }
     const Due due = FindDue(state);
     if (due.none() && !ClusterTimeIsStale(state, now)) return;
     {
@@ -122,12 +130,24 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   void Propose(const Due& due) {
     v1::ExpireLeases body;
     body.mutable_ids()->Reserve(static_cast<int>(due.leases.size()));
-    for (const LeaseId id : due.leases) body.add_ids(id.value());
+    std::vector<std::shared_ptr<void>> claims;
+    for (const LeaseId id : due.leases) {
+      LeaseExpiryOptions::SpaceClaim claim = options_.claim_space(id);
+      if (!claim) {
+        absl::MutexLock lock(&mu_);
+        order_.Postpone(id);
+        continue;
+      }
+      if (*claim != nullptr) claims.push_back(*std::move(claim));
+      body.add_ids(id.value());
+    }
+    const bool all_wait = body.ids().empty() && !due.leases.empty();
     for (const SessionId id : due.sessions) body.add_sessions(id.value());
     // The entry may leave leases with many keys for the next one, or move the time past a grace period.
     group_.Propose(EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString(), options_.wall_clock()),
-                   [self = shared_from_this()](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-                     self->OnProposalDone(result.ok());
+                   [self = shared_from_this(), claims = std::move(claims),
+                    all_wait](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+                     self->OnProposalDone(result.ok() && !all_wait);
                    });
   }
 
@@ -153,6 +173,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   const LeaseExpiryOptions options_;
   raft::Term term_;
   steady_clock::time_point elected_at_;
+  steady_clock::time_point resumed_at_;
   ClusterTime seen_time_;                            // Used only by Step()'s thread.
   std::optional<steady_clock::time_point> seen_at_;  // When Step() first saw `seen_time_`.
   absl::Mutex mu_;

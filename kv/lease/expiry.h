@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "kv/lease/lease_state.h"
@@ -24,6 +26,10 @@ struct LeaseExpiryOptions {
   WallClock wall_clock = NoWallClock;  // For the times of revisions.
   // Whether cluster time passes without entries (Replica::AllowIdleTime), so that few of them suffice.
   std::function<bool()> has_idle_time = [] { return false; };
+  // Claims the disk space for deleting a lease's keys, until the pointer is released. With nullopt the lease
+  // has to wait. Called from any thread.
+  using SpaceClaim = std::optional<std::shared_ptr<void>>;
+  std::function<SpaceClaim(LeaseId)> claim_space = [](LeaseId /*id*/) { return nullptr; };
 };
 
 // Proposes the expiry of leases and sessions whose deadline has passed; ApplyLeaseExpire() removes them. In
@@ -61,12 +67,16 @@ class ExpiryOrder {
 
   // Returns leases that are due by `time`, and the same ones again until they are removed or renewed.
   std::vector<LeaseId> Next(const LeaseTable& leases, ClusterTime time);
+  // Leaves a lease out until the next Resume(), so that it does not keep later ones from expiring.
+  void Postpone(LeaseId id) { postponed_.insert(id); }
+  void Resume() { postponed_.clear(); }
 
  private:
   std::vector<LeaseId> NextInPass(const LeaseTable& leases, ClusterTime time);
 
   const std::size_t per_entry_;
   std::vector<LeaseId> pass_;  // Descending.
+  std::set<LeaseId> postponed_;
 };
 
 }  // namespace cairn::kv

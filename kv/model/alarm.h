@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,17 @@ struct Alarm {
 
 // The alarm's text in etcd's StatusResponse.errors, including the trailing space.
 std::string TextOf(const Alarm& alarm);
+
+// The figures of a ReportDisk entry (kv/space/space_account.h).
+struct DiskReport {
+  raft::NodeId member;
+  bool low = false;
+  std::uint64_t spendable = 0;
+  std::uint64_t claimed = 0;
+  std::uint64_t store_bytes = 0;
+};
+// Called by the applier, in log order. Must not block.
+using DiskReportListener = std::function<void(const DiskReport&)>;
 
 // The replicated alarm state as of one applied entry.
 struct Alarms {

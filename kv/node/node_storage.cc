@@ -17,6 +17,7 @@
 #include "kv/membership/stored_member.h"
 #include "kv/recovery/repair/offline_repair.h"
 #include "kv/store/directory/disk_store_directory.h"
+#include "kv/store/store.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
@@ -51,12 +52,13 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   }
   CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(options));
   if (!directory_->is_new()) bootstrap_.members = {};  // An emptied store must not pass for a new one.
-  // Deletes the previous run's reserve file: on a full disk, opening the store and the log needs that space.
+  // On a full disk, opening the store and the log draws on the monitor's reserve file.
   disk_monitor_ =
       std::make_unique<DiskMonitor>(DiskMonitorOptions{.data_directory = directory_->path(),
                                                        .log_directory = directory_->log_path(),
                                                        .low_bytes = settings_.disk_low_bytes,
                                                        .reserve_bytes = settings_.disk_reserve_bytes});
+  space_account_ = std::make_unique<SpaceAccount>(directory_->identity().member);
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
@@ -76,6 +78,9 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
 absl::Status NodeStorage::OpenStore(DatabaseOptions options) {
   options.response_memory = &response_memory_;
   options.detector = divergence_detector_.get();
+  options.on_disk_report = [this](const DiskReport& report) { space_account_->OnReport(report); };
+  table_bytes_ = LargeTableBytes(options.store);
+  kept_for_rewrites_ = KeptForRewrites(options.store);
   // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
   if (corruption_state_.is_corrupt()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
@@ -129,7 +134,11 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   const raft::SnapshotMeta state = machine.recovered();
   const std::size_t in_log = contents.entries.size();
   // A quarantined member serves no reads unless it is alone, and its damage must not keep it from voting.
-  if (!corruption_state_.is_corrupt() || database_->members()->IsOnlyVoter(identity().member)) {
+  // The replay cannot wait for space, so a member that has none applies the entries once it runs.
+  const bool lacks_space = disk_monitor_->sufficient_bytes() > 0 &&
+                           raft::ReserveFile::SpareBytes(directory_->path()) <= kept_for_rewrites_;
+  if ((!corruption_state_.is_corrupt() && !lacks_space) ||
+      database_->members()->IsOnlyVoter(identity().member)) {
     const absl::Status replayed = raft::ReplayCommitted(identity().member, contents, machine, *log_);
     CAIRN_RETURN_IF_ERROR(recovery::MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
   }
@@ -153,6 +162,21 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
                         {"revision", fmt::to_string(database_->reader().current_revision())},
                         {"replayed_to", fmt::to_string(restored->applied)}});
   return restored;
+}
+
+// An applier that waits for space needs nothing kept for claims, and would wait for its own.
+bool NodeStorage::MeasureSpace(Room::Kept kept) {
+  const Reader::Sizes sizes = database_->reader().sizes();  // First, so that no flush escapes both figures.
+  const bool low = disk_monitor_->Step();
+  SpaceAccount::Measurement measurement = disk_monitor_->Spendable(
+      {.bytes = sizes.on_disk + sizes.unwritten,
+       .unwritten = sizes.unwritten,
+       .table_bytes = table_bytes_,
+       .claimed = kept == Room::Kept::kNothing ? space_account_->claimed_bytes() : 0});
+  measurement.price_of_all = sizes.price_of_all;
+  measurement.voters = database_->members()->config.voters;
+  space_account_->Step(std::move(measurement));
+  return low;
 }
 
 void NodeStorage::StartScrub() {

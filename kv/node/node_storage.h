@@ -43,6 +43,9 @@ class NodeStorage {
   absl::StatusOr<raft::RestoredState> Replay(raft::LogContents contents);
   std::unique_ptr<raft::SegmentedLog> TakeLog() { return std::move(log_); }
 
+  // Steps the disk monitor and the space account. Returns whether a disk is low. `kept` is what the
+  // applier was last told.
+  bool MeasureSpace(Room::Kept kept);
   void StartScrub();
   void StopScrub() { scrub_.reset(); }
   // Calls `before_rewrite` once the compacted history is removed.
@@ -55,6 +58,7 @@ class NodeStorage {
   [[nodiscard]] DataDirectory& directory() const { return *directory_; }
   [[nodiscard]] const DirectoryOwner& identity() const { return directory_->identity(); }
   [[nodiscard]] DiskMonitor& disk_monitor() const { return *disk_monitor_; }
+  [[nodiscard]] SpaceAccount& space_account() const { return *space_account_; }
   [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
   [[nodiscard]] raft::LineageTracker& lineage() const { return *lineage_; }  // After Replay().
   [[nodiscard]] DivergenceDetector& divergence_detector() const { return *divergence_detector_; }
@@ -68,6 +72,9 @@ class NodeStorage {
 
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<DiskMonitor> disk_monitor_;
+  std::unique_ptr<SpaceAccount> space_account_;
+  std::uint64_t table_bytes_ = 0;  // The size of a large table of the store.
+  std::uint64_t kept_for_rewrites_ = 0;
   std::unique_ptr<SeenPeers> seen_peers_;
   ResponseMemory response_memory_;
   CorruptionState corruption_state_;

@@ -1,35 +1,20 @@
 #include "kv/space/disk_monitor.h"
 
-#include <fcntl.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
-#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
 
 constexpr std::uint64_t kLowBytesMax = std::uint64_t{256} << 20;
-constexpr std::uint64_t kAmpleBytes = std::uint64_t{2} << 30;
 constexpr std::uint64_t kReserveBytesMax = std::uint64_t{64} << 20;
-
-// Creates a file with allocated blocks. Returns false if the file system lacks the support or the space.
-bool AllocateFile(const std::string& path, std::uint64_t bytes) {
-  const UniqueFd fd(::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
-  return fd.valid() && ::fallocate(fd.get(), 0, 0, static_cast<off_t>(bytes)) == 0;
-}
-
-void RemoveFile(const std::string& path) {
-  std::error_code ignored;  // A later call retries.
-  std::filesystem::remove(path, ignored);
-}
+constexpr std::uint64_t kFloorBytesMax = std::uint64_t{16} << 20;
 
 }  // namespace
 
@@ -46,78 +31,74 @@ DiskMonitor::DiskMonitor(DiskMonitorOptions options, Measure measure)
       log_{.path = std::move(options.log_directory)} {
   for (Disk* disk : {&log_, &data_}) {
     const absl::StatusOr<DiskSpace> space = measure_(disk->path);
-    if (space.ok()) reserve_ = std::min(space->size / 8, kReserveBytesMax);  // data_ is last and wins.
+    if (space.ok()) reserve_bytes_ = std::min(space->size / 8, kReserveBytesMax);  // data_ is last and wins.
     disk->low_bytes = options.low_bytes.value_or(space.ok() ? std::min(space->size / 10, kLowBytesMax) : 0);
   }
-  reserve_ = options.reserve_bytes.value_or(data_.low_bytes == 0 ? 0 : reserve_);
-  RemoveFile(ReservePath());  // The previous run's file may have a different size.
+  reserve_bytes_ = options.reserve_bytes.value_or(data_.low_bytes == 0 ? 0 : reserve_bytes_);
+  floor_ = std::min((data_.low_bytes + reserve_bytes_) / 8, kFloorBytesMax);
+  reserve_.emplace(data_.path, reserve_bytes_);
+  raft::ReserveFile::MakeRoom(data_.path, 0);  // For the small files of a start.
+  reserve_->SetFloor(floor_);
 }
 
 bool DiskMonitor::Step() {
-  burst_bytes_ -= burst_bytes_ / 2;  // The other half stands for puts that are still in flight.
   // If a disk cannot be measured, keep the last result. The log and the store report I/O errors.
   const absl::StatusOr<DiskSpace> data = measure_(data_.path);
   const absl::StatusOr<DiskSpace> log = measure_(log_.path);
   if (!data.ok() || !log.ok()) return data_.low || log_.low;
-  // Free space as if the reserve were allocated, so that releasing it does not admit more puts.
-  const std::uint64_t available = data->free + held_ - std::min(data->free + held_, reserve_);
+  data_.free = data->free + reserve_->bytes();
+  log_.free = log->free;
+  // Free space as if the reserve were whole, so that its use does not admit more puts.
+  const std::uint64_t available = data_.free - std::min(data_.free, reserve_bytes_);
   UpdateLow(data_, available);
   UpdateLow(log_, log->free);
   free_.store(std::min(available, log->free));
-  UpdateReserve(data->free);
-  UpdateBurstLimit();
+  // The reserve takes no more than it leaves, or writes would shrink it again at once.
+  if (!reserve_->GrowTo(std::min(reserve_bytes_, data_.free / 2))) reserve_bytes_ = 0;
   return data_.low || log_.low;
 }
 
-// A put takes space in the log and in the store, so a burst may have half of the free space. With ample space
-// there is no limit, which saves the pollers a shared counter.
-void DiskMonitor::UpdateBurstLimit() {
-  const bool unlimited = sufficient_bytes() == 0 || free_ > kAmpleBytes;
-  burst_limit_ = unlimited ? 0 : std::max<std::uint64_t>(free_ / 2, 1 << 20);
-}
-
-bool DiskMonitor::TryReserve(std::uint64_t bytes) {
-  const std::uint64_t limit = burst_limit_;
-  if (limit == 0) return true;
-  if (burst_bytes_ >= limit) return false;
-  burst_bytes_ += bytes;
-  return true;
+// A deletion frees space only when a compaction rewrites tables, so it must leave the space for one of them.
+// That never takes more than a quarter of what is left when puts stop.
+//
+// Another program may have left less than that. The store may then still grow by a quarter of the floor, so
+// that locks are released, leases expire, and keys can be deleted in small parts.
+//
+// A low log disk is the majority's business, like a low data disk.
+SpaceAccount::Measurement DiskMonitor::Spendable(const StoreNeeds& store) {
+  if (sufficient_bytes() == 0) return {};
+  // RocksDB keeps the output of a failed merge for a second, so a merge must not take what others will need.
+  reserve_->SetFloor(floor_ + store.unwritten + store.claimed);
+  const auto left = [](std::uint64_t all, std::uint64_t taken) { return all - std::min(all, taken); };
+  const std::uint64_t table_bytes = std::min(store.table_bytes, (data_.low_bytes + reserve_bytes_) / 4);
+  const std::uint64_t spare = left(data_.free, floor_ + store.unwritten + table_bytes);
+  least_store_bytes_ = spare >= floor_ / 4 ? UINT64_MAX : std::min(least_store_bytes_, store.bytes);
+  const std::uint64_t allowance =
+      std::min(left(floor_ / 4, left(store.bytes, least_store_bytes_)), left(data_.free, floor_ / 2));
+  return {.spendable = std::max(spare, allowance),
+          .log_bytes = log_.low ? SpaceAccount::kUnlimited : log_.free,
+          .low = data_.low || log_.low,
+          .store_bytes = store.bytes};
 }
 
 void DiskMonitor::UpdateLow(Disk& disk, std::uint64_t available) {
   disk.low = available < (disk.low ? disk.low_bytes + disk.low_bytes / 4 : disk.low_bytes);
 }
 
-void DiskMonitor::UpdateReserve(std::uint64_t free) {
-  const bool settled = free >= std::exchange(last_free_, free);
-  if (held_ == 0) {
-    if (data_.low || reserve_ == 0 || free < 2 * reserve_) return;
-    if (!AllocateFile(ReservePath(), reserve_)) {
-      RemoveFile(ReservePath());
-      reserve_ = 0;  // Assume that the file system has no fallocate().
-      return;
-    }
-    held_ = reserve_;
-    return;
-  }
-  // Wait until free space stops falling: a process that is still filling the disk would consume the reserve.
-  // But if this member's own puts fill it, they need the reserve before the next step.
-  const bool own_burst = burst_bytes_ > reserve_ / 32;
-  if (own_burst ? free >= reserve_ : (free >= reserve_ / 2 || !settled)) return;
-  RemoveFile(ReservePath());
-  held_ = 0;
-}
-
 DiskReporter::DiskReporter(raft::Group& group, raft::NodeId self,
                            std::function<std::shared_ptr<const Alarms>()> alarms)
     : group_(group), self_(self), alarms_(std::move(alarms)) {}
 
-void DiskReporter::Step(bool low) {
+void DiskReporter::Step(const SpaceAccount& account) {
   const bool reported = std::ranges::binary_search(alarms_()->low_on_disk, self_);
-  if (low == reported || in_flight_->exchange(true)) return;
+  const std::optional<DiskReport> due = account.DueReport(reported);
+  if (!due || in_flight_->exchange(true)) return;
   v1::ReportDisk report;
   report.set_member_id(self_.value());
-  report.set_low(low);
+  report.set_low(due->low);
+  report.set_spendable_plus_one(std::min(due->spendable, UINT64_MAX - 1) + 1);
+  report.set_claimed(due->claimed);
+  report.set_store_bytes(due->store_bytes);
   // Errors are ignored: the next Step() retries.
   group_.Propose(
       EncodeCommand(CommandKind::kReportDisk, report.SerializeAsString()),

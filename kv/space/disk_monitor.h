@@ -12,7 +12,9 @@
 #include <string>
 
 #include "kv/model/alarm.h"
+#include "kv/space/space_account.h"
 #include "raft/base/types.h"
+#include "raft/log/reserve_file.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv {
@@ -34,8 +36,7 @@ struct DiskMonitorOptions {
   std::optional<std::uint64_t> reserve_bytes;
 };
 
-// Monitors free space on the data and log disks. Allocates a `reserve` file while space is plentiful and
-// deletes it when the disk is full, so that deletes, lease renewals and compactions can still be written.
+// Monitors free space on the data and log disks, and keeps the reserve file as large as it may be.
 //
 // Not thread-safe, except where noted.
 class DiskMonitor {
@@ -47,9 +48,14 @@ class DiskMonitor {
   // Call a few times a second. Returns whether a disk is low; it stays low until 25 % above the threshold.
   bool Step();
 
-  // Returns false if the puts that were admitted lately may fill the disk before Step() sees it. Otherwise
-  // counts this one. Thread-safe.
-  [[nodiscard]] bool TryReserve(std::uint64_t bytes);
+  struct StoreNeeds {
+    std::uint64_t bytes = 0;        // Its size once all is written.
+    std::uint64_t unwritten = 0;    // Of those.
+    std::uint64_t table_bytes = 0;  // What rewriting one table takes.
+    std::uint64_t claimed = 0;      // By requests that are on their way.
+  };
+  // The disks' part of a measurement. Call after each Step().
+  [[nodiscard]] SpaceAccount::Measurement Spendable(const StoreNeeds& store);
 
   // Free space on the fuller disk at the last Step(), excluding the reserve. Thread-safe.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_.load(); }
@@ -64,33 +70,29 @@ class DiskMonitor {
     std::string path;
     std::uint64_t low_bytes = 0;
     bool low = false;
+    std::uint64_t free = 0;  // With the reserve.
   };
 
   void UpdateLow(Disk& disk, std::uint64_t available);
-  void UpdateBurstLimit();
-  void UpdateReserve(std::uint64_t free);
-  [[nodiscard]] std::string ReservePath() const { return data_.path + "/reserve"; }
 
   const Measure measure_;
   Disk data_;
   Disk log_;
-  std::uint64_t reserve_ = 0;    // Target size of the reserve file.
-  std::uint64_t held_ = 0;       // Current size of the reserve file.
-  std::uint64_t last_free_ = 0;  // Free space on the data disk at the last Step().
+  std::uint64_t reserve_bytes_ = 0;               // The target size.
+  std::uint64_t floor_ = 0;                       // Left to the log and to flushes.
+  std::uint64_t least_store_bytes_ = UINT64_MAX;  // Since next to nothing has been spendable.
+  std::optional<raft::ReserveFile> reserve_;
   std::atomic<std::uint64_t> free_{0};
-  std::atomic<std::uint64_t> burst_limit_{0};  // 0: none.
-  std::atomic<std::uint64_t> burst_bytes_{0};
 };
 
-// Reports whether this member is low on disk space, until the replicated state matches. Step() is called from
-// one thread; proposal callbacks run on others.
+// Proposes the reports of a SpaceAccount. Step() is called from one thread; proposal callbacks run on others.
 class DiskReporter {
  public:
   // `alarms` returns the applied alarms. It and `group` must outlive all proposals (ReplicaRuntime::Stop).
   DiskReporter(raft::Group& group, raft::NodeId self, std::function<std::shared_ptr<const Alarms>()> alarms);
 
   // Call a few times a second. At most one proposal is in flight.
-  void Step(bool low);
+  void Step(const SpaceAccount& account);
 
  private:
   raft::Group& group_;

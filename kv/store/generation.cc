@@ -121,7 +121,7 @@ absl::Status Generation::Load() {
   }
   CAIRN_ASSIGN_OR_RETURN(Alarms alarms,
                          schema::ReadMeta(kv(), schema::kAlarmsRow, schema::DecodeAlarms, Alarms{}));
-  CAIRN_RETURN_IF_ERROR(compactor_.Load());
+  CAIRN_RETURN_IF_ERROR(compactor_.Load(state));
   CAIRN_ASSIGN_OR_RETURN(open_stamps_, schema::ReadOpenStampRow(kv(), nullptr));
   CAIRN_ASSIGN_OR_RETURN(cluster_version_, schema::ReadClusterVersion(kv()));
   CAIRN_ASSIGN_OR_RETURN(auth::State auth, schema::ReadAuth(kv()));

@@ -93,6 +93,11 @@ class Generation {
   void GrowTail(std::uint64_t bytes) { tail_bytes_ += bytes; }
   void ResetTail() { tail_bytes_ = 0; }
 
+  // Counts the bytes that die once the compact revision passes a write, until the compactor is told of them.
+  // Applier only.
+  void CountReplaced(std::uint64_t bytes) { replaced_bytes_ += bytes; }
+  void ReportReplaced() { compactor_.CountReplaced(current(), std::exchange(replaced_bytes_, 0)); }
+
   // The destructor of a retired generation passes `run` a task that closes the store and removes its files.
   // Destroying the task has the same effect as running it. Set before the generation is shared between
   // threads.
@@ -134,6 +139,7 @@ class Generation {
   std::atomic<ClusterVersion> cluster_version_{kFirstClusterVersion};
   Compactor compactor_{*store_.kv, index_, options_, compacted_};
   std::uint64_t tail_bytes_ = 0;
+  std::uint64_t replaced_bytes_ = 0;
   std::atomic<bool> retired_{false};
   CloseExecutor close_executor_;
   mutable absl::Mutex mu_;

@@ -12,6 +12,15 @@ namespace cairn::kv {
 
 class StoreObserver;
 
+// What a member has to spare. The less it is, the fewer dead bytes may stay.
+struct Room {
+  std::uint64_t bytes = UINT64_MAX;  // What the quota and the disk would leave free without any dead bytes.
+  bool disk_is_low = false;
+  // What the applier must leave on the disk. It waits while less is free.
+  enum class Kept : std::uint8_t { kNothing, kFloor, kFloorAndTable };
+  Kept kept = Kept::kNothing;
+};
+
 // Store configuration. The defaults suit a machine with two cores and a few GiB of memory.
 struct StoreOptions {
   std::size_t block_cache_bytes = 64 << 20;      // Shared by all column families.
@@ -30,9 +39,11 @@ struct StoreOptions {
   std::size_t count_cache_bytes = 8 << 20;  // Rank tables of recently counted ranges.
   std::size_t count_log_bytes = 4 << 20;    // Recent creations and deletions, which correct those tables.
 
-  std::size_t compaction_step = 2048;           // Versions removed between pauses.
-  std::size_t compaction_step_bytes = 4 << 20;  // Bytes scanned between pauses.
-  std::uint64_t reclaim_bytes = 512 << 10;      // Less is not worth a flush and a rewrite.
+  std::size_t compaction_step = 2048;            // Versions removed between pauses.
+  std::size_t compaction_step_bytes = 4 << 20;   // Bytes scanned between pauses.
+  std::uint64_t reclaim_bytes = 512 << 10;       // Less is not worth a flush and a rewrite.
+  std::uint64_t always_scanned_bytes = 4 << 20;  // A smaller index is scanned after each compaction.
+  std::uint64_t merge_bytes = 128 << 20;  // About the most that one merge reads, and so needs on the disk.
   std::chrono::milliseconds compaction_pause{2};
 
   std::uint64_t receive_reserve_bytes =

@@ -57,7 +57,12 @@ class Cursor {
   [[nodiscard]] virtual std::string_view key() const = 0;    // Valid until the next move.
   [[nodiscard]] virtual std::string_view value() const = 0;  // Valid until the next move.
   [[nodiscard]] virtual absl::Status status() const = 0;
+  // How many tombstones of `index` its forward moves have stepped over.
+  [[nodiscard]] virtual std::uint64_t skipped_tombstones() const { return 0; }
 };
+
+// Fewer rows of deleted keys than this do not slow a read down.
+inline constexpr std::uint64_t kManyDeadRows = 64;
 
 // An unchanging view. Must not outlive the OrderedKv. Thread-safe for reading.
 class KvSnapshot {
@@ -136,6 +141,9 @@ class OrderedKv {
   // Whether the engine's compactions are so far behind that writes will soon stall. Never blocks.
   [[nodiscard]] virtual bool has_compaction_backlog() const { return false; }
   [[nodiscard]] virtual std::uint64_t bytes_on_disk() const = 0;
+  [[nodiscard]] virtual std::uint64_t bytes_of(Family /*family*/) const { return bytes_on_disk(); }
+  // How often FlushAll() has succeeded. Cheap.
+  [[nodiscard]] virtual std::uint64_t flushes() const { return 0; }
   // On disk and in memtables.
   [[nodiscard]] virtual std::uint64_t total_bytes() const { return bytes_on_disk() + unflushed_bytes(); }
 };

@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "kv/model/key_value.h"
@@ -122,6 +123,9 @@ struct HistoryChunk {
   RevisionId next = {};
 };
 
+// The keys of a range, or those attached to a lease.
+using DeletedKeys = std::variant<KeyRange, LeaseId>;
+
 // The store's read interface, used by the API and the watch hub. Thread-safe. It survives snapshot installs:
 // each call uses the generation that was current when it began.
 class Reader {
@@ -190,6 +194,14 @@ class Reader {
   // All leases, earliest deadline first.
   [[nodiscard]] virtual std::vector<LeaseId> Leases() const = 0;
 
+  // The disk space that deleting `keys` takes until a compaction, or any greater value once that exceeds
+  // `limits.max_bytes`. Fails with errors::WouldBlock() at the other limits.
+  virtual absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) = 0;
+  // A range of the first of `keys`, and of no other key, whose price is at most `bytes`. Its bounds are short
+  // enough for an error message. Nullopt if there is none.
+  virtual absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const DeletedKeys& keys,
+                                                                     std::uint64_t bytes) = 0;
+
   struct Sizes {
     std::uint64_t allocated = 0;
     std::uint64_t in_use = 0;  // Without the dead records, which only wait for a rewrite of their table.
@@ -197,6 +209,9 @@ class Reader {
     std::uint64_t leases = 0;
     std::uint64_t pinned = 0;  // The dead bytes, while a snapshot postpones their return.
     bool counting = false;     // `in_use` still has what the last compaction has made dead.
+    std::uint64_t on_disk = 0;
+    std::uint64_t unwritten = 0;     // What applied entries have yet to write to the disk.
+    std::uint64_t price_of_all = 0;  // About the most that all deletions together can take.
   };
   [[nodiscard]] virtual Sizes sizes() const = 0;
 

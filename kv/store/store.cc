@@ -11,6 +11,7 @@
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/store_reader.h"
+#include "kv/store/table_files.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -102,6 +103,7 @@ void Store::PostRankRefinement(std::shared_ptr<Generation> generation) {
 void Store::StartCompaction() {
   const std::shared_ptr<Generation> generation = this->generation();
   if (generation->compacted() == kNeverCompacted) return;
+  generation->ReportReplaced();
   // The compactor reads only the on-disk index, so dead versions must be written there first. A needless
   // freeze would drop the hot keys that the active table lacks.
   const absl::StatusOr<Revision> watermark =
@@ -123,11 +125,60 @@ void Store::PostCompaction(std::shared_ptr<Generation> generation, Worker::Urgen
   });
 }
 
-void Store::ReclaimSpace(std::uint64_t room) {
+void Store::ReclaimSpace(Room room) {
+  kept_ = room.kept;
   std::shared_ptr<Generation> generation = this->generation();
   Compactor& compactor = generation->compactor();
-  if (compactor.pinned() && compactor.dead_bytes() > room) reader_->ReleaseIdleViews();
-  if (compactor.SetRoom(room)) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
+  const Compactor::Status status = compactor.status();
+  if (status.obstacle == Compactor::Status::Obstacle::kPinned && status.dead_bytes > room.bytes)
+    reader_->ReleaseIdleViews();
+  if (compactor.Tick(room)) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
+}
+
+// On a small volume the log grows by about two tables while the applier comes to a halt. On a large one that
+// would be more than the reserve.
+std::uint64_t KeptForRewrites(const StoreOptions& options) {
+  constexpr std::uint64_t kMostWithTheLog = 32 << 20;
+  const std::uint64_t table = LargeTableBytes(options);
+  return std::max(table, std::min(3 * table, kMostWithTheLog));
+}
+
+// A member that stops applying still appends a backlog to its log, and its last measurement lacks the latest
+// writes. Both grow with the load, for which the unflushed bytes stand. So it first waits with a margin for a
+// moment, in which the log fills and a flush ends, and then only for what it has to keep.
+//
+// At the floor a few writes still pass, because the member's report of its low disk may be behind them.
+absl::Status Store::AwaitDiskSpace() {
+  constexpr std::uint64_t kPassingBytes = 1 << 20;
+  constexpr std::uint64_t kMarginPerUnflushedByte = 4;
+  constexpr int kPollsWithMargin = 25;
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
+  using enum Room::Kept;
+  if (kept_.load(std::memory_order_relaxed) == kNothing) return absl::OkStatus();
+  const std::shared_ptr<Generation> generation = this->generation();
+  const std::uint64_t unflushed = generation->kv().unflushed_bytes();
+  const auto fits = [&](int polls) {
+    const Room::Kept kept = kept_;
+    const std::uint64_t margin = polls < kPollsWithMargin ? kMarginPerUnflushedByte * unflushed : 0;
+    return kept == kNothing ||
+           generation->kv().files().spare_bytes() > margin + (kept == kFloor ? 0 : KeptForRewrites(options_));
+  };
+  if (fits(0) || (kept_ == kFloor && unflushed < kPassingBytes)) return absl::OkStatus();
+  const auto is_cancelled = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !cancel_status_.ok(); };
+  for (int polls = 0; !fits(polls); polls = std::min(polls + 1, kPollsWithMargin)) {
+    {
+      const absl::MutexLock lock(&mu_);
+      if (mu_.AwaitWithTimeout(absl::Condition(&is_cancelled), kPollInterval)) {
+        if (generation->kv().files().spare_bytes() > 0) break;
+        return absl::ResourceExhaustedError("the disk has no space for further entries");
+      }
+    }
+    if (polls > 0) continue;
+    CAIRN_PROBE("applier_waits_for_disk_space");
+    FreezeIndex(Freeze::kAlways);
+    StartFlush();
+  }
+  return absl::OkStatus();
 }
 
 void Store::StartFlush() {
@@ -169,11 +220,13 @@ raft::EntryId Store::flushed() const {
 }
 
 void Store::WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
-  AddWaiter({.is_over = [revision](Generation& current) { return revision <= current.compactor().done(); },
-             .done = std::move(done)});
   std::shared_ptr<Generation> generation = this->generation();
-  if (generation->compactor().Expedite(revision))
-    PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
+  const auto is_over = [revision](Generation& current) {
+    current.compactor().Await(revision);  // Each time, because a snapshot may have replaced the generation.
+    return revision <= current.compactor().status().reclaimed;
+  };
+  AddWaiter({.is_over = is_over, .done = std::move(done)});
+  PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
 }
 
 void Store::AddWaiter(Waiter waiter) {
@@ -199,15 +252,18 @@ absl::Status Store::Defragment() {
   absl::Notification ended;
   AddWaiter({.is_over =
                  [&](Generation& current) {
-                   return &current != generation.get() || compactor.HasReclaimedAll(request);
+                   return &current != generation.get() || compactor.status().served >= request;
                  },
              .done = [&ended](const absl::Status& /*cancelled*/) { ended.Notify(); }});
   PostCompaction(generation, Worker::Urgency::kWhenIdle);
   ended.WaitForNotification();
-  if (compactor.lacked_space())
+  const Compactor::Status::Obstacle obstacle = compactor.status().obstacle;
+  if (obstacle == Compactor::Status::Obstacle::kLacksSpace)
     return absl::ResourceExhaustedError("the disk has no space to rewrite a table");
   CAIRN_RETURN_IF_ERROR(background_status());
-  CAIRN_RETURN_IF_ERROR(generation->kv().CompactAll(stop_defragmenting_));
+  // While tables are pinned, merging them would only take more space.
+  if (obstacle != Compactor::Status::Obstacle::kPinned)
+    CAIRN_RETURN_IF_ERROR(generation->kv().CompactAll(stop_defragmenting_));
   // Operators take a successful defragmentation as proof that all data is readable, also what it did not
   // rewrite.
   for (const std::string& table : generation->kv().Tables()) {
@@ -289,7 +345,10 @@ absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
 absl::Status Store::Close() {
   worker_->Stop();
   CancelWaiters(absl::CancelledError("the store was closed"));
-  CAIRN_RETURN_IF_ERROR(Flush(*generation()));
+  const std::shared_ptr<Generation> generation = this->generation();
+  generation->ReportReplaced();
+  CAIRN_RETURN_IF_ERROR(generation->compactor().Save(generation->state()));
+  CAIRN_RETURN_IF_ERROR(Flush(*generation));
   return background_status();
 }
 

@@ -13,6 +13,7 @@
 #include "kv/store/attached_keys.h"
 #include "kv/store/compare.h"
 #include "kv/store/crc32c.h"
+#include "kv/store/deletion_price.h"
 #include "kv/store/range/range_query.h"
 #include "kv/store/schema/schema.h"
 #include "kv/store/stamps/read_stamps.h"
@@ -281,7 +282,8 @@ std::shared_ptr<RecordReadahead> StoreReader::ReadaheadOf(const std::shared_ptr<
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
   const std::shared_ptr<Generation> generation = generation_();
   // A dead record may stay on one member and not on another.
-  if (revision <= generation->compactor().done()) return std::nullopt;
+  if (revision <= generation->compacted() && revision <= generation->compactor().status().done)
+    return std::nullopt;
   // Records are immutable, so no view is needed.
   if (replaced.main < revision && revision > generation->compacted()) {  // The cache keeps compacted rows.
     const auto cache = generation->records().Pin();
@@ -334,20 +336,37 @@ absl::StatusOr<std::optional<Reader::LeaseStatus>> StoreReader::FindLease(LeaseI
 
 std::vector<LeaseId> StoreReader::Leases() const { return generation_()->leases().ListByDeadline(); }
 
+absl::StatusOr<std::uint64_t> StoreReader::PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) {
+  CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_(), limits.in_memory));
+  return kv::PriceDeletion(view, keys, limits);
+}
+
+absl::StatusOr<std::optional<KeyRange>> StoreReader::FindAffordablePart(const DeletedKeys& keys,
+                                                                        std::uint64_t bytes) {
+  CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
+  return kv::FindAffordablePart(view, keys, bytes);
+}
+
 Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();
   // In this order, a concurrent step of the compactor never makes dead bytes look used.
-  const Compactor& compactor = generation->compactor();
-  const bool counting = compactor.counting();
-  const std::uint64_t counted = compactor.dead_bytes();
+  const Compactor::Status compactor = generation->compactor().status();
   const std::uint64_t allocated = std::max<std::uint64_t>(generation->kv().total_bytes(), 1);
-  const std::uint64_t dead = std::min(counted, allocated - 1);
+  const std::uint64_t dead = std::min(compactor.dead_bytes, allocated - 1);
+  const auto keys = static_cast<std::uint64_t>(generation->state().live_keys);
+  const std::shared_ptr<const KeyIndex::Tables> tables = generation->index().tables();
+  std::uint64_t in_key_tables = 0;
+  for (const auto& table : tables->unwritten) in_key_tables += table->bytes();
+  const std::uint64_t on_disk = std::min(allocated, generation->kv().bytes_on_disk());
   return {.allocated = allocated,
           .in_use = allocated - dead,
-          .keys = static_cast<std::uint64_t>(generation->state().live_keys),
+          .keys = keys,
           .leases = generation->leases().size(),
-          .pinned = compactor.pinned() ? dead : 0,
-          .counting = counting};
+          .pinned = compactor.obstacle == Compactor::Status::Obstacle::kPinned ? dead : 0,
+          .counting = compactor.counting,
+          .on_disk = on_disk,
+          .unwritten = allocated - on_disk + in_key_tables,
+          .price_of_all = PriceOfAllKeys(keys, generation->kv().bytes_of(Family::kIndex) + in_key_tables)};
 }
 
 }  // namespace cairn::kv

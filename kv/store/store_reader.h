@@ -37,6 +37,9 @@ class StoreReader final : public Reader {
   absl::StatusOr<std::optional<LeaseStatus>> FindLease(LeaseId id, LeaseKeys keys,
                                                        const ReadLimits& limits) override;
   [[nodiscard]] std::vector<LeaseId> Leases() const override;
+  absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) override;
+  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const DeletedKeys& keys,
+                                                             std::uint64_t bytes) override;
   [[nodiscard]] Sizes sizes() const override;
   [[nodiscard]] OperationCounts& operation_counts() override { return operation_counts_; }
 

@@ -22,6 +22,7 @@ struct TableFile {
   std::string last_key;
   int level = 0;
   bool being_compacted = false;
+  bool in_checkpoint = false;   // Removing the table frees nothing yet.
   std::uint64_t bytes = 0;      // On disk.
   std::uint64_t row_bytes = 0;  // Keys, values and overhead, before compression.
   std::uint64_t rows = 0;       // With the tombstones.
@@ -45,6 +46,9 @@ class TableFiles {
   // About how much disk space the rows in [from, to) take.
   [[nodiscard]] virtual std::uint64_t BytesBetween(Family family, std::string_view from,
                                                    std::string_view to) = 0;
+
+  // The disk space that a rewrite may take.
+  [[nodiscard]] virtual std::uint64_t spare_bytes() const { return UINT64_MAX; }
 
   // A number that grows with each write, and whether a snapshot exists that sees no later write.
   [[nodiscard]] virtual std::uint64_t last_write() const = 0;

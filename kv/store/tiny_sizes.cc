@@ -18,6 +18,7 @@ StoreOptions WithTinySizes(StoreOptions options, std::size_t table_kib) {
   options.count_span_keys = 8;
   options.compaction_step = 128;
   options.reclaim_bytes = table_bytes;
+  options.always_scanned_bytes = table_bytes;
   return options;
 }
 

@@ -26,6 +26,14 @@ void Include(KeyRange& within, std::string_view key) {
   }
 }
 
+// The replaced record with its row in `versions`, and a deletion's own record and row. Earlier releases
+// stored no sizes.
+std::uint64_t BytesThatDie(std::string_view key, const VersionInfo& replaced, bool deletion) {
+  constexpr std::uint64_t kRowBytes = 32;
+  constexpr std::uint64_t kUnknownSize = 4 << 10;
+  return (replaced.size == 0 ? kUnknownSize : replaced.size) + (deletion ? 3 : 1) * (key.size() + kRowBytes);
+}
+
 std::optional<RevisionId> IdOf(const std::optional<VersionInfo>& version) {
   return version ? std::optional(version->id) : std::nullopt;
 }
@@ -214,6 +222,7 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const
   batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), row_);
   generation_->records().Insert(version.id, row_);
   generation_->index().Insert(key, version, previous);
+  if (previous) generation_->CountReplaced(BytesThatDie(key, *previous, info.deletion));
   if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
   Payload record = Retain(head, checksum);
   const KeyValueView retained = *DecodeKeyValue(record.bytes());
@@ -230,7 +239,8 @@ std::uint64_t Writer::AppendChange(std::string_view key, std::size_t head, const
 Payload Writer::Retain(std::size_t head, std::uint64_t checksum) {
   if (row_.size() < RecordArena::kSharedBelow)
     return arena_.Copy(std::string_view(row_).substr(head), checksum);
-  auto owner = std::make_shared<const std::string>(std::exchange(row_, {}));
+  auto owner = std::make_shared<const std::string>(std::move(row_));
+  row_.clear();
   const std::string_view record = std::string_view(*owner).substr(head);
   return Payload::FromParts(std::move(owner), record, checksum);
 }
@@ -259,7 +269,7 @@ absl::Status Writer::SplitIfLarge() {
   // Publishes the batch's complete entries without waiting for the end of this request.
   Publish();
   if (options_.between_batches) {
-    options_.between_batches();
+    CAIRN_RETURN_IF_ERROR(options_.between_batches());
     RefreshView();
   }
   return absl::OkStatus();

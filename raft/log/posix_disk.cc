@@ -18,6 +18,7 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/log/reserve_file.h"
 
 namespace cairn::raft {
 namespace {
@@ -32,6 +33,19 @@ template <typename Call>
 auto Retrying(Call call) {
   auto result = call();
   while (result < 0 && errno == EINTR) result = call();
+  return result;
+}
+
+// As Retrying(), for a call that takes about `bytes` at `path`. On a full disk it draws on the reserve, and
+// does so again if another program was faster.
+template <typename Call>
+auto RetryingWithReserve(const std::string& path, std::uint64_t bytes, Call call) {
+  constexpr int kAttempts = 8;
+  auto result = Retrying(call);
+  for (int attempt = 1; result < 0 && errno == ENOSPC && attempt < kAttempts; ++attempt) {
+    ReserveFile::MakeRoom(path.substr(0, path.rfind('/')), bytes);
+    result = Retrying(call);
+  }
   return result;
 }
 
@@ -74,7 +88,7 @@ absl::Status PosixFile::WriteAt(std::uint64_t offset, std::span<const std::strin
 // Continues after a short write (a signal, a nearly full disk) until it completes or fails.
 absl::Status PosixFile::WriteFully(std::uint64_t offset, std::span<iovec> vectors) {
   while (!vectors.empty()) {
-    const ssize_t written = Retrying([&] {
+    const ssize_t written = RetryingWithReserve(path_, vectors.front().iov_len, [&] {
       return ::pwritev(fd_.get(), vectors.data(), static_cast<int>(vectors.size()),
                        static_cast<off_t>(offset));
     });
@@ -116,8 +130,12 @@ absl::Status PosixFile::Sync() {
 }
 
 absl::Status PosixFile::Allocate(std::uint64_t size) {
-  const int error = ::posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
-  if (error == 0) return absl::OkStatus();
+  const auto allocate = [&] {
+    errno = ::posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
+    return errno == 0 ? 0 : -1;
+  };
+  if (RetryingWithReserve(path_, size, allocate) == 0) return absl::OkStatus();
+  const int error = errno;
   if (error != EOPNOTSUPP && error != EINVAL) return SystemError(error, "posix_fallocate", path_);
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t now, Size());
   return now < size ? Truncate(size) : absl::OkStatus();
@@ -184,7 +202,8 @@ absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(std::string_view name, Ope
   const int flags = (options.read_only ? O_RDONLY : O_RDWR) | (options.create ? O_CREAT : 0) |
                     (options.exclusive ? O_EXCL : 0) | O_CLOEXEC;
   const std::string name_copy(name);
-  UniqueFd fd(Retrying([&] { return ::openat(fd_.get(), name_copy.c_str(), flags, 0600); }));
+  UniqueFd fd(RetryingWithReserve(PathOf(name), 0,
+                                  [&] { return ::openat(fd_.get(), name_copy.c_str(), flags, 0600); }));
   if (!fd.valid()) return SystemError(errno, "open", PathOf(name));
   return std::make_unique<PosixFile>(PathOf(name), std::move(fd));
 }

@@ -39,9 +39,10 @@ enum class Decoder : std::uint8_t {
   kIndexRow,
   kLease,
   kRocksManifest,
-  kRanks
+  kRanks,
+  kLastScan
 };
-constexpr std::uint8_t kDecoders = 12;
+constexpr std::uint8_t kDecoders = 13;
 
 bool RunCommand(std::string_view bytes) {
   CAIRN_ASSERT(kv::KeysOfCommand(bytes) > 0, "a command without a cost");
@@ -177,6 +178,8 @@ bool RunStoredBytes(std::string_view input) {
       return RoundTrips(kv::schema::DecodeState(bytes), kv::schema::EncodeState, kv::schema::DecodeState);
     case Decoder::kCompaction:
       return Same(bytes, kv::schema::DecodeCompaction(bytes), kv::schema::EncodeCompaction);
+    case Decoder::kLastScan:
+      return Same(bytes, kv::schema::DecodeLastScan(bytes), kv::schema::EncodeLastScan);
     case Decoder::kMembers:
       return RoundTrips(kv::schema::DecodeMembers(bytes), kv::schema::EncodeMembers,
                         kv::schema::DecodeMembers);
@@ -225,6 +228,7 @@ std::vector<std::string> StoredBytesSeeds() {
                                                 .live_keys = 20}));
   add(Decoder::kCompaction,
       kv::schema::EncodeCompaction({.done = Revision{5}, .target = Revision{9}, .next = id}));
+  add(Decoder::kLastScan, kv::schema::EncodeLastScan({.applied = raft::Index{17}, .scanned = Revision{5}}));
   kv::Members members;
   members.config.voters = {raft::NodeId{1}, raft::NodeId{2}};
   members.config.learners = {raft::NodeId{3}};

@@ -126,7 +126,7 @@ class SmallVolumeTest(unittest.TestCase):
 
 
 class FullDiskTest(unittest.TestCase):
-    """Disks that fill up under running nodes. One ends, and the cluster may not care; all three, and nothing grows until there is room."""
+    """Disks that fill up under running nodes. One waits, and the cluster may not care; all three, and nothing grows until there is room."""
 
     @contextlib.contextmanager
     def cluster(self):
@@ -159,15 +159,21 @@ class FullDiskTest(unittest.TestCase):
         with self.cluster() as cluster:
             leader = cluster.leader()
             victim = leader if leads else next(node for node in cluster.nodes if node is not leader)
-            with Writers(cluster.nodes, b"full/", value_bytes=value_bytes) as writers:
+            others = [node for node in cluster.nodes if node is not victim]
+            with Writers(others, b"full/", value_bytes=value_bytes) as writers:
                 writers.wait_for_more(50)
                 ballast = fill(victim.data.parent, leave)
-                self.wait_for_end([victim], writers)
+                wait_for(lambda: victim.process.poll() is not None or "is degraded" in victim.log_text(), victim.log_text, 60)
+                self.assertIsNone(victim.process.poll(), victim.log_text()[-2000:])
                 writers.wait_for_more(100)
+            if not leads:
+                victim.kill()
+                victim.start()
+                wait_for(lambda: victim.log_text().count("recovered") == 2, victim.log_text)
+            self.assertIsNone(victim.process.poll(), victim.log_text()[-2000:])
             ballast.unlink()
             # Small values from here on: large ones would fill all three disks while a slow machine starts the node.
             with Writers(cluster.nodes, b"again/") as again:
-                victim.start()
                 cluster.wait_ready()
                 again.wait_for_more(100)
             for each in (writers, again):
@@ -209,7 +215,7 @@ class FullDiskTest(unittest.TestCase):
                 client.put_many([(b"spare/" + node.name.encode(), b"v") for node in cluster.nodes])
             with Writers(cluster.nodes, b"before/", value_bytes=16384) as before:
                 before.wait_for_more(50)
-            # Nobody writes meanwhile: one disk that is full while the others have room ends its node, as it should.
+            # Nobody writes meanwhile: one disk that is full while the others have room stalls its node.
             ballasts = [fill(node.data.parent, 4 * MIB) for node in cluster.nodes]
             with Writers(cluster.nodes, b"full/", value_bytes=16384) as writers:
                 refusal = "RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded"

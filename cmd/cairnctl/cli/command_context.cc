@@ -169,6 +169,7 @@ std::string AdviceForRejection(std::string_view message) {
       {"duplicate key given in txn request", "a transaction may put or delete a key once per branch"},
       {"too many operations in txn request", "split the transaction; 128 operations are the usual limit"},
       {"request is too large", "a value may have about 1.5 MiB: store it in parts"},
+      {"a deletion takes disk space", ""},  // The error has its own advice.
       {"database space exceeded",
        "delete or compact, then disarm the alarm; without an alarm, see `cairnctl quota list` and `cairnctl "
        "doctor`"},

@@ -94,7 +94,7 @@ struct Backend {
   LeasePromises lease_promises{deps.group, std::bind_front(&LeaseRenewals::Renew, &lease_renewals),
                                options.lease_clock};
   BlockingPool history_worker{16};  // For calls that scan the whole history and may run for seconds.
-  // A call has one job at a time, so the limits on calls bound the queues of the next five.
+  // A call has one job at a time, so the limits on calls bound the queues of the next six.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
   BlockingPool range_worker{kBoundedByCalls, options.readers};   // For reads too large for a poller.
   BlockingPool key_worker{kBoundedByCalls, options.readers};     // For single keys that are not in memory.
@@ -103,6 +103,8 @@ struct Backend {
   BlockingPool write_space_worker{
       // For writes that wait for response space; they need less and must not queue behind reads.
       kBoundedByCalls};
+  // For writes that wait for disk space or for their price. Its one thread keeps a pipeline in order.
+  BlockingPool disk_worker{kBoundedByCalls};
   QueueIndexes queue_indexes;  // Searched only by the thread of `concurrency_worker`.
   // For the reads of Lock, Campaign and Observe, one per call at a time. Unbounded, because a rejected read
   // would cost a waiter its position.

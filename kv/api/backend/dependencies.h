@@ -24,6 +24,7 @@
 #include "kv/model/prefix_quota.h"
 #include "kv/model/revision.h"
 #include "kv/space/backend_quota.h"
+#include "kv/space/space_account.h"
 #include "kv/store/digest.h"
 #include "kv/store/reader.h"
 #include "kv/store/response/response_memory.h"
@@ -68,8 +69,6 @@ struct MaintenanceDependencies {
       open_snapshot = {};
   std::function<absl::Status()> defragment = {};  // May block. Empty: a no-op.
   std::function<std::uint64_t()> disk_free = {};  // In bytes. Empty: unknown.
-  // DiskMonitor::TryReserve().
-  std::function<bool(std::uint64_t)> reserve_disk = [](std::uint64_t /*bytes*/) { return true; };
   std::function<bool()> archive_pins_history = [] { return false; };
 };
 
@@ -102,6 +101,7 @@ struct ApiDependencies {
   const CorruptionState* corruption_state = nullptr;  // Null: the data is assumed intact.
   ResponseMemory* response_memory = nullptr;          // Shared with the applier. Null: the server's own.
   BackendQuota* backend_quota = nullptr;              // Null: no quota.
+  SpaceAccount* space_account = nullptr;              // Null: every request fits on the disk.
   trace::Tracer* tracer = nullptr;                    // Null: no traces and no slow requests.
 
   api::AuthDependencies auth = {};

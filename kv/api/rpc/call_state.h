@@ -42,6 +42,7 @@ struct CallState {
   trace::RequestMilestones progress = {};
   std::unique_ptr<KvResult> result = nullptr;  // From the last proposal or worker job.
   ResponseReservation share;                   // Accounts for the response's memory until it is sent.
+  SpaceAccount::Claim disk_claim = {};
 };
 
 // Suspends a unary call and resumes it on its poller. An operation may start, and even call Wake(), before

@@ -135,6 +135,7 @@ Task UnaryCall::Run(Handler handler) {
   // A client that does not read holds its response, but neither its request nor a slot.
   FreeRequest();
   state_.result.reset();
+  state_.disk_claim = {};
   admission_.Leave();
   co_return status;
 }

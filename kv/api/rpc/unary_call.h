@@ -87,6 +87,7 @@ class UnaryCall {
   // refer to the parsed request but not to the handler's locals.
   absl::Status Authorize(Requirement requirement) { return auth_.Authorize(std::move(requirement)); }
   [[nodiscard]] bool IsTooLargeToPropose() const;
+  [[nodiscard]] SpaceAccount::Claim& disk_claim() { return state_.disk_claim; }  // Ends with the response.
   void MarkReadOnlyTxn() { telemetry_.MarkReadOnlyTxn(); }
 
   // --- Waiting ---

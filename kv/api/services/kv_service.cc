@@ -210,6 +210,7 @@ Task ServePut(UnaryCall& call) {
 Task ServeDeleteRange(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<DeleteRangeRequest>());
   CAIRN_CO_RETURN_IF_ERROR(CheckDeleteRange(*request));
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
   if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kDeleteRange));
   co_return call.Respond(call.result());

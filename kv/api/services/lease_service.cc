@@ -153,7 +153,8 @@ Task ServeLeaseGrant(UnaryCall& call) {
 }
 
 Task ServeLeaseRevoke(UnaryCall& call) {
-  CAIRN_CO_RETURN_IF_ERROR(call.Parse<etcdserverpb::LeaseRevokeRequest>().status());
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::LeaseRevokeRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLeaseRevoke));
   co_return call.Respond(call.result());
 }

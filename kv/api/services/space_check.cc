@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/services/disk_admission.h"
 #include "kv/apply/authorize.h"
 #include "kv/apply/space_cost.h"
 #include "kv/model/errors.h"
@@ -72,57 +73,73 @@ Task RaiseNoSpaceAndReject(UnaryCall& call) {
   co_return errors::NoSpace();
 }
 
-// The last measurement of the disk lacks the requests in flight, each of which takes space in the log and in
-// the store, and those that have completed since. Small writes cannot fill a disk between two measurements,
-// and must not fail for another client's burst.
-bool MayOverfillDisk(const Backend& backend, std::uint64_t cost) {
-  constexpr std::uint64_t kSmallCost = 4 << 10;
-  if (cost <= kSmallCost) return false;
-  const MaintenanceDependencies& disk = backend.deps.maintenance;
-  const std::uint64_t free = disk.disk_free ? disk.disk_free() : 0;
-  if (free > 0 && backend.request_bytes_in_flight.load(std::memory_order_relaxed) > cost + free / 2)
-    return true;
-  return !disk.reserve_disk(cost);
+// A request in a session that does not fit is proposed all the same if an earlier attempt has a result, which
+// the applier then returns.
+Task AwaitDisk(UnaryCall& call, DiskDemand demand) {
+  const auto wait = [&call, &demand](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_RETURN_IF_ERROR(
+        AwaitDiskSpace(backend, call.caller(), demand, call.cancelled(), call.disk_claim()));
+    return KvResult();
+  };
+  const absl::Status claimed = co_await call.RunOn(call.backend().disk_worker, wait);
+  if (!call.in_session() || !IsLackOfSpace(claimed)) co_return claimed;
+  const std::string placeholder = PlaceholderTxn();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn, placeholder));
+  if (call.result().status.ok()) co_return absl::OkStatus();
+  co_return call.result().status == errors::KeyNotFound() ? claimed : call.result().status;
 }
 
-Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> exceeds_quota) {
-  if (cost == 0) return absl::OkStatus();
+Task CheckDisk(UnaryCall& call, const DiskDemand& demand) {
+  if (TryClaimDiskSpace(call.backend(), demand, call.disk_claim())) return absl::OkStatus();
+  return AwaitDisk(call, demand);
+}
+
+Task CheckCost(UnaryCall& call, const DiskDemand& demand, absl::FunctionRef<bool()> exceeds_quota) {
+  if (demand.put_cost == 0) return CheckDisk(call, demand);
   if (call.IsTooLargeToPropose()) return errors::RequestTooLarge();
   const ApiDependencies& deps = call.backend().deps;
   if (call.in_session()) {
     if (exceeds_quota()) RaiseNoSpace(call.backend());
-    return absl::OkStatus();
+    return CheckDisk(call, demand);
   }
   // The applier would reject it too, but only after it has used space in every log. A slightly stale view is
   // harmless, since this condition is set and cleared automatically.
   const std::shared_ptr<const Alarms> alarms = deps.alarms();
   if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
-  // Once this member's low disk is reported, the majority decides.
-  if (std::ranges::count(alarms->low_on_disk, raft::NodeId{deps.identity.member_id}) == 0 &&
-      MayOverfillDisk(call.backend(), cost))
-    return errors::NoSpace();
-  if (!exceeds_quota()) return absl::OkStatus();
+  if (!exceeds_quota()) return CheckDisk(call, demand);
   if (deps.backend_quota->alarm_is_active()) return errors::NoSpace();
   return RaiseNoSpaceAndReject(call);
 }
 
 template <class Request>
-Task CheckCostOf(UnaryCall& call, const Request& request) {
-  const std::uint64_t cost = CostOf(request);
-  return CheckCost(call, cost,
-                   [&] { return ExceedsBackendQuota(call.backend(), call.caller(), request, cost); });
+Task CheckCostOf(UnaryCall& call, const Request& request, const DiskDemand& demand) {
+  return CheckCost(call, demand, [&] {
+    return ExceedsBackendQuota(call.backend(), call.caller(), request, demand.put_cost);
+  });
 }
 
 }  // namespace
 
 Task CheckSpace(UnaryCall& call, std::uint64_t cost) {
   BackendQuota* const quota = call.backend().deps.backend_quota;
-  return CheckCost(call, cost, [&] { return quota != nullptr && !quota->TryReserve(cost); });
+  return CheckCost(call, {.put_cost = cost}, [&] { return quota != nullptr && !quota->TryReserve(cost); });
 }
 
-Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) { return CheckCostOf(call, put); }
+Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) {
+  return CheckCostOf(call, put, {.put_cost = CostOf(put)});
+}
 
-Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) { return CheckCostOf(call, txn); }
+Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) {
+  return CheckCostOf(call, txn, {.put_cost = CostOf(txn), .txn = &txn});
+}
+
+Task CheckSpace(UnaryCall& call, const etcdserverpb::DeleteRangeRequest& deletion) {
+  return CheckDisk(call, {.deletion = &deletion});
+}
+
+Task CheckSpace(UnaryCall& call, const etcdserverpb::LeaseRevokeRequest& revocation) {
+  return CheckDisk(call, {.revoked = LeaseId{revocation.id()}});
+}
 
 void RaiseIfFull(const Backend& backend, const CallerIdentity& caller, const etcdserverpb::RequestOp& op) {
   const auto exceeds = [&](const auto& request) {

@@ -74,7 +74,7 @@ class Jobs final : public Part {
     if (Begins(kSpaceChecks, "the check of disk space")) {
       quota_.Step();
       CheckDiskSpace();
-      room_ = Room();
+      room_ = {.bytes = RoomBytes(), .disk_is_low = disk_is_low_, .kept = KeptByApplier()};
     }
     database_.ReclaimSpace(room_);
     return absl::OkStatus();
@@ -82,7 +82,7 @@ class Jobs final : public Part {
 
   void Extend(ApiDependencies& api) override {
     api.backend_quota = &quota_;
-    api.maintenance.reserve_disk = std::bind_front(&DiskMonitor::TryReserve, &storage_.disk_monitor());
+    api.space_account = &storage_.space_account();
     api.cluster.confirm_start = std::bind_front(&Jobs::ConfirmStart, this);
   }
   [[nodiscard]] bool IsReady() const override {
@@ -118,8 +118,8 @@ class Jobs final : public Part {
   }
 
   void CheckDiskSpace() {
-    const bool low = storage_.disk_monitor().Step();
-    disk_reporter_.Step(low);
+    const bool low = storage_.MeasureSpace(room_.kept);
+    disk_reporter_.Step(storage_.space_account());
     if (low == std::exchange(disk_is_low_, low)) return;
     const std::string free = fmt::to_string(storage_.disk_monitor().free_bytes());
     if (low) {
@@ -131,8 +131,33 @@ class Jobs final : public Part {
     }
   }
 
+  // No client waits for an expiry, so it is proposed at once and the claim is reported afterwards. The
+  // applier finds any damage that the price has met.
+  LeaseExpiryOptions::SpaceClaim ClaimSpaceToExpire(LeaseId id) {
+    SpaceAccount& account = storage_.space_account();
+    const std::uint64_t budget = account.deletion_budget();
+    if (budget == SpaceAccount::kUnlimited) return nullptr;
+    const std::uint64_t price = database_.reader().PriceDeletion(id, {.max_bytes = budget}).value_or(0);
+    auto claim = std::make_shared<SpaceAccount::Claim>();
+    // A price above the budget is incomplete, even if the budget has risen since.
+    if (price <= budget && account.TryClaimDeletions(price, SpaceAccount::Report::kIfNeeded, *claim))
+      return claim;
+    if (price > budget) {
+      expiry_warning_.Log(fmt::format("`cairnctl lease revoke {:x}` says how to delete them in parts",
+                                      static_cast<std::uint64_t>(id.value())));
+    }
+    return std::nullopt;
+  }
+
+  [[nodiscard]] Room::Kept KeptByApplier() const {
+    const std::shared_ptr<const Alarms> alarms = database_.alarms();
+    return storage_.space_account().KeptByApplier(
+        std::ranges::binary_search(alarms->low_on_disk, member_.self()),
+        alarms->DisksAreLow(database_.members()->config));
+  }
+
   // What the disk and the quota would leave free without any dead bytes.
-  [[nodiscard]] std::uint64_t Room() const {
+  [[nodiscard]] std::uint64_t RoomBytes() const {
     const auto left = [](std::uint64_t all, std::uint64_t used) { return all - std::min(all, used); };
     const Reader::Sizes sizes = database_.reader().sizes();
     const DiskMonitor& disk = storage_.disk_monitor();
@@ -185,11 +210,14 @@ class Jobs final : public Part {
        .is_only_voter = [this] { return database_.members()->IsOnlyVoter(member_.self()); },
        .can_self_repair = [this] { return member_.CanSelfRepair(); }}};
   Publisher publisher_{member_.replica, [this] { return database_.members(); }, OwnInfo()};
+  LimitedWarning expiry_warning_{
+      "a lease cannot expire, because the disks lack the space to delete its keys"};
   LeaseExpiry lease_expiry_{member_.replica,
                             [this] { return database_.leases(); },
                             {.election_timeout = settings_.election_timeout,
                              .wall_clock = RevisionClock::Read,
-                             .has_idle_time = [this] { return member_.replica.allows_idle_time(); }}};
+                             .has_idle_time = [this] { return member_.replica.allows_idle_time(); },
+                             .claim_space = std::bind_front(&Jobs::ClaimSpaceToExpire, this)}};
   absl::StatusOr<bool> was_converted_;  // An error until it is read.
   AutoCompaction auto_compaction_;
   BackendQuota quota_{as_root_,
@@ -198,7 +226,7 @@ class Jobs final : public Part {
                       alarms_};
   DiskReporter disk_reporter_{member_.replica, member_.self(), alarms_};
   bool disk_is_low_ = false;  // As last logged.
-  std::uint64_t room_ = UINT64_MAX;
+  Room room_;
   std::uint64_t counted_size_ = 0;
   std::uint64_t uncounted_from_ = UINT64_MAX;
 };

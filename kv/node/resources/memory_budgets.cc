@@ -47,8 +47,12 @@ void MemoryBudgets::Fit(DatabaseOptions& options) const {
   resources_.EnlargeCaches(options.store);
   LimitToPartOf(resources_.store_volume_bytes, 64, options.store.memtable_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 64, options.store.key_index_bytes);
+  LimitToPartOf(resources_.store_volume_bytes, 128, options.batch_bytes);
+  LimitToPartOf(resources_.store_volume_bytes, 32, options.store.merge_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 16, options.store.receive_reserve_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 5, options.store.scratch_reserve_bytes);
+  // Every few ingested files cost a merge of the index's first level, which so few rows are not worth.
+  options.store.ingest_bytes = options.store.memtable_bytes / 32;
 }
 
 void MemoryBudgets::Fit(HubOptions& options) const {
@@ -76,6 +80,10 @@ void MemoryBudgets::Fit(raft::ReplicaOptions& options) const {
   Lower(options.throttled_bytes_per_second, 4);
   LimitToPartOf(resources_.log_volume_bytes, 32, options.max_log_bytes);
   LimitToPartOf(resources_.log_volume_bytes, 64, options.margin_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 64, options.max_unapplied_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 64, options.max_sent_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 8, options.max_lag_bytes);
+  LimitToPartOf(resources_.log_volume_bytes, 4, options.max_pinned_bytes);
 }
 
 void MemoryBudgets::Fit(raft::TransportOptions& options) const {

@@ -213,7 +213,7 @@ Joiner::Space WaitingMember::MeasureSpace() const {
   const std::string& data = settings_.data_directory;
   const absl::StatusOr<std::uint64_t> free = files::FreeBytes(data);
   if (!free.ok()) return {};
-  // The start releases the reserve.
+  // The start may use the reserve.
   return {.free = *free + files::Size(data + "/reserve").value_or(0),
           .former = BytesBelow(data + "/store") + BytesBelow(data + "/log")};
 }

@@ -1,89 +1,90 @@
 #pragma once
 
+#include <absl/base/thread_annotations.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
 
 #include "kv/model/revision.h"
+#include "kv/store/compaction/plan.h"
 #include "kv/store/index/key_index.h"
 #include "kv/store/options.h"
 #include "kv/store/schema/schema.h"
 
 namespace cairn::kv {
 
-// Removes the history below the compact revision, in steps (ADR 39). After each compaction, and once after
-// opening, it
-// 1. writes tombstones, if the store's format needs them,
-// 2. finds the records that are still live (index_scan.h), and
-// 3. unlinks or rewrites the tables that hold the others (reclaimer.h).
+namespace compaction {
+class Steps;
+}  // namespace compaction
+
+// Removes the history below the compact revision and keeps the tables in shape, in steps (ADR 39). It gathers
+// the facts, lets plan.h choose, and has steps.h do the work.
 //
-// Load(), Step() and Close() run on the worker thread. The other methods are thread-safe.
+// Load(), Step(), Save() and Close() run on the worker thread, or while there is none. The other methods are
+// thread-safe.
 class Compactor {
  public:
   enum class NextStep : std::uint8_t { kNone, kSoon, kAfterAPause };
+  struct Status : compaction::Status {
+    bool counting = false;  // As compaction::IsCounting().
+    bool lagging = false;   // As compaction::IsLagging().
+  };
 
   // `compacted` is the published compact revision. All arguments must outlive the compactor.
   Compactor(OrderedKv& kv, const KeyIndex& index, const StoreOptions& options,
             const std::atomic<std::int64_t>& compacted);
   ~Compactor();
 
-  // Loads the persisted progress. Must be called first.
-  absl::Status Load();
+  // Loads the persisted progress of a store in `state`. Must be called first.
+  absl::Status Load(const schema::StateRow& state);
+  // Writes what spares the next Load() of the same `state` a scan.
+  absl::Status Save(const schema::StateRow& state);
   // Releases what it holds of the engine, which may then be closed. No step may follow.
   void Close();
 
-  // Does nothing until the watermark reaches the compact revision. An error is permanent.
+  // Waits with a compact revision until the watermark reaches it. An error is permanent.
   absl::StatusOr<NextStep> Step();
 
-  // Sets what the quota and the disk would leave free without any dead bytes. Returns whether a step is due,
-  // for that reason or because work was postponed. Each call is one tick of the interval between scans.
-  [[nodiscard]] bool SetRoom(std::uint64_t bytes);
-  // Exempts the scan for `revision` from that interval, since a caller waits. Returns whether a step is due.
-  [[nodiscard]] bool Expedite(Revision revision);
-  // Asks for all dead space, whatever it costs. Returns a number for HasReclaimedAll().
-  std::uint64_t RequestAll() { return ++requests_; }
-  [[nodiscard]] bool HasReclaimedAll(std::uint64_t request) const {
-    return served_requests_.load() >= request;
-  }
-  // Whether the disk was too full for a rewrite since the last scan.
-  [[nodiscard]] bool lacked_space() const { return lacked_space_.load(); }
+  // Call a few times a second. Returns whether a step is due and none is scheduled.
+  [[nodiscard]] bool Tick(Room room);
+  // The writes up to `current` have replaced or deleted `bytes` more since the last call.
+  void CountReplaced(Revision current, std::uint64_t bytes);
+  // A read of `rows` in `index` has stepped over so many rows of keys that are deleted and compacted.
+  void CountDeadRows(CursorBounds rows, std::uint64_t count);
+  // Asks for a scan for `revision`, since a caller waits for Status::reclaimed.
+  void Await(Revision revision);
+  // Asks for all dead space, whatever it costs. Returns the value that Status::served then reaches.
+  std::uint64_t RequestAll();
 
-  // The compact revision for which dead_bytes() is current, and all space has returned that is not pinned.
-  [[nodiscard]] Revision done() const { return Revision{done_.load()}; }
-  // Whether dead_bytes() lacks what the last compaction has made dead.
-  [[nodiscard]] bool counting() const { return counted_.load() < compacted_.load(); }
-  [[nodiscard]] std::uint64_t dead_bytes() const { return dead_bytes_.load(); }
-  // Whether a snapshot postpones their return.
-  [[nodiscard]] bool pinned() const { return pinned_.load(); }
-  // Whether the compact revision advanced again while tombstones were being written.
-  [[nodiscard]] bool lagging() const { return compacted_.load() > lags_above_.load(); }
+  [[nodiscard]] Status status() const;
 
  private:
-  class Steps;
-  static constexpr std::int64_t kNoLag = INT64_MAX;
+  // Where reads have stepped over dead rows since the last sweep.
+  struct DeadRows {
+    CursorBounds worst = {};
+    std::uint64_t in_worst = 0;
+    std::uint64_t in_all = 0;
+  };
 
-  [[nodiscard]] bool IsScanDue() const;
+  [[nodiscard]] compaction::Facts facts() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
+  OrderedKv& kv_;
+  const StoreOptions& options_;
   const std::atomic<std::int64_t>& compacted_;
-  std::atomic<std::int64_t> counted_{kNeverCompacted.value()};
-  std::atomic<std::int64_t> done_{kNeverCompacted.value()};
-  std::atomic<std::int64_t> lags_above_{kNoLag};
-  std::atomic<std::uint64_t> dead_bytes_{0};
-  std::atomic<std::uint64_t> room_{UINT64_MAX};
-  std::atomic<std::uint64_t> last_room_{UINT64_MAX};  // For which tables were last chosen.
-  std::atomic<std::uint64_t> scanned_store_bytes_{0};
-  std::atomic<std::int64_t> ticks_until_scan_{0};
-  std::atomic<std::int64_t> expedited_{kNeverCompacted.value()};
-  std::atomic<std::uint64_t> requests_{0};
-  std::atomic<std::uint64_t> served_requests_{0};
-  std::atomic<bool> pinned_{false};
-  std::atomic<bool> postponed_{false};
-  std::atomic<bool> lacked_space_{false};
-  std::atomic<bool> idle_{false};  // No step is scheduled.
-  std::unique_ptr<Steps> steps_;
+  mutable absl::Mutex mu_;
+  compaction::Facts facts_ ABSL_GUARDED_BY(mu_);  // Without those that facts() derives.
+  compaction::State state_ ABSL_GUARDED_BY(mu_);
+  compaction::Status status_ ABSL_GUARDED_BY(mu_);
+  compaction::ReplacedBytes replaced_ ABSL_GUARDED_BY(mu_);
+  std::uint64_t replaced_total_ ABSL_GUARDED_BY(mu_) = 0;
+  DeadRows dead_rows_ ABSL_GUARDED_BY(mu_);
+  bool scheduled_ ABSL_GUARDED_BY(mu_) = false;  // The caller of Step() or Tick() will make another step.
+  absl::Status failure_;
+  std::unique_ptr<compaction::Steps> steps_;
 };
 
 }  // namespace cairn::kv

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <utility>
 
 #include "kv/model/wire.h"
 #include "kv/store/background_write.h"
@@ -115,9 +116,6 @@ namespace {
 
 // Work is counted in rows read. StoreOptions::compaction_step counts writes.
 constexpr std::size_t kWorkOfAWrite = 8;
-constexpr std::size_t kWorkOfARecord = 64;
-constexpr std::size_t kRecordBytesPerWork = 1024;
-constexpr std::size_t kMaxSizingWork = 1 << 20;  // About 16,000 small records, or 1 GiB of large ones.
 constexpr int kRowsBeforeSeek = 16;
 
 std::size_t RowBytesAt(const Cursor& cursor) {
@@ -134,7 +132,7 @@ absl::StatusOr<RevisionId> OldestIdAt(const Cursor& versions) {
 }  // namespace
 
 absl::StatusOr<bool> IndexScan::Step() {
-  const CursorBounds rest{.lower = key_row_, .upper = std::nullopt, .cache = CacheUse::kBypass};
+  const CursorBounds rest{.lower = key_row_, .upper = rows_.upper, .cache = CacheUse::kBypass};
   index_ = kv_.NewCursor(Family::kIndex, rest);
   versions_ = kv_.NewCursor(Family::kVersions, rest);
   const absl::Cleanup close = [this] { index_ = nullptr, versions_ = nullptr; };
@@ -156,7 +154,10 @@ absl::StatusOr<bool> IndexScan::Step() {
   }
   CAIRN_RETURN_IF_ERROR(kv_.Write(*batch_));
   batch_->Clear();
-  return !index_->Valid() && !versions_->Valid();
+  const bool ended = !index_->Valid() && !versions_->Valid();
+  if (ended) EndRun(std::nullopt);
+  dead_rows_ += index_->skipped_tombstones();
+  return ended;
 }
 
 // Moves both cursors past the key, unless the step ends among its dead rows. The next step then repeats the
@@ -176,7 +177,9 @@ absl::Status IndexScan::VisitKey() {
   CAIRN_RETURN_IF_ERROR(RemoveHiddenRows());
   if (!in_index || AtVersionOfKey()) return absl::OkStatus();
   found_.live_index_bytes += RowBytesAt(*index_);
+  const std::uint64_t dead_before = dead_rows_;
   if (visible) CAIRN_RETURN_IF_ERROR(KeepOrRemove(*visible));
+  if (dead_rows_ == dead_before) EndRun(key_row_);
   index_->Next();
   return absl::OkStatus();
 }
@@ -226,32 +229,27 @@ absl::Status IndexScan::RemoveHiddenRows() {
 // hides, or the key would reappear.
 //
 // A watcher at the compact revision must see each of its changes, so those stay until the next compaction.
-absl::Status IndexScan::KeepOrRemove(Visible& visible) {
+absl::Status IndexScan::KeepOrRemove(const Visible& visible) {
   if (visible.version.id.main == found_.compacted) return absl::OkStatus();
   if (!visible.version.deletion) {
-    if (visible.version.size == 0 && sizing_work_ < kMaxSizingWork) CAIRN_RETURN_IF_ERROR(ReadSize(visible));
     found_.records.Add(visible.version);
     return absl::OkStatus();
   }
   if (visible.family == Family::kVersions)
     return visible.plain_row.empty() ? absl::OkStatus() : Remove(Family::kVersions, visible.plain_row);
   found_.live_index_bytes -= RowBytesAt(*index_);
+  ++dead_rows_;
   return Remove(Family::kIndex, key_row_);
 }
 
-// Earlier releases stored no sizes. Each scan adds some, so that none reads a large store whole.
-absl::Status IndexScan::ReadSize(Visible& visible) {
-  const std::string key = schema::RevisionKey(visible.version.id);
-  CAIRN_ASSIGN_OR_RETURN(const auto row, kv_.Get(Family::kRevisions, key));
-  if (row == nullptr) return schema::MissingRecord(visible.version.id);
-  CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row->bytes()));
-  visible.version.size = static_cast<std::uint32_t>(change.record.size());
-  const std::size_t work = kWorkOfARecord + change.record.size() / kRecordBytesPerWork;
-  sizing_work_ += work;
-  step_work_ += work;
-  if (visible.family == Family::kIndex)
-    batch_->Put(Family::kIndex, key_row_, schema::EncodeVersion(visible.version));
-  return WriteIfLarge(kv_, *batch_);
+void IndexScan::EndRun(std::optional<std::string_view> next_row) {
+  const std::uint64_t dead = dead_rows_ + index_->skipped_tombstones();
+  const std::uint64_t count = dead - std::exchange(run_from_, dead);
+  if (count >= kManyDeadRows && count > longest_run_.count) {
+    longest_run_ = {.rows = {.lower = live_row_, .upper = next_row ? std::string(*next_row) : rows_.upper},
+                    .count = count};
+  }
+  if (next_row) live_row_ = *next_row;
 }
 
 absl::Status IndexScan::Remove(Family family, std::string_view row) {

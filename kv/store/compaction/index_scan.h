@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/store/index/key_table.h"
@@ -65,6 +66,12 @@ struct Survivors {
   std::uint64_t dead_versions_bytes = 0;
 };
 
+// Rows of deleted keys in `index`, or their tombstones, with no live key between them.
+struct DeadRun {
+  CursorBounds rows = {};
+  std::uint64_t count = 0;
+};
+
 // Walks `index` and `versions` side by side, and finds the version that each key had at the compact revision.
 // Every other record below that revision is dead. The scan keeps nothing on disk, so it also finds what a
 // crash or an earlier release has left behind.
@@ -76,12 +83,18 @@ struct Survivors {
 // had at the compact revision. REQUIRES: that revision is published, and the index is written up to it.
 class IndexScan {
  public:
-  // Fills `found`. All arguments must outlive the scan.
-  IndexScan(OrderedKv& kv, const StoreOptions& options, Survivors& found)
-      : kv_(kv), options_(options), found_(found) {}
+  // Adds to `found` the keys within `rows` of `index`. `kv` and `options` must outlive the scan.
+  IndexScan(OrderedKv& kv, const StoreOptions& options, Survivors found, CursorBounds rows = {})
+      : kv_(kv), options_(options), found_(std::move(found)), rows_(std::move(rows)), key_row_(rows_.lower) {}
 
   // Returns whether the scan has ended. No step may follow an error.
   absl::StatusOr<bool> Step();
+
+  [[nodiscard]] Survivors TakeSurvivors() && { return std::move(found_); }
+  [[nodiscard]] const CursorBounds& rows() const { return rows_; }
+  [[nodiscard]] std::uint64_t dead_rows() const { return dead_rows_; }
+  // Empty if it is shorter than kManyDeadRows.
+  [[nodiscard]] const DeadRun& longest_run() const { return longest_run_; }
 
  private:
   // A key's version at the compact revision.
@@ -94,8 +107,8 @@ class IndexScan {
   absl::Status VisitKey();
   absl::StatusOr<std::optional<Visible>> FindInVersions();
   absl::Status RemoveHiddenRows();
-  absl::Status KeepOrRemove(Visible& visible);
-  absl::Status ReadSize(Visible& visible);
+  absl::Status KeepOrRemove(const Visible& visible);
+  void EndRun(std::optional<std::string_view> next_row);
   absl::Status Remove(Family family, std::string_view row);
   [[nodiscard]] bool AtVersionOfKey() const {
     return versions_->Valid() && versions_->key().starts_with(key_row_);
@@ -104,14 +117,18 @@ class IndexScan {
 
   OrderedKv& kv_;
   const StoreOptions& options_;
-  Survivors& found_;
-  const std::unique_ptr<WriteBatch> batch_ = kv_.NewBatch();  // Empty between steps.
-  std::unique_ptr<Cursor> index_;                             // Both are null between steps.
+  Survivors found_;
+  CursorBounds rows_;
+  std::unique_ptr<WriteBatch> batch_ = kv_.NewBatch();  // Empty between steps.
+  std::unique_ptr<Cursor> index_;                       // Both are null between steps.
   std::unique_ptr<Cursor> versions_;
   std::string key_row_;     // The current key, as in `index`.
   std::string hidden_row_;  // Where the last step ended, if among the dead rows of that key.
   std::size_t step_work_ = 0;
-  std::size_t sizing_work_ = 0;
+  std::uint64_t dead_rows_ = 0;         // Without the tombstones that `index_` has yet to report.
+  std::uint64_t run_from_ = 0;          // The count at the last live key, with those tombstones.
+  std::string live_row_ = rows_.lower;  // That key.
+  DeadRun longest_run_;
 };
 
 }  // namespace cairn::kv

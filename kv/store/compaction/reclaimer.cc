@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/model/key_value.h"
+#include "kv/store/background_write.h"
 #include "kv/store/schema/version_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -12,12 +14,12 @@
 namespace cairn::kv {
 namespace {
 
+using compaction::Outcome;
+
 constexpr double kMostlyDead = 0.75;
 constexpr double kBarelyDead = 1.0 / 32;  // Freeing one byte would copy over 31.
 constexpr std::uint64_t kLiveBytesPerDeadByte = 4;
-constexpr std::size_t kMinMergedTables = 4;
-// The write-behind waits for a rewrite, so a larger merge in the index is left to the engine.
-constexpr std::uint64_t kMaxMergedBytes = 192 << 20;
+constexpr std::uint64_t kTicksBeforeRetry = 25;
 
 double ShareOf(std::uint64_t part, std::uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
@@ -26,29 +28,25 @@ std::uint64_t Scaled(std::uint64_t bytes, double share) {
   return static_cast<std::uint64_t>(static_cast<double>(bytes) * std::clamp(share, 0.0, 1.0));
 }
 
-// The engine is about to move or merge it.
-bool IsBusy(const TableFile& table) { return table.level == 0 || table.being_compacted; }
-
-// Of the named tables, and those in `level` that they overlap.
-std::uint64_t BytesToMerge(std::span<const TableFile> tables, std::span<const std::string> names, int level) {
-  const auto is_named = [&](const TableFile& table) { return std::ranges::count(names, table.name) > 0; };
-  const std::string& first = std::ranges::find_if(tables, is_named)->first_key;
-  std::string last;
-  for (const TableFile& table : tables) {
-    if (is_named(table)) last = std::max(last, table.last_key);
-  }
-  std::uint64_t bytes = 0;
-  for (const TableFile& table : tables) {
-    if (is_named(table) || (table.level == level && table.first_key <= last && first <= table.last_key))
-      bytes += table.bytes;
-  }
-  return bytes;
+// Adds the size of the record at `cursor` to its row in `index`, if that lacks it.
+absl::Status StoreSize(OrderedKv& kv, const Cursor& cursor, WriteBatch& batch) {
+  CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor.key()));
+  CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor.value()));
+  const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
+  if (!record) return schema::MalformedRecord(id);
+  const std::string row = schema::LatestKey(record->key);
+  CAIRN_ASSIGN_OR_RETURN(std::optional<VersionInfo> latest, schema::LatestVersion(kv, nullptr, row));
+  if (!latest || latest->id != id || latest->size != 0) return absl::OkStatus();
+  latest->size = static_cast<std::uint32_t>(change.record.size());
+  batch.Put(Family::kIndex, row, schema::EncodeVersion(*latest));
+  return WriteIfLarge(kv, batch);
 }
 
 }  // namespace
 
 absl::StatusOr<std::vector<Reclaimer::FamilySize>> Reclaimer::MeasureIndex(OrderedKv& kv) {
-  std::vector<FamilySize> sizes = {{.family = Family::kVersions}, {.family = Family::kIndex}};
+  std::vector<FamilySize> sizes = {
+      {.family = Family::kVersions}, {.family = Family::kIndex}, {.family = Family::kLease}};
   for (FamilySize& size : sizes) {
     CAIRN_ASSIGN_OR_RETURN(const std::vector<TableFile> tables, kv.files().List(size.family));
     for (const TableFile& table : tables) {
@@ -62,18 +60,43 @@ absl::StatusOr<std::vector<Reclaimer::FamilySize>> Reclaimer::MeasureIndex(Order
 }
 
 Reclaimer::Reclaimer(OrderedKv& kv, const StoreOptions& options, Survivors survivors,
-                     std::vector<FamilySize> index, bool by_tables)
-    : kv_(kv),
-      options_(options),
-      survivors_(std::move(survivors)),
-      index_(std::move(index)),
-      by_tables_(by_tables) {}
+                     std::vector<FamilySize> index, Mode mode)
+    : kv_(kv), options_(options), survivors_(std::move(survivors)), index_(std::move(index)), mode_(mode) {}
 
 bool Reclaimer::IsPinned() const { return files_.HasSnapshotUpTo(last_write_); }
 
-absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
+// Earlier releases stored no sizes, and an average would take a few large dead records for live ones. The
+// sizes go into the index, so that each record is read once, unless the disk lacks the space for that.
+absl::StatusOr<bool> Reclaimer::MeasureOneTable(Room room) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Weighed> tables, Weigh());
+  const auto table = std::ranges::find_if(tables, [this](const Weighed& each) {
+    return each.may_have_dead && live_.at({each.first_key, each.last_key}).unsized > 0;
+  });
+  if (table == tables.end()) return false;
+  LiveRecords::Totals& live = live_.at({table->first_key, table->last_key});
+  live.unsized = live.row_bytes = 0;
+  const TableFiles::Filter is_dead = survivors_.records.FilterFor(table->first_key, table->last_key, false);
+  const auto cursor = kv_.NewCursor(
+      Family::kRevisions, {.lower = table->first_key,
+                           .upper = std::min(table->last_key + '\0', survivors_.records.bound_key()),
+                           .cache = CacheUse::kBypass});
+  const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
+  std::string unused;
+  for (cursor->Seek(table->first_key); cursor->Valid(); cursor->Next()) {
+    if (is_dead(cursor->key(), cursor->value(), unused)) continue;
+    live.row_bytes += kRowOverheadBytes + cursor->key().size() + cursor->value().size();
+    if (!room.disk_is_low) CAIRN_RETURN_IF_ERROR(StoreSize(kv_, *cursor, *batch));
+  }
+  CAIRN_RETURN_IF_ERROR(cursor->status());
+  CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
+  return true;
+}
+
+// On a low disk every dead byte is worth a rewrite: a deletion that fits there may leave each table only a
+// little emptier, and the next one needs that space.
+absl::StatusOr<Outcome> Reclaimer::Step(Room room, std::uint64_t tick) {
   const bool pinned = IsPinned();
-  if (pinned && waits_for_snapshot_) return Result::kPinned;
+  if (pinned && waits_for_snapshot_) return Outcome::kPinned;
   if (!pinned) {
     files_.SetFilter(Family::kVersions,
                      [compacted = survivors_.compacted](std::string_view /*key*/, std::string_view value,
@@ -81,21 +104,35 @@ absl::StatusOr<Reclaimer::Result> Reclaimer::Step(const ReclaimGoal& goal) {
                        return schema::IsExpiredRow(value, compacted);
                      });
   }
-  if (descent_) return Descend();
+  const bool may_write = tick >= retry_tick_;
+  const Goal goal{.room = room.bytes, .everything = mode_.everything || room.disk_is_low};
+  CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, ChooseAndWork(goal, pinned, may_write));
+  waits_for_snapshot_ = pinned && outcome == Outcome::kPinned;
+  if (outcome == Outcome::kLacksSpace && may_write) retry_tick_ = tick + kTicksBeforeRetry;
+  return outcome;
+}
+
+absl::StatusOr<Outcome> Reclaimer::ChooseAndWork(const Goal& goal, bool pinned, bool may_write) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Weighed> tables, Weigh());
-  std::span<const Weighed> chosen = ChooseEmptiest(tables, goal);
-  if (chosen.empty()) chosen = ChooseSmallNeighbours(tables);
-  const auto family = std::ranges::find_if(
-      index_, [&](const FamilySize& size) { return !lacked_space() && IsWorthRewriting(size, goal); });
-  if (chosen.empty() && family == index_.end())
-    return std::ranges::any_of(tables, IsBusy) ? Result::kEngineIsBusy : Result::kFinished;
-  waits_for_snapshot_ = pinned;
-  if (pinned) return Result::kPinned;
-  if (!chosen.empty()) return Reclaim(chosen);
-  descent_ = Descent{.family = family->family};
-  index_.erase(family);
-  CAIRN_RETURN_IF_ERROR(kv_.FlushAll());  // For the scan's tombstones.
-  return Result::kWorked;
+  if (const Weighed* table = ChooseEmptiest(tables, goal))
+    return pinned ? Outcome::kPinned : Reclaim(*table, may_write);
+  const auto family =
+      std::ranges::find_if(index_, [&](const FamilySize& size) { return IsWorthRewriting(size, goal); });
+  if (!descent_ && family != index_.end()) {
+    if (pinned) return Outcome::kPinned;
+    descent_.emplace(kv_, family->family);
+    index_.erase(family);
+  }
+  if (descent_) {
+    if (!may_write) return Outcome::kLacksSpace;
+    CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, descent_->Step());
+    if (outcome != Outcome::kEnded) return outcome;
+    descent_.reset();
+    return Outcome::kWorked;
+  }
+  if (std::ranges::any_of(tables, IsBusy)) return Outcome::kEngineIsBusy;
+  if (!mode_.everything || pinned) return Outcome::kEnded;
+  return MergeSmallTables(kv_, options_);
 }
 
 // The tables of records that begin below the bound, in order.
@@ -137,9 +174,9 @@ void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) con
 }
 
 // Only `all_dead` decides what survives. The bytes are an estimate, for which a record of unknown size has
-// the average one. Dead records that are about as large as the live ones are taken to compress alike. Others
-// are of another kind, perhaps encrypted beside JSON, and are taken not to compress: that errs towards a
-// rewrite.
+// the average one until MeasureOneTable() has read it. Dead records that are about as large as the live ones
+// are taken to compress alike. Others are of another kind, perhaps encrypted beside JSON, and are taken not
+// to compress: that errs towards a rewrite.
 Reclaimer::Weighed Reclaimer::Weigh(const TableFile& table) const {
   const std::string& bound = survivors_.records.bound_key();
   const auto [counted, is_new] = live_.try_emplace({table.first_key, table.last_key});
@@ -175,112 +212,53 @@ absl::StatusOr<std::uint64_t> Reclaimer::DeadBytes() const {
 // A rewrite copies a table's live records, so the emptiest table frees the most for the least work, and one
 // that waits gets emptier. Tables that are mostly dead always go. Others go while the dead bytes exceed a
 // quarter of the live ones, or a quarter of the room that is left.
-std::span<const Reclaimer::Weighed> Reclaimer::ChooseEmptiest(std::span<const Weighed> tables,
-                                                              const ReclaimGoal& goal) const {
-  std::span<const Weighed> emptiest;
+const Reclaimer::Weighed* Reclaimer::ChooseEmptiest(std::span<const Weighed> tables, const Goal& goal) const {
+  const Weighed* emptiest = nullptr;
   double share = 0;
   std::uint64_t dead = 0;
   for (const Weighed& table : tables) {
-    if (IsBusy(table) || rewritten_.contains(table.name) || failed_.contains(table.name)) continue;
-    if (table.all_dead) return {&table, 1};
-    // Each further attempt would fill the disk again, and a flush at that moment would end the member.
-    if (lacked_space()) continue;
-    if (goal.everything && emptiest.empty() && (table.may_have_dead || table.overlaps))
-      emptiest = {&table, 1};
+    if (IsBusy(table) || rewritten_.contains(table.name)) continue;
+    if (table.all_dead) return &table;
+    if (goal.everything && emptiest == nullptr && (table.may_have_dead || table.overlaps)) emptiest = &table;
     dead += table.dead_bytes;
     if (ShareOf(table.dead_bytes, table.bytes) <= share) continue;
     share = ShareOf(table.dead_bytes, table.bytes);
-    emptiest = {&table, 1};
+    emptiest = &table;
   }
   const std::uint64_t live = std::max(kv_.bytes_on_disk(), dead) - dead;
   const bool too_much = dead > std::min(live, goal.room) / kLiveBytesPerDeadByte;
-  return goal.everything || share >= (too_much ? kBarelyDead : kMostlyDead) ? emptiest : emptiest.first(0);
+  return goal.everything || share >= (too_much ? kBarelyDead : kMostlyDead) ? emptiest : nullptr;
 }
 
-std::span<const Reclaimer::Weighed> Reclaimer::ChooseSmallNeighbours(std::span<const Weighed> tables) const {
-  while (!tables.empty() && !lacked_space()) {
-    std::size_t count = 0;
-    for (std::uint64_t bytes = 0; count < tables.size() && bytes < options_.memtable_bytes; ++count) {
-      const Weighed& table = tables[count];
-      if (IsBusy(table) || table.overlaps || table.row_bytes > options_.memtable_bytes / 8) break;
-      bytes += table.row_bytes;
-    }
-    if (count >= kMinMergedTables) return tables.first(count);
-    tables = tables.subspan(std::min(count + 1, tables.size()));
-  }
-  return {};
-}
-
-// The engine merges `index` and `versions` only as they grow, so after a mass deletion they would stay large.
-bool Reclaimer::IsWorthRewriting(const FamilySize& size, const ReclaimGoal& goal) const {
-  const double share =
-      size.family == Family::kIndex
-          ? 1 - ShareOf(survivors_.live_index_bytes, size.row_bytes)
-          : ShareOf(survivors_.dead_versions_bytes, size.row_bytes) + ShareOf(2 * size.tombstones, size.rows);
+// The engine merges these families only as they grow, so after a mass deletion they would stay large.
+bool Reclaimer::IsWorthRewriting(const FamilySize& size, const Goal& goal) const {
+  double share = ShareOf(2 * size.tombstones, size.rows);
+  if (size.family == Family::kVersions) share += ShareOf(survivors_.dead_versions_bytes, size.row_bytes);
+  if (size.family == Family::kIndex) share = 1 - ShareOf(survivors_.live_index_bytes, size.row_bytes);
   const std::uint64_t dead = Scaled(size.bytes, share);
   if (goal.everything) return dead > 0;
   return share >= 0.25 &&
          dead >= std::max(options_.reclaim_bytes, std::min(kv_.bytes_on_disk(), goal.room) / 8);
 }
 
-absl::StatusOr<Reclaimer::Result> Reclaimer::Reclaim(std::span<const Weighed> tables) {
-  CAIRN_ASSERT(!tables.empty() && std::ranges::none_of(tables, IsBusy), "{} tables", tables.size());
-  if (tables.size() == 1 && tables.front().all_dead && (by_tables_ || !tables.front().overlaps)) {
-    CAIRN_RETURN_IF_ERROR(files_.Unlink(Family::kRevisions, tables.front()));
+absl::StatusOr<Outcome> Reclaimer::Reclaim(const Weighed& table, bool may_write) {
+  CAIRN_ASSERT(!IsBusy(table) && table.first_key < survivors_.records.bound_key(), "table {}", table.name);
+  if (table.all_dead && (mode_.by_tables || !table.overlaps)) {
+    CAIRN_RETURN_IF_ERROR(files_.Unlink(Family::kRevisions, table));
     // The engine keeps a table that it has just taken, or that shares a key with its neighbour.
     CAIRN_ASSIGN_OR_RETURN(const std::vector<TableFile> left, files_.List(Family::kRevisions));
-    if (std::ranges::find(left, tables.front().name, &TableFile::name) == left.end()) return Result::kWorked;
+    if (std::ranges::find(left, table.name, &TableFile::name) == left.end()) return Outcome::kWorked;
   }
-  files_.SetFilter(Family::kRevisions, survivors_.records.FilterFor(tables.front().first_key,
-                                                                    tables.back().last_key, by_tables_));
+  if (!may_write) return Outcome::kLacksSpace;
+  if (IsPinnedByCheckpoint(kv_, table)) return Outcome::kPinned;
+  files_.SetFilter(Family::kRevisions,
+                   survivors_.records.FilterFor(table.first_key, table.last_key, mode_.by_tables));
   const absl::Cleanup free_filter = [this] { files_.SetFilter(Family::kRevisions, {}); };
-  std::vector<std::string> names;
-  for (const Weighed& table : tables) names.push_back(table.name);
-  return Rewrite(Family::kRevisions, names, std::ranges::max_element(tables, {}, &Weighed::level)->level);
-}
-
-absl::StatusOr<Reclaimer::Result> Reclaimer::Descend() {
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<TableFile> tables, files_.List(descent_->family));
-  std::vector<std::string> names;
-  int below = kLastLevel;
-  for (const TableFile& table : tables) {
-    if (descent_->level < 0 && (descent_->family == Family::kVersions || table.tombstones > 0))
-      descent_->old_tables.insert(table.name);
-    if (table.level > descent_->level) below = std::min(below, table.level);
-    // The tables of level 0 overlap, so they go together.
-    if (table.level == descent_->level && descent_->waiting.contains(table.name) &&
-        (table.level == 0 || names.empty()))
-      names.push_back(table.name);
-  }
-  if (!names.empty() && !lacked_space()) {
-    if (BytesToMerge(tables, names, below) <= kMaxMergedBytes) return Rewrite(descent_->family, names, below);
-    for (const std::string& name : names) descent_->waiting.erase(name);
-    return Result::kWorked;
-  }
-  if (descent_->level == kLastLevel) {
-    descent_.reset();
-    return Result::kWorked;
-  }
-  descent_->level = below;
-  for (const TableFile& table : tables) {
-    if (table.level == below && below < kLastLevel) descent_->waiting.insert(table.name);
-  }
-  if (below == kLastLevel) descent_->waiting = descent_->old_tables;
-  return Result::kWorked;
-}
-
-absl::StatusOr<Reclaimer::Result> Reclaimer::Rewrite(Family family, const std::vector<std::string>& names,
-                                                     int level) {
-  CAIRN_ASSERT(level > 0 && level <= kLastLevel, "a rewrite into level {}", level);
-  const absl::StatusOr<std::vector<std::string>> written = files_.Rewrite(family, names, level);
-  if (absl::IsAborted(written.status())) return Result::kEngineIsBusy;
-  if (absl::IsResourceExhausted(written.status())) {
-    failed_.insert(names.begin(), names.end());
-    return Result::kWorked;
-  }
-  if (!written.ok()) return written.status();
-  rewritten_.insert(written->begin(), written->end());
-  return Result::kWorked;
+  CAIRN_ASSIGN_OR_RETURN(const Rewritten rewritten,
+                         RewriteIfItFits(kv_, Family::kRevisions, {static_cast<const TableFile*>(&table), 1},
+                                         table.level, table.bytes - std::min(table.bytes, table.dead_bytes)));
+  rewritten_.insert(rewritten.tables.begin(), rewritten.tables.end());
+  return rewritten.outcome;
 }
 
 }  // namespace cairn::kv

@@ -11,14 +11,10 @@
 #include <vector>
 
 #include "kv/store/compaction/index_scan.h"
+#include "kv/store/compaction/plan.h"
+#include "kv/store/compaction/table_merges.h"
 
 namespace cairn::kv {
-
-// How much dead space may stay.
-struct ReclaimGoal {
-  std::uint64_t room = UINT64_MAX;  // What the quota and the disk would leave free without any dead bytes.
-  bool everything = false;          // For a defragmentation.
-};
 
 // Returns the disk space of what one scan has found dead, a table at a time (ADR 39).
 //
@@ -26,9 +22,12 @@ struct ReclaimGoal {
 // records that are gone.
 class Reclaimer {
  public:
-  enum class Result : std::uint8_t { kWorked, kPinned, kEngineIsBusy, kFinished };
+  struct Mode {
+    bool by_tables = false;   // Without it, no tombstone is dropped before its record.
+    bool everything = false;  // For a defragmentation.
+  };
 
-  // The size of `index` or `versions` when the scan began.
+  // The size of `index`, `versions` or `lease` when the scan began.
   struct FamilySize {
     Family family;
     std::uint64_t bytes = 0;
@@ -38,19 +37,19 @@ class Reclaimer {
   };
   static absl::StatusOr<std::vector<FamilySize>> MeasureIndex(OrderedKv& kv);
 
-  // Without `by_tables`, no tombstone is dropped before its record.
   Reclaimer(OrderedKv& kv, const StoreOptions& options, Survivors survivors, std::vector<FamilySize> index,
-            bool by_tables);
+            Mode mode);
 
-  // After an error, reopen the store.
-  absl::StatusOr<Result> Step(const ReclaimGoal& goal);
+  // Reads one table that has dead records beside live ones of unknown size. Returns false if there is none.
+  absl::StatusOr<bool> MeasureOneTable(Room room);
+  // `tick` rises a few times a second. After an error, reopen the store.
+  absl::StatusOr<compaction::Outcome> Step(Room room, std::uint64_t tick);
 
   // Whether a snapshot from before this object exists, which may read what is dead.
   [[nodiscard]] bool IsPinned() const;
   // Of the records, in the tables as they are now.
   [[nodiscard]] absl::StatusOr<std::uint64_t> DeadBytes() const;
-  // Whether a table was left as it is because the disk is full.
-  [[nodiscard]] bool lacked_space() const { return !failed_.empty(); }
+  [[nodiscard]] bool takes_everything() const { return mode_.everything; }
 
  private:
   struct Weighed : TableFile {
@@ -59,37 +58,32 @@ class Reclaimer {
     bool may_have_dead = false;
     bool overlaps = false;  // With another table.
   };
-  // The rewrite of `index` or `versions`, from the top level down.
-  struct Descent {
-    Family family;
-    std::set<std::string> old_tables = {};
-    int level = -1;
-    std::set<std::string> waiting = {};  // In that level.
+  // How much dead space may stay.
+  struct Goal {
+    std::uint64_t room = 0;
+    bool everything = false;
   };
 
   [[nodiscard]] absl::StatusOr<std::vector<Weighed>> Weigh() const;
   [[nodiscard]] Weighed Weigh(const TableFile& table) const;
   void ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) const;
-  [[nodiscard]] std::span<const Weighed> ChooseEmptiest(std::span<const Weighed> tables,
-                                                        const ReclaimGoal& goal) const;
-  [[nodiscard]] std::span<const Weighed> ChooseSmallNeighbours(std::span<const Weighed> tables) const;
-  [[nodiscard]] bool IsWorthRewriting(const FamilySize& size, const ReclaimGoal& goal) const;
-  absl::StatusOr<Result> Reclaim(std::span<const Weighed> tables);
-  absl::StatusOr<Result> Descend();
-  absl::StatusOr<Result> Rewrite(Family family, const std::vector<std::string>& names, int level);
+  [[nodiscard]] const Weighed* ChooseEmptiest(std::span<const Weighed> tables, const Goal& goal) const;
+  [[nodiscard]] bool IsWorthRewriting(const FamilySize& size, const Goal& goal) const;
+  absl::StatusOr<compaction::Outcome> ChooseAndWork(const Goal& goal, bool pinned, bool may_write);
+  absl::StatusOr<compaction::Outcome> Reclaim(const Weighed& table, bool may_write);
 
   OrderedKv& kv_;
   TableFiles& files_ = kv_.files();
   const StoreOptions& options_;
   const Survivors survivors_;
   std::vector<FamilySize> index_;  // The families that are not yet rewritten.
-  const bool by_tables_;
+  const Mode mode_;
   const std::uint64_t last_write_ = files_.last_write();
   // By first and last key, because each step weighs all tables.
   mutable std::map<std::pair<std::string, std::string>, LiveRecords::Totals> live_;
   bool waits_for_snapshot_ = false;
   std::set<std::string> rewritten_;  // The new tables, which have nothing dead.
-  std::set<std::string> failed_;
+  std::uint64_t retry_tick_ = 0;     // After a lack of space, no rewrite starts before this tick.
   std::optional<Descent> descent_;
 };
 

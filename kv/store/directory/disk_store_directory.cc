@@ -15,6 +15,7 @@
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/log/reserve_file.h"
 
 namespace cairn::kv {
 namespace {
@@ -110,6 +111,7 @@ std::string DiskStoreDirectory::NewName(const char* prefix) {
 }
 
 absl::Status DiskStoreDirectory::SetCurrent(const std::string& name) {
+  raft::ReserveFile::MakeRoom(directory_, 0);
   CAIRN_RETURN_IF_ERROR(files::Replace(directory_, kCurrent, name + "\n"));
   if (damaged_.empty()) return absl::OkStatus();
   return files::Rename(directory_ + "/" + std::exchange(damaged_, {}), directory_ + "/" + kDamagedStore);
@@ -209,6 +211,7 @@ absl::StatusOr<std::unique_ptr<StoreImage>> DiskStoreDirectory::MakeImage(const 
   CAIRN_ASSIGN_OR_RETURN(std::string origin, std::move(identity));
   origin.erase(std::remove(origin.begin(), origin.end(), '\n'), origin.end());
   const std::string copy = directory_ + "/" + NewName(kOutgoingPrefix);
+  raft::ReserveFile::MakeRoom(directory_, 0);  // For the folder and its links.
   CAIRN_RETURN_IF_ERROR(store.kv->Checkpoint(copy));
   absl::StatusOr<std::vector<StoreImage::FileInfo>> files = ListFiles(copy);
   if (!files.ok()) {

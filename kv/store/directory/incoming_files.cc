@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "raft/base/files.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
+#include "raft/log/reserve_file.h"
 
 namespace cairn::kv {
 namespace {
@@ -91,7 +93,9 @@ absl::Status IncomingFiles::FindPosition() {
 }
 
 absl::Status IncomingFiles::CheckFreeSpace(std::uint64_t reserve_bytes) const {
-  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t free, files::FreeBytes(directory_));
+  CAIRN_ASSIGN_OR_RETURN(std::uint64_t free, files::FreeBytes(directory_));
+  // The snapshot may use the reserve file, because it frees the old store.
+  free = std::max(free, raft::ReserveFile::SpareBytes(directory_));
   std::uint64_t missing = 0;
   bool fits = true;
   for (std::size_t i = next_.file; i < manifest_.files.size() && fits; ++i) {
@@ -140,6 +144,7 @@ absl::Status IncomingFiles::Write(Position at, std::string_view bytes) {
     // Never writes past a sync point without syncing.
     const std::uint64_t remaining = kSyncBytes - next_.offset % kSyncBytes;
     const std::string_view piece = bytes.substr(0, remaining);
+    raft::ReserveFile::MakeRoom(directory_, piece.size());
     if (absl::Status appended = files::Append(part, piece); !appended.ok()) {
       CAIRN_RETURN_IF_ERROR(files::Truncate(part, next_.offset));  // Undoes a partial write.
       return appended;

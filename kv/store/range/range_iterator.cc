@@ -71,16 +71,26 @@ class RangeIterator::TableSource final : public Source {
 
 class RangeIterator::FamilySource final : public Source {
  public:
-  FamilySource(OrderedKv& kv, const KvSnapshot* snapshot, CacheUse cache, const KeyRange& range,
+  // Without `generation`, it neither fills the block cache nor reports dead rows.
+  FamilySource(OrderedKv& kv, const KvSnapshot* snapshot, Generation* generation, const KeyRange& range,
                RevisionId at, KeyBudget& budget)
-      : kv_(kv), snapshot_(snapshot), at_(at), budget_(budget) {
-    CursorBounds bounds{.lower = schema::IndexLower(range.begin), .upper = std::nullopt, .cache = cache};
-    if (!range.unbounded) bounds.upper = schema::IndexLower(range.end);
+      : kv_(kv), snapshot_(snapshot), generation_(generation), range_(range), at_(at), budget_(budget) {
+    CursorBounds bounds = Rows();
     const std::string from = bounds.lower;
     cursor_ = kv_.NewCursor(Family::kIndex, std::move(bounds), snapshot_);
     cursor_->Seek(from);
     SkipToVisible();
   }
+  // The compactor sweeps a range in which reads spend most of their time on keys that are long gone.
+  ~FamilySource() override {
+    const std::uint64_t dead = dead_rows_ + cursor_->skipped_tombstones();
+    if (generation_ == nullptr || dead < kManyDeadRows || dead <= rows_ - dead_rows_) return;
+    CursorBounds rows = Rows();
+    if (cursor_->Valid()) rows.upper = cursor_->key();
+    generation_->compactor().CountDeadRows(std::move(rows), dead);
+  }
+  FamilySource(const FamilySource&) = delete;
+  FamilySource& operator=(const FamilySource&) = delete;
   [[nodiscard]] bool Valid() const override { return valid_; }
   [[nodiscard]] std::string_view key() const override { return key_; }
   [[nodiscard]] const VersionInfo& info() const override { return info_; }
@@ -96,6 +106,12 @@ class RangeIterator::FamilySource final : public Source {
   [[nodiscard]] absl::Status status() const override { return status_; }
 
  private:
+  [[nodiscard]] CursorBounds Rows() const {
+    return {.lower = schema::IndexLower(range_.begin),
+            .upper = range_.unbounded ? std::nullopt : std::optional(schema::IndexLower(range_.end)),
+            .cache = generation_ == nullptr ? CacheUse::kBypass : CacheUse::kFill};
+  }
+
   // Skips keys that have no version at or below `at_`.
   void SkipToVisible() {
     valid_ = false;
@@ -114,6 +130,8 @@ class RangeIterator::FamilySource final : public Source {
   absl::Status ReadKey() {
     CAIRN_ASSIGN_OR_RETURN(key_, schema::UserKeyOf(cursor_->key(), scratch_));
     CAIRN_ASSIGN_OR_RETURN(info_, schema::DecodeVersion(cursor_->value()));
+    ++rows_;
+    if (info_.deletion && info_.id.main < compacted_) ++dead_rows_;
     if (info_.id > at_) {
       CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> older,
                              schema::OlderVersion(kv_, snapshot_, key_, at_));
@@ -125,6 +143,9 @@ class RangeIterator::FamilySource final : public Source {
 
   OrderedKv& kv_;
   const KvSnapshot* snapshot_;
+  Generation* generation_;
+  const Revision compacted_ = generation_ == nullptr ? kNeverCompacted : generation_->compacted();
+  const KeyRange& range_;
   RevisionId at_;
   KeyBudget& budget_;
   std::unique_ptr<Cursor> cursor_;
@@ -132,7 +153,9 @@ class RangeIterator::FamilySource final : public Source {
   std::string_view key_;  // In the cursor's row, or in `scratch_`.
   VersionInfo info_;
   bool valid_ = false;
-  bool spent_ = false;  // `status_` is due to the budget, not to the store.
+  std::uint64_t rows_ = 0;
+  std::uint64_t dead_rows_ = 0;  // Of those.
+  bool spent_ = false;           // `status_` is due to the budget, not to the store.
   absl::Status status_;
 };
 
@@ -142,8 +165,8 @@ RangeIterator::RangeIterator(const View& view, KeyRange range, RevisionId at, Ke
   for (const auto& table : tables_->unwritten) {
     if (table->size() > 0) sources_.push_back(std::make_unique<TableSource>(*table, range_, at, budget));
   }
-  sources_.push_back(
-      std::make_unique<FamilySource>(view.kv(), view.snapshot(), CacheUse::kFill, range_, at, budget));
+  sources_.push_back(std::make_unique<FamilySource>(view.kv(), view.snapshot(), view.generation().get(),
+                                                    range_, at, budget));
   FindLive();
 }
 
@@ -151,7 +174,7 @@ RangeIterator::RangeIterator(OrderedKv& kv, const KvSnapshot* snapshot, KeyRange
                              KeyBudget& budget)
     : range_(std::move(range)) {
   if (range_.IsEmpty()) return;
-  sources_.push_back(std::make_unique<FamilySource>(kv, snapshot, CacheUse::kBypass, range_, at, budget));
+  sources_.push_back(std::make_unique<FamilySource>(kv, snapshot, nullptr, range_, at, budget));
   FindLive();
 }
 

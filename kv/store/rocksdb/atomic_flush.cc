@@ -43,9 +43,12 @@ rocksdb::Status AwaitSealedMemtables(rocksdb::DB& db, rocksdb::ColumnFamilyHandl
 
 }  // namespace
 
-rocksdb::Status FlushAtomically(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
+rocksdb::Status FlushAtomically(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
+                                bool merges_are_stuck) {
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = merges_are_stuck;
   // The option atomic_flush applies only to the families of one call.
-  rocksdb::Status status = db.Flush({}, families);
+  rocksdb::Status status = db.Flush(options, families);
   for (rocksdb::ColumnFamilyHandle* family : families) {
     if (kFlushMayReturnEarly && status.ok()) status = AwaitSealedMemtables(db, family);
   }

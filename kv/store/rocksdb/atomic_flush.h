@@ -11,7 +11,9 @@
 namespace cairn::kv {
 
 // Makes all earlier writes durable, as of one point in all `families`. Writers may continue.
-rocksdb::Status FlushAtomically(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families);
+// It first waits for the merges that a further table would make overdue, unless `merges_are_stuck`.
+rocksdb::Status FlushAtomically(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
+                                bool merges_are_stuck = false);
 
 // Keeps the flush at the start of a manual compaction atomic. RocksDB 7.8 picks the non-empty column families
 // before it stops writers, so a batch in between is flushed partially (RocksDB pull request 11148). The gate

@@ -108,7 +108,10 @@ class FamilyFiles {
 
   absl::Status BeginFile() {
     paths_.push_back(db_.GetName() + "/" + NewBulkName());
-    remaining_bytes_ = std::min<std::size_t>(options_.write_buffer_size, options_.target_file_size_base);
+    // Smaller files would soon be so many in level 0 that RocksDB stalls writes.
+    constexpr std::uint64_t kEnoughBytes = 4 << 20;
+    remaining_bytes_ = std::min<std::size_t>(options_.write_buffer_size,
+                                             std::max(options_.target_file_size_base, kEnoughBytes));
     return ToStatus(writer_.Open(paths_.back()), "beginning a table");
   }
 

@@ -40,14 +40,12 @@ namespace {
 
 class BackgroundErrorHandler final : public rocksdb::EventListener {
  public:
-  BackgroundErrorHandler(std::shared_ptr<const CompactionBacklog> backlog,
-                         std::function<void(const absl::Status&)> on_damage)
-      : backlog_(std::move(backlog)), on_damage_(std::move(on_damage)) {}
+  explicit BackgroundErrorHandler(std::function<void(const absl::Status&)> on_damage)
+      : on_damage_(std::move(on_damage)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
-    // RocksDB removes the partial output and retries after a second. With a high backlog, flushes would wait
-    // for a compaction that may never succeed.
-    if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace() && !backlog_->high()) {
+    // RocksDB removes the partial output and retries after a second.
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) {
       *error = rocksdb::Status::OK();
       return;
     }
@@ -62,15 +60,14 @@ class BackgroundErrorHandler final : public rocksdb::EventListener {
   }
 
  private:
-  const std::shared_ptr<const CompactionBacklog> backlog_;
   const std::function<void(const absl::Status&)> on_damage_;
 };
 
 }  // namespace
 
 std::shared_ptr<rocksdb::EventListener> MakeBackgroundErrorHandler(
-    std::shared_ptr<const CompactionBacklog> backlog, std::function<void(const absl::Status&)> on_damage) {
-  return std::make_shared<BackgroundErrorHandler>(std::move(backlog), std::move(on_damage));
+    std::function<void(const absl::Status&)> on_damage) {
+  return std::make_shared<BackgroundErrorHandler>(std::move(on_damage));
 }
 
 }  // namespace cairn::kv

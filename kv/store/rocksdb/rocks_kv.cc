@@ -4,6 +4,8 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
@@ -164,9 +166,13 @@ class RocksCursor final : public Cursor {
   RocksCursor(const RocksCursor&) = delete;
   RocksCursor& operator=(const RocksCursor&) = delete;
 
-  void Seek(std::string_view key) override { it_->Seek(ToSlice(key)); }
+  void Seek(std::string_view key) override {
+    CountingTombstones([&] { it_->Seek(ToSlice(key)); });
+  }
   void SeekForPrev(std::string_view key) override { it_->SeekForPrev(ToSlice(key)); }
-  void Next() override { it_->Next(); }
+  void Next() override {
+    CountingTombstones([&] { it_->Next(); });
+  }
   void Prev() override { it_->Prev(); }
   [[nodiscard]] bool Valid() const override { return it_->Valid(); }
   [[nodiscard]] std::string_view key() const override { return ToView(it_->key()); }
@@ -175,6 +181,12 @@ class RocksCursor final : public Cursor {
     return ReportIfDamaged(on_damage_, ToStatus(it_->status(), "reading a range"));
   }
 
+  [[nodiscard]] std::uint64_t skipped_tombstones() const override { return tombstones_.value_or(0); }
+
+  void CountTombstones() {
+    if (rocksdb::GetPerfLevel() < rocksdb::kEnableCount) rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+    tombstones_ = 0;
+  }
   // The last key skipped, if the move stopped at `max_skipped`.
   [[nodiscard]] std::optional<std::string> StoppedAt() const {
     std::string key;
@@ -184,6 +196,16 @@ class RocksCursor final : public Cursor {
   }
 
  private:
+  // RocksDB counts for each thread, and a cursor may change threads between moves.
+  void CountingTombstones(const auto& move) {
+    if (!tombstones_) return move();
+    const std::uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+    const std::uint64_t before = skipped;
+    move();
+    *tombstones_ += skipped - before;
+  }
+
+  std::optional<std::uint64_t> tombstones_;
   const OnDamage& on_damage_;
   CursorBounds bounds_;
   rocksdb::Slice lower_;  // Points into `bounds_`; must outlive the iterator.
@@ -297,7 +319,10 @@ class RocksKv final : public OrderedKv {
   }
 
   std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds, const KvSnapshot* snapshot) override {
-    return std::make_unique<RocksCursor>(*db_, Handle(family), std::move(bounds), snapshot, on_damage_);
+    auto cursor =
+        std::make_unique<RocksCursor>(*db_, Handle(family), std::move(bounds), snapshot, on_damage_);
+    if (family == Family::kIndex) cursor->CountTombstones();
+    return cursor;
   }
 
   absl::StatusOr<std::optional<std::string>> PartialSeek(Family family, const CursorBounds& bounds) override {
@@ -323,7 +348,9 @@ class RocksKv final : public OrderedKv {
   absl::Status FlushAll() override {
     const std::uint64_t covered = written_.load(std::memory_order_relaxed);
     const auto admitted = hooks_.gate->AdmitFlush();
-    CAIRN_RETURN_IF_ERROR(ToStatus(FlushAtomically(*db_, families_), "flushing"));
+    CAIRN_RETURN_IF_ERROR(
+        ToStatus(FlushAtomically(*db_, families_, hooks_.space->lacks_space()), "flushing"));
+    flushes_.fetch_add(1, std::memory_order_relaxed);
     if (!marked_.load() && bytes_on_disk() > 0)
       marked_.store(MarkInitialized(*db_->GetEnv(), db_->GetName()));
     std::uint64_t flushed = flushed_.load(std::memory_order_relaxed);
@@ -339,8 +366,9 @@ class RocksKv final : public OrderedKv {
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
     // The checkpoint uses the flush above or a later one. Its own flush could tear a batch (see FlushGate).
     constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
-    return ReportIfDamaged(
-        on_damage_, ToStatus(checkpoint->CreateCheckpoint(directory, kNeverFlush), "making a checkpoint"));
+    const rocksdb::Status status = checkpoint->CreateCheckpoint(directory, kNeverFlush);
+    if (status.ok()) checkpoints_.Add(directory);
+    return ReportIfDamaged(on_damage_, ToStatus(status, "making a checkpoint"));
   }
 
   absl::Status CompactAll(std::atomic<bool>& cancelled) override {
@@ -390,12 +418,17 @@ class RocksKv final : public OrderedKv {
 
   [[nodiscard]] std::uint64_t bytes_on_disk() const override {
     std::uint64_t sum = 0;
-    for (rocksdb::ColumnFamilyHandle* family : families_) {
-      std::uint64_t bytes = 0;
-      if (db_->GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) sum += bytes;
-    }
+    for (std::size_t family = 0; family < kFamilies; ++family) sum += bytes_of(static_cast<Family>(family));
     return sum;
   }
+
+  [[nodiscard]] std::uint64_t bytes_of(Family family) const override {
+    std::uint64_t bytes = 0;
+    return db_->GetIntProperty(Handle(family), rocksdb::DB::Properties::kLiveSstFilesSize, &bytes) ? bytes
+                                                                                                   : 0;
+  }
+
+  [[nodiscard]] std::uint64_t flushes() const override { return flushes_.load(std::memory_order_relaxed); }
 
   // unflushed_bytes() includes the memtables that RocksDB has flushed by itself.
   [[nodiscard]] std::uint64_t total_bytes() const override {
@@ -407,18 +440,23 @@ class RocksKv final : public OrderedKv {
   }
 
  private:
-  rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
+  [[nodiscard]] rocksdb::ColumnFamilyHandle* Handle(Family family) const {
+    return families_[static_cast<std::size_t>(family)];
+  }
 
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   const RocksHooks hooks_;
-  const std::unique_ptr<TableFiles> files_ = MakeRocksTables(*this, *db_, families_, *hooks_.filters);
+  Checkpoints checkpoints_;
+  const std::unique_ptr<TableFiles> files_ =
+      MakeRocksTables(*this, *db_, families_, *hooks_.filters, checkpoints_);
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
   std::atomic<bool> marked_{false};        // MarkInitialized() has succeeded.
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
   // The part of `written_` that is known to be durable; RocksDB may have flushed more.
   std::atomic<std::uint64_t> flushed_{0};
+  std::atomic<std::uint64_t> flushes_{0};
 };
 
 // Opens all families with `open(options, directory, descriptors, &handles, &db)`.

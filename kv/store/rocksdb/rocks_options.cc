@@ -51,9 +51,11 @@ class AnnouncingFileSystem final : public rocksdb::FileSystemWrapper {
 };
 
 // Warnings of a healthy store: ingested files have no unique ID, closing cancels a compaction, and a
-// checkpoint pauses file deletions that are already paused.
+// checkpoint pauses file deletions that are already paused. A merge that waits for space would warn each
+// second, and the member already reports its low disk.
 bool IsRoutineWarning(std::string_view text) {
-  return text.find("SST file opened without unique ID") != std::string_view::npos ||
+  return text.find(kMergeWaitsForSpace) != std::string_view::npos ||
+         text.find("SST file opened without unique ID") != std::string_view::npos ||
          text.find("File Deletions ") != std::string_view::npos ||
          text.find("Compaction error: Shutdown in progress") != std::string_view::npos;
 }
@@ -116,15 +118,19 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.level_compaction_dynamic_level_bytes = true;
   result.compression = rocksdb::kLZ4Compression;
   result.disable_auto_compactions = options.background_jobs == 0;
+  // A merge needs free space for its result, also on a low disk. These three keep each merge that small.
+  result.max_compaction_bytes = options.merge_bytes;
+  result.max_bytes_for_level_base = options.merge_bytes / 2;
+  result.target_file_size_base = options.merge_bytes / 4;
+  // Writes only slow down while merges lack space. Stopping them would also stop the deletions that free it.
+  result.level0_stop_writes_trigger = 1 << 20;
   if (family == Family::kRevisions) {
     // Keys are written in order, so files do not overlap and descend by trivial moves.
     result.write_buffer_size = options.memtable_bytes;
-    result.target_file_size_base = 32 << 20;
     // Keeps the first two levels small, because a table with tombstones is merged with them.
     result.level0_file_num_compaction_trigger = 1;
     result.max_bytes_for_level_base = options.memtable_bytes;
-    result.max_compaction_bytes = 128 << 20;  // Bounds the free space that CompactAll() needs.
-    result.ttl = 0;                           // The compactor decides when a table is rewritten.
+    result.ttl = 0;  // The compactor decides when a table is rewritten.
     table.block_size = 16 << 10;
     // Most reads are point reads. Prefix compression saves little, so a restart point per key is cheap.
     table.block_restart_interval = 1;
@@ -143,11 +149,11 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   } else if (family == Family::kVersions) {
     // Only historical reads use it, by seeking, so it has no filters and pins no memory.
     result.write_buffer_size = options.memtable_bytes / 2;
-    result.target_file_size_base = 16 << 20;  // A file's block index must fit in a cache shard.
+    result.target_file_size_base =
+        options.merge_bytes / 8;  // A file's block index must fit in a cache shard.
     table.block_size = 8 << 10;
     // Each small file of the write-behind spans all keys, so every few of them rewrite the whole first level.
-    // RocksDB's default lets that level grow to 256 MiB.
-    result.max_bytes_for_level_base = 32 << 20;
+    result.max_bytes_for_level_base = options.merge_bytes / 4;
     result.max_bytes_for_level_multiplier = 5;
   } else if (family == Family::kLease) {
     // Mass expiry deletes both kinds of rows in ascending order.
@@ -164,7 +170,6 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     // Each ingestion adds a second file of one row.
     result.level0_file_num_compaction_trigger *= 2;
     result.level0_slowdown_writes_trigger *= 2;
-    result.level0_stop_writes_trigger *= 2;
   }
   if (HasTinySizes(options)) ShrinkFamily(options.memtable_bytes, result, table);
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -173,7 +178,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
 
 rocksdb::Env& RocksEnv() {
   static rocksdb::Env* const kEnv =
-      NewEnvForBulkWrites(std::make_shared<AnnouncingFileSystem>(rocksdb::FileSystem::Default())).release();
+      NewEnvForBulkWrites(
+          WithSpaceChecks(std::make_shared<AnnouncingFileSystem>(rocksdb::FileSystem::Default())))
+          .release();
   rocksdb::Env* const injected = env_for_tests.load();
   return injected != nullptr ? *injected : *kEnv;
 }
@@ -186,8 +193,8 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog};
-  result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
+  result.listeners = {hooks.gate, hooks.backlog, hooks.space};
+  result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
   result.max_bgerror_resume_count = 0;
   result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
   result.max_background_jobs = std::max(options.background_jobs, 1);
@@ -200,7 +207,7 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   // Preallocation reserves a memtable's size per file, and freeing the excess delays the Raft log's syncs.
   result.allow_fallocate = false;
   result.info_log = MakeRocksLog(options.on_warning);
-  result.max_manifest_file_size = 16 << 20;
+  result.max_manifest_file_size = options.merge_bytes / 8;
   result.stats_dump_period_sec = 0;
   result.stats_persist_period_sec = 0;
   // Only FlushAll() promises durability, so closing behaves like a crash, in tests too.

@@ -7,10 +7,14 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "kv/store/rocksdb/rocks_errors.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/log/reserve_file.h"
 
 namespace cairn::kv {
 namespace {
@@ -45,8 +49,8 @@ class RocksFilter final : public rocksdb::CompactionFilter {
 class RocksTables final : public TableFiles {
  public:
   RocksTables(OrderedKv& kv, rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
-              TableFilters& filters)
-      : kv_(kv), db_(db), families_(families), filters_(filters) {}
+              TableFilters& filters, Checkpoints& checkpoints)
+      : kv_(kv), db_(db), families_(families), filters_(filters), checkpoints_(checkpoints) {}
 
   absl::StatusOr<std::vector<TableFile>> List(Family family) override {
     while (true) {
@@ -61,6 +65,10 @@ class RocksTables final : public TableFiles {
     const rocksdb::Range range(from, to);
     std::uint64_t bytes = 0;
     return db_.GetApproximateSizes(Handle(family), &range, 1, &bytes).ok() ? bytes : 0;
+  }
+
+  [[nodiscard]] std::uint64_t spare_bytes() const override {
+    return raft::ReserveFile::SpareBytes(db_.GetName());
   }
 
   [[nodiscard]] std::uint64_t last_write() const override { return db_.GetLatestSequenceNumber(); }
@@ -120,6 +128,7 @@ class RocksTables final : public TableFiles {
   std::vector<TableFile> ListWithoutRows(Family family) {
     rocksdb::ColumnFamilyMetaData all;
     db_.GetColumnFamilyMetaData(Handle(family), &all);
+    const std::set<std::string> linked = checkpoints_.Files();
     std::vector<TableFile> tables;
     for (const rocksdb::LevelMetaData& level : all.levels) {
       for (const rocksdb::SstFileMetaData& file : level.files) {
@@ -128,6 +137,7 @@ class RocksTables final : public TableFiles {
                           .last_key = file.largestkey,
                           .level = level.level,
                           .being_compacted = file.being_compacted,
+                          .in_checkpoint = linked.contains(file.name),
                           .bytes = file.size});
       }
     }
@@ -169,6 +179,7 @@ class RocksTables final : public TableFiles {
   rocksdb::DB& db_;
   const std::span<rocksdb::ColumnFamilyHandle* const> families_;
   TableFilters& filters_;
+  Checkpoints& checkpoints_;
   std::array<RowsByName, kFamilies> rows_;
 };
 
@@ -186,10 +197,28 @@ std::unique_ptr<rocksdb::CompactionFilter> TableFilters::CreateCompactionFilter(
   return filter ? std::make_unique<RocksFilter>(filter) : nullptr;
 }
 
+void Checkpoints::Add(const std::string& directory) {
+  const absl::MutexLock lock(&mu_);
+  std::erase_if(directories_, [](const std::string& known) { return !files::Size(known).ok(); });
+  directories_.push_back(directory);
+}
+
+std::set<std::string> Checkpoints::Files() {
+  const absl::MutexLock lock(&mu_);
+  std::set<std::string> names;
+  for (const std::string& directory : directories_) {
+    std::error_code error;  // The directory may be gone, or be going.
+    for (std::filesystem::directory_iterator it(directory, error), end; !error && it != end;
+         it.increment(error))
+      names.insert(TableNameOf(it->path().string()));
+  }
+  return names;
+}
+
 std::unique_ptr<TableFiles> MakeRocksTables(OrderedKv& kv, rocksdb::DB& db,
                                             std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                            TableFilters& filters) {
-  return std::make_unique<RocksTables>(kv, db, families, filters);
+                                            TableFilters& filters, Checkpoints& checkpoints) {
+  return std::make_unique<RocksTables>(kv, db, families, filters, checkpoints);
 }
 
 }  // namespace cairn::kv

@@ -7,7 +7,10 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
+#include <string>
+#include <vector>
 
 #include "kv/store/table_files.h"
 
@@ -28,9 +31,21 @@ class TableFilters final : public rocksdb::CompactionFilterFactory {
   std::map<std::uint32_t, TableFiles::Filter> filters_ ABSL_GUARDED_BY(mu_);
 };
 
+// The checkpoints of one store whose directories still exist. Thread-safe.
+class Checkpoints {
+ public:
+  void Add(const std::string& directory);
+  // The names of the files that they link, as in TableFile.
+  [[nodiscard]] std::set<std::string> Files();
+
+ private:
+  absl::Mutex mu_;
+  std::vector<std::string> directories_ ABSL_GUARDED_BY(mu_);
+};
+
 // `kv` wraps `db`, which was opened with `filters`. All arguments outlive the result.
 std::unique_ptr<TableFiles> MakeRocksTables(OrderedKv& kv, rocksdb::DB& db,
                                             std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                            TableFilters& filters);
+                                            TableFilters& filters, Checkpoints& checkpoints);
 
 }  // namespace cairn::kv

@@ -240,4 +240,21 @@ absl::StatusOr<Compaction> DecodeCompaction(std::string_view value) {
                     .next = IdOf(value.substr(16))};
 }
 
+std::string EncodeLastScan(const LastScan& last) {
+  std::string out;
+  for (const std::uint64_t number : {last.applied.value(), static_cast<std::uint64_t>(last.scanned.value()),
+                                     last.dead_bytes, last.replaced_bytes})
+    AppendBigEndian(out, number, 8);
+  return out;
+}
+
+absl::StatusOr<LastScan> DecodeLastScan(std::string_view value) {
+  if (value.size() != 32) return Damaged("row of the last scan", value);
+  const auto number = [value](std::size_t field) { return FromBigEndian(value.substr(8 * field, 8)); };
+  return LastScan{.applied = raft::Index{number(0)},
+                  .scanned = Revision{static_cast<std::int64_t>(number(1))},
+                  .dead_bytes = number(2),
+                  .replaced_bytes = number(3)};
+}
+
 }  // namespace cairn::kv::schema

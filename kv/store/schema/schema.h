@@ -81,6 +81,7 @@ inline constexpr std::string_view kFormatRow = "format";
 inline constexpr std::string_view kUpgradingRow = "upgrading";  // Present during a format upgrade.
 inline constexpr std::string_view kCompactedRow = "compacted";
 inline constexpr std::string_view kCompactionRow = "compaction";
+inline constexpr std::string_view kLastScanRow = "last_scan";  // Optional.
 inline constexpr std::string_view kWatermarkRow = "watermark";
 inline constexpr std::string_view kMembersRow = "members";
 inline constexpr std::string_view kGenesisRow = "genesis";  // The initial members, encoded like kMembersRow.
@@ -114,6 +115,18 @@ struct Compaction {
 };
 std::string EncodeCompaction(const Compaction& compaction);
 absl::StatusOr<Compaction> DecodeCompaction(std::string_view value);
+
+// What the last scan of the index has found. It holds only for a store that is at the entry `applied`.
+struct LastScan {
+  raft::Index applied = {};
+  Revision scanned = kNeverCompacted;
+  std::uint64_t dead_bytes = 0;
+  std::uint64_t replaced_bytes = 0;  // By the writes above `scanned`, at most.
+
+  friend bool operator==(const LastScan&, const LastScan&) = default;
+};
+std::string EncodeLastScan(const LastScan& last);
+absl::StatusOr<LastScan> DecodeLastScan(std::string_view value);
 
 std::string EncodeMembers(const Members& members);
 std::string EncodeMemberDirectory(const Members& members);  // The context of a membership entry.

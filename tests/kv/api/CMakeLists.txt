@@ -16,7 +16,7 @@ cairn_test(kv_api_test
           protocol/methods_test.cc protocol/wire_test.cc
           services/alarm_test.cc services/client_writes_test.cc services/database_test.cc services/kv_test.cc
           services/lease_test.cc services/membership_test.cc services/quarantine_test.cc services/services_test.cc
-          services/session_test.cc services/space_check_test.cc
+          services/disk_admission_test.cc services/session_test.cc services/space_check_test.cc
           services/concurrency/election_service_test.cc services/concurrency/lock_service_test.cc
           services/streams/lease_keep_alive_test.cc services/streams/range_stream_test.cc
           services/streams/session_pipeline_test.cc services/streams/snapshot_stream_test.cc services/streams/watch_test.cc

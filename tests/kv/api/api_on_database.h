@@ -57,6 +57,7 @@ class ApiOnDatabase : public testing::Test {
              .members = [this] { return others_ != nullptr ? others_ : database_->members(); },
              .alarms = [this] { return database_->alarms(); },
              .corruption_state = &corruption_state_,
+             .space_account = &space_account_,
              .maintenance = {.when_compacted =
                                  [this](Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
                                    database_->WhenCompacted(revision, std::move(done));
@@ -219,6 +220,7 @@ class ApiOnDatabase : public testing::Test {
   std::atomic<int> responses_to_lose_{0};        // The results of this many commands are dropped.
   std::function<void()> after_loss_;             // On the group's thread; set before.
   CorruptionState corruption_state_;
+  SpaceAccount space_account_{raft::NodeId{1}};
   std::shared_ptr<const Members> others_;  // A larger cluster's members. Null: a single member.
   MemoryStoreDirectory store_directory_;
   std::unique_ptr<KvDatabase> database_;

@@ -409,7 +409,7 @@ TEST_F(SteppedCompaction, ASecondCompactionIsABacklogUntilTheFirstFinishes) {
   EXPECT_FALSE(machine_->has_compaction_backlog());
   Compact(31);
   for (; Records() > 24; worker_->RunOne()) EXPECT_TRUE(machine_->has_compaction_backlog());
-  while (store_->generation()->compactor().done() < Revision{10}) worker_->RunOne();
+  while (store_->generation()->compactor().status().done < Revision{10}) worker_->RunOne();
   do {
     EXPECT_FALSE(machine_->has_compaction_backlog());
   } while (worker_->RunOne());
@@ -451,7 +451,7 @@ TEST_F(SteppedCompaction, ACompactionRequestedDuringAnotherCompletes) {
   Compact(31);
   worker_->RunAll();
   EXPECT_EQ(Records(), 3U);
-  EXPECT_EQ(store_->generation()->compactor().done(), Revision{31});
+  EXPECT_EQ(store_->generation()->compactor().status().done, Revision{31});
 }
 
 }  // namespace

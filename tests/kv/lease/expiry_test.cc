@@ -57,12 +57,19 @@ class Expiry : public testing::Test {
   std::shared_ptr<SessionTable> sessions_ = std::make_shared<SessionTable>();
   ClusterTime time_{10'000};
   bool held_ = false;
+  std::int64_t too_large_ = 0;  // The keys of the leases up to this one do not fit.
+  const std::shared_ptr<void> claim_ = std::make_shared<int>();
   std::unique_ptr<LeaseExpiry> expiry_ = std::make_unique<LeaseExpiry>(
       group_,
       [this] {
         return LeaseState{.leases = table_, .sessions = sessions_, .time = time_, .expiry_suspended = held_};
       },
-      LeaseExpiryOptions{.election_timeout = milliseconds(400), .leases_per_entry = 2});
+      LeaseExpiryOptions{.election_timeout = milliseconds(400),
+                         .leases_per_entry = 2,
+                         .claim_space = [this](LeaseId id) -> LeaseExpiryOptions::SpaceClaim {
+                           if (id.value() <= too_large_) return std::nullopt;
+                           return claim_;
+                         }});
 };
 
 TEST_F(Expiry, ProposesAGracePeriodAfterTheDeadlineAndNotBefore) {
@@ -106,6 +113,23 @@ TEST_F(Expiry, ChainsProposalsWithOneInFlight) {
   EXPECT_EQ(Proposed(), "[5]");
   Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "none");
+}
+
+TEST_F(Expiry, LeasesWhoseKeysDoNotFitWaitAndHoldUpNoOther) {
+  for (std::int64_t id = 1; id <= 3; ++id) Add(id, static_cast<std::uint64_t>(id));
+  too_large_ = 2;
+  Step(0);
+  EXPECT_EQ(Proposed(), "[]");
+  Respond(absl::OkStatus());
+  EXPECT_EQ(Proposed(), "none");
+  Step(1);
+  EXPECT_EQ(Proposed(), "[3]");
+  EXPECT_EQ(claim_.use_count(), 2);
+  Respond(absl::OkStatus());
+  EXPECT_EQ(claim_.use_count(), 1);
+  too_large_ = 0;
+  Step(1000);
+  EXPECT_EQ(Proposed(), "[1 2]");
 }
 
 TEST_F(Expiry, RetriesAtTheNextStep) {

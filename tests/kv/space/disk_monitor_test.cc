@@ -53,23 +53,25 @@ TEST_F(DiskMonitorTest, TheLowThresholdHasHysteresis) {
   EXPECT_EQ(monitor.free_bytes(), 125 * kMiB);
 }
 
-TEST_F(DiskMonitorTest, ABurstGetsHalfOfTheFreeSpace) {
-  DiskMonitor monitor = Make(100 * kMiB, 0);
+TEST_F(DiskMonitorTest, EntriesMaySpendTheReserveButNotWhatTheStoreStillNeeds) {
+  DiskMonitor monitor = Make(56 * kMiB, 8 * kMiB);
   monitor.Step();
-  for (int i = 0; i < 250; ++i) ASSERT_TRUE(monitor.TryReserve(kMiB));
-  EXPECT_FALSE(monitor.TryReserve(1));
-  monitor.Step();
-  EXPECT_TRUE(monitor.TryReserve(125 * kMiB));
-  EXPECT_FALSE(monitor.TryReserve(1));
+  free_ = 60 * kMiB;
+  EXPECT_TRUE(monitor.Step());
+  EXPECT_EQ(monitor.Spendable({.unwritten = 3 * kMiB, .table_bytes = 4 * kMiB}).spendable,
+            (60 - 8 - 3 - 4) * kMiB);
+  EXPECT_EQ(monitor.Spendable({.table_bytes = 100 * kMiB}).spendable, (60 - 8 - 16) * kMiB);
 }
 
-TEST_F(DiskMonitorTest, ItsOwnBurstGetsTheReserveAtOnce) {
-  DiskMonitor monitor = Make(100 * kMiB, 8 * kMiB);
+TEST_F(DiskMonitorTest, AStoreMayGrowALittleWhateverAnotherProgramLeaves) {
+  DiskMonitor monitor = Make(56 * kMiB, 8 * kMiB);
   monitor.Step();
-  ASSERT_TRUE(monitor.TryReserve(4 * kMiB));
-  free_ = 15 * kMiB;
+  free_ = 8 * kMiB;
   monitor.Step();
-  EXPECT_EQ(Reserve(), 0U);
+  EXPECT_EQ(monitor.Spendable({.bytes = 100 * kMiB}).spendable, 2 * kMiB);
+  EXPECT_EQ(monitor.Spendable({.bytes = 102 * kMiB}).spendable, 0U);
+  EXPECT_EQ(monitor.Spendable({.bytes = 99 * kMiB}).spendable, 2 * kMiB) << "after a compaction";
+  EXPECT_EQ(monitor.Spendable({.bytes = 100 * kMiB}).spendable, kMiB);
 }
 
 TEST_F(DiskMonitorTest, AlsoMonitorsTheLogDisk) {
@@ -79,40 +81,29 @@ TEST_F(DiskMonitorTest, AlsoMonitorsTheLogDisk) {
   EXPECT_EQ(monitor.free_bytes(), 99 * kMiB);
 }
 
-TEST_F(DiskMonitorTest, ReleasesTheReserveWhenTheDiskIsFull) {
+TEST_F(DiskMonitorTest, KeepsTheReserveFromOtherPrograms) {
   DiskMonitor monitor = Make(100 * kMiB, 8 * kMiB);
   monitor.Step();
+  free_ = 8 * kMiB;
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(monitor.Step());
   EXPECT_EQ(Reserve(), 8 * kMiB);
-  free_ = 10 * kMiB;  // 2 of it beside the reserve.
-  EXPECT_TRUE(monitor.Step());
-  EXPECT_EQ(Reserve(), 8 * kMiB) << "who is still at it would take that, too";
-  EXPECT_TRUE(monitor.Step());
-  EXPECT_EQ(Reserve(), 0U);
   free_ = 130 * kMiB;
-  EXPECT_TRUE(monitor.Step()) << "the reserve has to fit as well";
-  EXPECT_EQ(Reserve(), 0U);
+  EXPECT_TRUE(monitor.Step()) << "the reserve does not count as free";
   free_ = 133 * kMiB;
   EXPECT_FALSE(monitor.Step());
-  EXPECT_EQ(Reserve(), 8 * kMiB);
 }
 
-TEST_F(DiskMonitorTest, KeepsTheReserveWhileThereIsFreeSpace) {
+TEST_F(DiskMonitorTest, TheReserveTakesNoMoreThanItLeaves) {
   DiskMonitor monitor = Make(1 * kMiB, 8 * kMiB);
-  free_ = 16 * kMiB - 1;
+  free_ = 6 * kMiB;
   monitor.Step();
-  EXPECT_EQ(Reserve(), 0U) << "it would take more than it leaves";
-  free_ = 16 * kMiB;
+  EXPECT_EQ(Reserve(), 3 * kMiB);
+  free_ = 100 * kMiB;
   monitor.Step();
   EXPECT_EQ(Reserve(), 8 * kMiB);
-  free_ = 12 * kMiB;  // 4 of it beside the reserve.
-  for (int i = 0; i < 3; ++i) monitor.Step();
-  EXPECT_EQ(Reserve(), 8 * kMiB);
-  free_ = 12 * kMiB - 1;
-  for (int i = 0; i < 3; ++i) monitor.Step();
-  EXPECT_EQ(Reserve(), 0U);
 }
 
-TEST_F(DiskMonitorTest, TheReserveIsNotSparseAndIsRecreatedAtStart) {
+TEST_F(DiskMonitorTest, TheReserveIsNotSparseAndOutlastsARestart) {
   struct stat file{};
   {
     DiskMonitor monitor = Make(100 * kMiB, 8 * kMiB);
@@ -120,8 +111,13 @@ TEST_F(DiskMonitorTest, TheReserveIsNotSparseAndIsRecreatedAtStart) {
     ASSERT_EQ(stat((data() + "/reserve").c_str(), &file), 0);
     EXPECT_GE(static_cast<std::uint64_t>(file.st_blocks) * 512, 8 * kMiB) << "a hole keeps nothing free";
   }
+  {
+    const DiskMonitor next = Make(100 * kMiB, 4 * kMiB);
+    EXPECT_EQ(Reserve(), 4 * kMiB) << "another program would take what a start releases";
+  }
+  std::filesystem::resize_file(data() + "/reserve", 6 * kMiB);
   const DiskMonitor next = Make(100 * kMiB, 8 * kMiB);
-  EXPECT_EQ(Reserve(), 0U) << "a store that is opened on a full disk needs the room";
+  EXPECT_EQ(Reserve(), 0U) << "a file with a hole is made anew";
 }
 
 TEST_F(DiskMonitorTest, AReserveThatCannotBeAllocatedIsNotCounted) {
@@ -170,6 +166,7 @@ TEST_F(DiskMonitorTest, IsNeverLowWithAZeroThreshold) {
   log_free_ = 0;
   EXPECT_FALSE(monitor.Step());
   EXPECT_EQ(Reserve(), 0U);
+  EXPECT_EQ(monitor.Spendable({}).spendable, SpaceAccount::kUnlimited);
 }
 
 TEST(DiskSpace, MatchesTheFileSystem) {

@@ -14,6 +14,11 @@ namespace {
 
 class DiskReporterTest : public testing::Test {
  protected:
+  void Step(bool low) {
+    account_.Step({.low = low});
+    report_.Step(account_);
+  }
+
   // What is on its way; "nothing".
   [[nodiscard]] std::string Proposed() const {
     if (group_.proposals.empty()) return "nothing";
@@ -28,28 +33,30 @@ class DiskReporterTest : public testing::Test {
 
   ScriptedGroup group_;
   std::shared_ptr<const Alarms> alarms_ = std::make_shared<const Alarms>();
+  SpaceAccount account_{raft::NodeId{7}};
   DiskReporter report_{group_, raft::NodeId{7}, [this] { return alarms_; }};
 };
 
 TEST_F(DiskReporterTest, ReportsWhenTheReplicatedStateDiffers) {
-  report_.Step(false);
+  Step(false);
   EXPECT_EQ(Proposed(), "nothing");
-  report_.Step(true);
-  report_.Step(true);
+  Step(true);
+  Step(true);
   EXPECT_EQ(Proposed(), "low");
   alarms_ = std::make_shared<const Alarms>(Alarms{.low_on_disk = {raft::NodeId{7}}});
+  account_.OnReport(*account_.DueReport(/*listed_as_low=*/false));
   group_.Respond(std::make_unique<KvResult>());
-  report_.Step(true);
+  Step(true);
   EXPECT_EQ(Proposed(), "nothing");
-  report_.Step(false);
+  Step(false);
   EXPECT_EQ(Proposed(), "room");
 }
 
 TEST_F(DiskReporterTest, RetriesALostReport) {
-  report_.Step(true);
+  Step(true);
   group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
   EXPECT_EQ(Proposed(), "nothing");
-  report_.Step(true);
+  Step(true);
   EXPECT_EQ(Proposed(), "low");
 }
 

@@ -5,9 +5,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <set>
 #include <string>
@@ -277,19 +275,7 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
 };
 
 TEST_P(StartTrace, MatchesExpectedOutput) {
-  const bool rewrites =
-      std::getenv("CAIRN_REWRITE_TRACES") != nullptr;  // NOLINT(concurrency-mt-unsafe): one thread.
-  std::vector<raft::TraceBlock> blocks = raft::ParseTrace(TextOfFile(GetParam()));
-  ASSERT_FALSE(blocks.empty());
-  for (raft::TraceBlock& block : blocks) {
-    std::string seen;
-    for (const std::string& line : block.lines) {
-      if (!line.starts_with('#')) seen += RunCommand(line);
-    }
-    if (rewrites) block.expected = seen;
-    EXPECT_EQ(block.expected, seen) << GetParam() << ":" << block.first_line;
-  }
-  if (rewrites) std::ofstream(GetParam()) << raft::FormatTrace(blocks);
+  raft::CheckTrace(GetParam(), [this](const std::string& line) { return RunCommand(line); });
 }
 
 INSTANTIATE_TEST_SUITE_P(Rows, StartTrace, testing::ValuesIn(StartTraceFiles()),

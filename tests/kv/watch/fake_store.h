@@ -61,6 +61,14 @@ class FakeStore final : public Reader {
     return std::nullopt;
   }
   std::vector<LeaseId> Leases() const override { return {}; }
+  absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& /*keys*/,
+                                              const ReadLimits& /*limits*/) override {
+    return absl::UnimplementedError("no deletion is priced here");
+  }
+  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const DeletedKeys& /*keys*/,
+                                                             std::uint64_t /*bytes*/) override {
+    return std::nullopt;
+  }
   Sizes sizes() const override { return {}; }
   [[nodiscard]] OperationCounts& operation_counts() override { return operation_counts_; }
 

@@ -1,6 +1,12 @@
 #include "tests/raft/core/trace_file.h"
 
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
 #include <sstream>
+
+#include "raft/base/files.h"
 
 namespace cairn::raft {
 
@@ -44,6 +50,22 @@ std::string FormatTrace(const std::vector<TraceBlock>& blocks) {
     if (has_command) text += "----\n" + block.expected;
   }
   return text;
+}
+
+void CheckTrace(const std::string& path, const std::function<std::string(const std::string&)>& run_command) {
+  const bool rewrites =
+      std::getenv("CAIRN_REWRITE_TRACES") != nullptr;  // NOLINT(concurrency-mt-unsafe): one thread.
+  std::vector<TraceBlock> blocks = ParseTrace(files::ReadHead(path, 1 << 20).bytes);
+  ASSERT_FALSE(blocks.empty());
+  for (TraceBlock& block : blocks) {
+    std::string seen;
+    for (const std::string& line : block.lines) {
+      if (!line.starts_with('#')) seen += run_command(line);
+    }
+    if (rewrites) block.expected = seen;
+    EXPECT_EQ(block.expected, seen) << path << ":" << block.first_line;
+  }
+  if (rewrites) std::ofstream(path) << FormatTrace(blocks);
 }
 
 }  // namespace cairn::raft

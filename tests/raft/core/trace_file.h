@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -15,5 +16,9 @@ struct TraceBlock {
 // Blocks are separated by empty lines.
 std::vector<TraceBlock> ParseTrace(const std::string& text);
 std::string FormatTrace(const std::vector<TraceBlock>& blocks);
+
+// Runs each command of the file, and expects the output of each block. With CAIRN_REWRITE_TRACES set, it
+// writes that output into the file instead, to be reviewed like code.
+void CheckTrace(const std::string& path, const std::function<std::string(const std::string&)>& run_command);
 
 }  // namespace cairn::raft

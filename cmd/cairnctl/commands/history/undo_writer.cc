@@ -91,7 +91,7 @@ absl::Status UndoWriter::Send(const Batch& batch) {
 
 absl::Status UndoWriter::OnRejected(const Batch& batch, const absl::Status& status) {
   if (status.message() == kv::errors::LeaseNotFound().message()) return MarkEndedLeases(batch);
-  if (status.message() == kv::errors::NoSpace().message())
+  if (MessageOf(status).starts_with(MessageOf(kv::errors::NoSpace())))
     context_.Err("Do not compact before the undo is complete. If a prefix is full, root can complete it.\n");
   if (absl::IsPermissionDenied(status)) {
     context_.Err("The user may not write at least one of these keys:\n");

@@ -2,6 +2,7 @@
 #include <google/protobuf/arena.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -16,6 +17,7 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
+#include "kv/api/services/disk_admission.h"
 #include "kv/api/services/space_check.h"
 #include "kv/api/services/streams/streams.h"
 #include "kv/apply/validate.h"
@@ -63,6 +65,7 @@ struct Proposed {
   trace::Time began = {};
   bool traced = false;  // The last command of a message is traced for all.
   std::string key = {};
+  SpaceAccount::Claim disk_claim = {};
 };
 
 struct Encoded {
@@ -127,6 +130,45 @@ MessageWriter EncodeCommandResult(const KvResult& result, std::uint32_t field) {
   return encoded;
 }
 
+// A command that waits for disk space, or behind one that does.
+struct Deferred {
+  Backend& backend;
+  CallerIdentity caller;
+  SessionSequence position;
+  RequestOp op;
+  raft::ProposeDone done;
+};
+
+Payload CommandOf(const Backend& backend, const CallerIdentity& caller, const SessionSequence& position,
+                  CommandKind kind, std::string_view request) {
+  return backend.access.AsUser(caller.principal,
+                               EncodeInSession(position, kind, request, backend.options.wall_clock()));
+}
+
+// Runs on Backend::disk_worker. A deletion that does not fit still has to use up its sequence number.
+void ProposeWhenItFits(Deferred command, std::atomic<bool>& cancelled) {
+  Backend& backend = command.backend;
+  SpaceAccount::Claim claim;
+  const absl::Status claimed =
+      AwaitDiskSpace(backend, command.caller, DemandOf(command.op), cancelled, claim);
+  if (!claimed.ok() && !IsLackOfSpace(claimed)) {
+    cancelled = true;  // The stream ends with this error, so later commands need not wait.
+    return command.done(claimed);
+  }
+  const Encoded encoded = claimed.ok()
+                              ? *Encode(command.op, backend)
+                              : Encoded{.kind = CommandKind::kTxn, .field = 0, .request = PlaceholderTxn()};
+  backend.deps.group.Propose(
+      CommandOf(backend, command.caller, command.position, encoded.kind, encoded.request),
+      [claimed, claim = std::move(claim), done = std::move(command.done)](Result result) mutable {
+        if (result.ok() && !claimed.ok()) {
+          absl::Status& status = static_cast<KvResult&>(**result).status;
+          if (status == errors::KeyNotFound()) status = claimed;
+        }
+        done(std::move(result));
+      });
+}
+
 // Proposes commands as they arrive and responds in sequence order. An unknown outcome ends the stream: the
 // client resends from that command, and the session deduplicates.
 class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
@@ -168,6 +210,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   }
 
   void OnHalfClosed() override { Pump(); }
+  void OnCancelled() override { deferred_->cancelled = true; }
 
   void OnWritten() override {
     writing_ = false;
@@ -194,22 +237,46 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (all > raft::BoundFor(priority, backend.options.max_request_bytes_in_flight))
       return errors::TooManyRequests();
     RaiseIfFull(backend, call_.caller(), op);
-    call_.poller().raft().Propose(
-        call_.flow(),
-        backend.access.AsUser(
-            call_.caller().principal,
-            EncodeInSession(position, encoded->kind, encoded->request, backend.options.wall_clock())),
+    SpaceAccount::Claim claim;
+    const bool fits = deferred_->commands == 0 && TryClaimDiskSpace(backend, DemandOf(op), claim);
+    raft::ProposeDone done =
         Add({.bytes = bytes,
              .field = encoded->field,
              .began = began,
              .traced = traced,
              .key = std::string(
-                 FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes))}));
+                 FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes))});
+    if (fits) {
+      pending().back().request.disk_claim = std::move(claim);
+      call_.poller().raft().Propose(
+          call_.flow(), CommandOf(backend, call_.caller(), position, encoded->kind, encoded->request),
+          std::move(done));
+    } else {
+      Defer({.backend = backend,
+             .caller = call_.caller(),
+             .position = position,
+             .op = op,
+             .done = std::move(done)});
+    }
     return absl::OkStatus();
+  }
+
+  // The commands must reach the log in order. So those before this one are submitted first, and those after
+  // it also go through the worker until it has caught up.
+  void Defer(Deferred command) {
+    if (!call_.poller().raft().empty()) call_.poller().raft().Flush();
+    ++deferred_->commands;
+    auto job = [command = std::move(command), all = deferred_]() mutable {
+      ProposeWhenItFits(std::move(command), all->cancelled);
+      --all->commands;
+    };
+    const bool queued = call_.backend().disk_worker.Run(std::move(job), flow_);
+    CAIRN_ASSERT(queued, "the disk worker's queue is bounded by the calls");
   }
 
   // Bounds the results kept for clients that do not read. A result over budget is treated as lost.
   void OnArrival(Pending& entry) override {
+    entry.request.disk_claim = {};
     CountLoad(entry.request, *entry.result);
     if (entry.request.traced) Trace(entry.request, *entry.result);
     if (!entry.result->ok()) return;
@@ -302,7 +369,14 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (pending().size() < kMaxPendingCommands && bytes_ + results_.bytes() < kMaxPendingBytes) call_.Read();
   }
 
+  struct DeferredCommands {
+    std::atomic<std::size_t> commands{0};
+    std::atomic<bool> cancelled{false};
+  };
+
   ServerCall& call_;
+  const raft::Flow flow_ = call_.flow();
+  const std::shared_ptr<DeferredCommands> deferred_ = std::make_shared<DeferredCommands>();
   SessionId session_;
   std::uint64_t next_ = 0;       // The expected sequence number, while commands are pending.
   std::uint64_t oldest_ = 0;     // The sequence number of the oldest pending command.

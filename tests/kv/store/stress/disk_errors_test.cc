@@ -174,13 +174,12 @@ TEST_F(DiskErrors, ACompactionWithoutSpaceIsRetriedWhileFlushesGoOn) {
   EXPECT_EQ(Get().value(), "last");
 }
 
-TEST_F(DiskErrors, CompactionsThatNeverFitStopWritesInsteadOfStallingThem) {
+TEST_F(DiskErrors, CompactionsThatNeverFitNeitherStopNorStallFlushes) {
   FailCompactions();
-  EXPECT_EQ(FlushUntilError().code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(FlushUntilError(), absl::OkStatus());
   EXPECT_FALSE(damaged_);
   disk_.SetPolicy({});
-  ASSERT_EQ(Reopen(), absl::OkStatus());
-  EXPECT_EQ(FlushUntilError(), absl::OkStatus());
+  EXPECT_TRUE(Eventually([this] { return kv_->Tables().size() <= 2; }));
 }
 
 TEST_F(DiskErrors, ADefragmentationWithoutSpaceFailsAlone) {

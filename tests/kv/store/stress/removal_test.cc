@@ -90,7 +90,9 @@ class RemovalRun {
     if (rng_.Chance(1, 60)) Compact();
     if (rng_.Chance(1, 10)) WriteIndex();
     if (rng_.Chance(1, 30) && !views_.empty()) views_.pop_front();
-    if (rng_.Chance(1, 10)) member_.store->ReclaimSpace(rng_.Chance(1, 4) ? 0 : UINT64_MAX);
+    if (rng_.Chance(1, 10))
+      member_.store->ReclaimSpace(rng_.Chance(1, 4) ? Room{.bytes = 0, .disk_is_low = rng_.Chance(1, 2)}
+                                                    : Room{});
     if (rng_.Chance(1, 20)) {
       EXPECT_TRUE(member_.kv().FlushAll().ok());
     }
@@ -251,7 +253,7 @@ class RemovalRun {
 
   // As a member's timer does.
   void Resume() {
-    member_.store->ReclaimSpace(UINT64_MAX);
+    member_.store->ReclaimSpace({});
     worker_->RunAll();
     EXPECT_EQ(member_.store->background_status(), absl::OkStatus());
   }

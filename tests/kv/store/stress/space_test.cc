@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <future>
 #include <optional>
 #include <vector>
 
@@ -10,6 +12,8 @@
 #include "kv/store/table_files.h"
 #include "kv/store/view.h"
 #include "raft/base/rng.h"
+#include "raft/log/reserve_file.h"
+#include "raft/replica/group.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/stress/faulty_disk.h"
 #include "tests/kv/store/stress/member.h"
@@ -28,20 +32,25 @@ class DeadSpace : public testing::Test {
     Apply(RaiseToPackedRows());
   }
 
-  void Open() {
+  void Open(std::uint64_t always_scanned_bytes = StoreOptions().always_scanned_bytes) {
     member_.reset();
     member_.emplace(
         Member::OnDisk(disk_.root(), {.reclaim_bytes = 0,
+                                      .always_scanned_bytes = always_scanned_bytes,
                                       .compaction_pause = {},
                                       .on_damage = [this](const absl::Status&) { damaged_ = true; }})
             .value());
   }
 
-  void Apply(Payload command) {
+  raft::Entry EntryOf(Payload command) {
     raft::Entry entry;
     entry.id = {.term = raft::Term{1}, .index = raft::Index{member_->applied() + 1}};
     entry.kind = raft::EntryKind::kCommand;
     entry.payload = std::move(command);
+    return entry;
+  }
+  void Apply(Payload command) {
+    const raft::Entry entry = EntryOf(std::move(command));
     ASSERT_TRUE(member_->Apply({&entry, 1}).ok());
   }
 
@@ -67,12 +76,19 @@ class DeadSpace : public testing::Test {
     }));
   }
 
+  void Delete(const std::string& key, const std::string& end) {
+    etcdserverpb::DeleteRangeRequest request;
+    request.set_key(key);
+    request.set_range_end(end);
+    Apply(EncodeCommand(CommandKind::kDeleteRange, request.SerializeAsString()));
+  }
+
   void StartCompaction() {
     etcdserverpb::CompactionRequest request;
     request.set_revision(reader().current_revision().value());
     Apply(EncodeCommand(CommandKind::kCompact, request.SerializeAsString()));
   }
-  bool IsCompacted() { return compactor().done() == reader().current_revision(); }
+  bool IsCompacted() { return compactor().status().done == reader().current_revision(); }
   void Compact() {
     StartCompaction();
     ASSERT_TRUE(Eventually([&] { return IsCompacted(); }));
@@ -80,14 +96,14 @@ class DeadSpace : public testing::Test {
 
   bool ShrinksTo(std::uint64_t values, std::uint64_t room = kAmple) {
     return Eventually([&] {
-      member_->store->ReclaimSpace(room);
+      member_->store->ReclaimSpace({.bytes = room});
       return reader().sizes().allocated < (values + 6) * kValue;
     });
   }
   // In values, once RocksDB has moved its new tables and a snapshot is the only obstacle.
   std::uint64_t Pinned() {
     EXPECT_TRUE(Eventually([&] {
-      member_->store->ReclaimSpace(kAmple);
+      member_->store->ReclaimSpace({});
       return reader().sizes().pinned > 0;
     }));
     return reader().sizes().pinned / kValue;
@@ -163,7 +179,7 @@ TEST_F(DeadSpace, AStalledStreamEndsOnlyIfItsSpaceIsNeeded) {
   const auto current = reader().OpenRange(all, {}).value();
   Compact();
   EXPECT_EQ(Pinned(), 50U);
-  member_->store->ReclaimSpace(60 * kValue);
+  member_->store->ReclaimSpace({.bytes = 60 * kValue});
   EXPECT_EQ(overtaken->Next({.bytes = kValue}).status(), absl::OkStatus());
   EXPECT_TRUE(ShrinksTo(50, /*room=*/40 * kValue));
   EXPECT_EQ(overtaken->Next({.bytes = kValue}).status(), errors::Compacted());
@@ -179,10 +195,11 @@ TEST_F(DeadSpace, OnAFullDiskTablesAreStillUnlinkedAndRewritesFollowLater) {
   Compact();
   disk_.SetPolicy(
       [](Io io, const std::string& path) { return io == Io::kWrite && path.ends_with(".sst") ? ENOSPC : 0; });
-  member_->store->ReclaimSpace(0);
+  member_->store->ReclaimSpace({.bytes = 0});
   view.reset();
   EXPECT_TRUE(ShrinksTo(95, /*room=*/0));
-  EXPECT_TRUE(Eventually([&] { return compactor().lacked_space(); }));
+  EXPECT_TRUE(
+      Eventually([&] { return compactor().status().obstacle == Compactor::Status::Obstacle::kLacksSpace; }));
   disk_.SetPolicy({});
   EXPECT_TRUE(ShrinksTo(50));
   EXPECT_EQ(member_->store->background_status(), absl::OkStatus());
@@ -242,7 +259,7 @@ TEST_F(DeadSpace, SmallTablesAreMerged) {
   for (int key = 0; key < 60; ++key) Fill(1, key);
   Compact();
   EXPECT_TRUE(Eventually([&] {
-    member_->store->ReclaimSpace(kAmple);
+    member_->store->ReclaimSpace({});
     return member_->kv().Tables().size() < 20;
   }));
 }
@@ -250,10 +267,7 @@ TEST_F(DeadSpace, SmallTablesAreMerged) {
 TEST_F(DeadSpace, TheIndexShrinksAfterAMassDeletion) {
   Fill(20'000, 0, /*bytes=*/0);
   Compact();
-  etcdserverpb::DeleteRangeRequest all;
-  all.set_key("k");
-  all.set_range_end("l");
-  Apply(EncodeCommand(CommandKind::kDeleteRange, all.SerializeAsString()));
+  Delete("k", "l");
   Fill(1);
   Compact();
   EXPECT_TRUE(ShrinksTo(1));
@@ -275,46 +289,215 @@ TEST_F(DeadSpace, ARecordOfAnEarlierReleaseIsReadForItsSize) {
   EXPECT_EQ(schema::LatestVersion(member_->kv(), nullptr, row).value(), sized);
 }
 
-// In memory, with the inline worker: all work that is due has been done when a call returns.
+TEST_F(DeadSpace, LargeDeadRecordsOfAnEarlierReleaseDoNotCountAsAverage) {
+  for (int round = 0; round < 2; ++round) {
+    etcdserverpb::PutRequest put;
+    for (int key = 0; key < 1000; ++key) {
+      put.set_key(fmt::format("s{}{}", round, key));
+      Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    }
+    Fill(50, 50 * round);
+  }
+  Compact();
+  const std::unique_ptr<WriteBatch> batch = member_->kv().NewBatch();
+  {
+    const auto cursor = member_->kv().NewCursor(Family::kIndex, {});
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+      VersionInfo unsized = schema::DecodeVersion(cursor->value()).value();
+      unsized.size = 0;
+      batch->Put(Family::kIndex, cursor->key(), schema::EncodeVersion(unsized));
+    }
+  }
+  ASSERT_TRUE(member_->kv().Write(*batch).ok());
+  Delete("k", "l");
+  Compact();
+  EXPECT_LT(reader().sizes().in_use, 30 * kValue);
+}
+
+TEST_F(DeadSpace, RisingKeysLeaveFewTablesInEachFamily) {
+  for (int key = 0; key < 60; ++key) {
+    Fill(1, key, /*bytes=*/10);
+    Fill(1, key, /*bytes=*/10);
+    Compact();
+  }
+  EXPECT_TRUE(Eventually([&] {
+    member_->store->ReclaimSpace({});
+    return member_->kv().Tables().size() < 30;
+  })) << member_->kv().Tables().size();
+}
+
+// The store's disk has no space to spare for optional writes.
+TEST_F(DeadSpace, ATableThatACheckpointLinksIsNotRewrittenOnAShortDisk) {
+  Fill(50);
+  Fill(45);
+  AwaitTableMoves();
+  const std::string checkpoint = disk_.root() + "/checkpoint";
+  ASSERT_EQ(member_->kv().Checkpoint(checkpoint), absl::OkStatus());
+  std::optional<raft::ReserveFile> reserve(std::in_place, disk_.root());
+  reserve->SetFloor(UINT64_MAX);
+  Compact();
+  EXPECT_EQ(Pinned(), 45U);
+  std::filesystem::remove_all(checkpoint);
+  EXPECT_TRUE(Eventually([&] {
+    member_->store->ReclaimSpace({});
+    return compactor().status().obstacle == Compactor::Status::Obstacle::kLacksSpace;
+  }));
+  reserve.reset();
+  EXPECT_TRUE(ShrinksTo(50));
+}
+
+TEST_F(DeadSpace, TheApplierWaitsForSpaceUntilItReturnsOrTheMemberStops) {
+  raft::ReserveFile reserve(disk_.root());
+  member_->store->ReclaimSpace({.disk_is_low = true, .kept = Room::Kept::kFloorAndTable});
+  for (const bool stops : {false, true}) {
+    reserve.SetFloor(UINT64_MAX);
+    etcdserverpb::PutRequest put;
+    put.set_key("k");
+    const raft::Entry entry = EntryOf(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    std::future<absl::Status> applied =
+        std::async(std::launch::async, [&] { return member_->Apply({&entry, 1}).status(); });
+    EXPECT_EQ(applied.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+    stops ? member_->store->CancelWaiters(errors::Stopped()) : reserve.SetFloor(0);
+    EXPECT_EQ(applied.get().code(), stops ? absl::StatusCode::kResourceExhausted : absl::StatusCode::kOk);
+  }
+}
+
+// An index that is too large to be scanned after each compaction.
 class LargeIndex : public DeadSpace {
  protected:
   void SetUp() override {
-    member_.reset();
-    member_.emplace(Member::InMemory());
+    Open(/*always_scanned_bytes=*/0);
     Apply(RaiseToPackedRows());
-    etcdserverpb::PutRequest put;
-    for (int key = 0; key < 900; ++key) {  // Over 8 MiB, for an interval of two seconds.
-      put.set_key(std::to_string(key) + std::string(kValue, 'k'));
-      Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
-    }
+    Fill(20'000, 0, /*bytes=*/0);
     Compact();
-    Fill(1);
-    StartCompaction();
-    ASSERT_FALSE(IsCompacted());
+    ASSERT_TRUE(IsScanned());
+    Fill(1, 0, /*bytes=*/0);
+    Compact();
+  }
+  bool IsScanned() { return compactor().status().scanned == reader().current_revision(); }
+  std::uint64_t SkippedByACount() {
+    const auto cursor = member_->kv().NewCursor(Family::kIndex, {});
+    std::uint64_t rows = 0;
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++rows;
+    return rows + cursor->skipped_tombstones() - reader().sizes().keys;
   }
 };
 
-TEST_F(LargeIndex, FrequentCompactionsShareALaterScan) {
-  for (int tick = 0; tick < 20; ++tick) {
-    Fill(1);
-    StartCompaction();
-    ASSERT_TRUE(reader().sizes().counting) << tick;
-    member_->store->ReclaimSpace(kAmple);
+TEST_F(LargeIndex, IsScannedOnceEnoughHasDied) {
+  EXPECT_FALSE(IsScanned());
+  EXPECT_FALSE(reader().sizes().counting);
+  for (int i = 0; i < 2; ++i) Fill(100);
+  Compact();
+  EXPECT_TRUE(IsScanned());
+}
+
+TEST_F(LargeIndex, IsScannedAgainForTheDeletionsAtTheCompactRevision) {
+  Delete("k", "l");
+  Compact();
+  Fill(1, 0, /*bytes=*/0);
+  Compact();
+  EXPECT_TRUE(ShrinksTo(1));
+}
+
+TEST_F(LargeIndex, IsScannedForAPhysicalCompaction) {
+  const raft::AwaitedStatus compacted;
+  member_->store->WhenCompacted(reader().current_revision(), compacted.Setter());
+  EXPECT_EQ(compacted.Wait(), absl::OkStatus());
+  EXPECT_TRUE(IsScanned());
+}
+
+TEST_F(LargeIndex, IsScannedWhenRoomIsShort) {
+  member_->store->ReclaimSpace({.bytes = kValue});
+  EXPECT_TRUE(Eventually([&] { return IsScanned(); }));
+}
+
+TEST_F(LargeIndex, IsScannedAfterACrashButNotAfterACleanStop) {
+  const Revision scanned = compactor().status().scanned;
+  ASSERT_TRUE(Eventually([&] {
+    member_->store->ReclaimSpace({});
+    return compactor().status().obstacle == Compactor::Status::Obstacle::kNone;
+  }));
+  ASSERT_TRUE(member_->store->Close().ok());
+  Open(/*always_scanned_bytes=*/0);
+  Fill(1, 0, /*bytes=*/0);
+  Compact();
+  EXPECT_EQ(compactor().status().scanned, scanned);
+  ASSERT_TRUE(member_->kv().FlushAll().ok());
+  Open(/*always_scanned_bytes=*/0);
+  EXPECT_TRUE(Eventually([&] { return IsScanned(); }));
+}
+
+TEST_F(LargeIndex, ReadsStopPayingForDeletedKeys) {
+  Delete("k00000", "k00300");
+  Fill(1, 500, /*bytes=*/0);
+  Compact();
+  ASSERT_GE(SkippedByACount(), 300U);
+  etcdserverpb::RangeRequest first;
+  first.set_key("k");
+  first.set_range_end("k00301");
+  EXPECT_TRUE(Eventually([&] {
+    for (int i = 0; i < 10; ++i) EXPECT_TRUE(reader().Range(first, {}).ok());
+    member_->store->ReclaimSpace({});
+    return SkippedByACount() == 0;
+  })) << SkippedByACount();
+}
+
+// Keys of a prefix and a suffix, each of them of a seeded length.
+class DeletionPrice : public DeadSpace, public testing::WithParamInterface<std::uint64_t> {
+ protected:
+  static constexpr int kKeys = 5000;
+
+  void SetUp() override {
+    Rng rng(GetParam());
+    const std::string prefix = "p" + std::string(rng.Chance(1, 2) ? rng.Below(300) : 0, 'x');
+    const std::size_t random_bytes = rng.Chance(1, 3) ? 0 : rng.Below(rng.Chance(1, 2) ? 20 : 200);
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(GetParam() % 2 == 0 ? 0 : 7);
+    grant.set_ttl(600);
+    if (grant.id() != 0) Apply(EncodeCommand(CommandKind::kLeaseGrant, grant.SerializeAsString()));
+    etcdserverpb::PutRequest put;
+    put.set_lease(grant.id());
+    for (int key = 0; key < kKeys; ++key) {
+      put.set_key(fmt::format("{}{:05}", prefix, key * 7919 % kKeys));
+      for (std::size_t i = 0; i < random_bytes; ++i)
+        put.mutable_key()->push_back(static_cast<char>(rng.Next()));
+      Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    }
   }
-  EXPECT_TRUE(IsCompacted());
+
+  std::uint64_t BytesOnDisk() {
+    member_->store->FreezeIndex(Freeze::kAlways);
+    EXPECT_TRUE(Eventually([&] { return member_->store->generation()->index().Empty(); }));
+    EXPECT_TRUE(member_->kv().FlushAll().ok());
+    return member_->kv().bytes_on_disk();
+  }
+  std::uint64_t PriceOf(const DeletedKeys& keys) { return reader().PriceDeletion(keys, {}).value(); }
+
+  const KeyRange all_ = KeyRange::FromPrefix("p");
+};
+
+TEST_P(DeletionPrice, CoversWhatIsWrittenAndLittleMore) {
+  const std::uint64_t before = BytesOnDisk();
+  const std::uint64_t price = PriceOf(all_);
+  EXPECT_EQ(PriceOf(LeaseId{7}), GetParam() % 2 == 0 ? 0 : price);
+  const std::uint64_t price_of_all = reader().sizes().price_of_all;
+  Delete("p", "q");
+  const std::uint64_t written = BytesOnDisk() - before;
+  EXPECT_LE(written, price);
+  EXPECT_LE(written, price_of_all);
+  EXPECT_GE(written, price / 3);
 }
 
-TEST_F(LargeIndex, APhysicalCompactionDoesNotWait) {
-  const auto result = std::make_shared<std::optional<absl::Status>>();
-  member_->store->WhenCompacted(reader().current_revision(),
-                                [result](const absl::Status& status) { *result = status; });
-  EXPECT_EQ(*result, absl::OkStatus());
+TEST_P(DeletionPrice, AnAffordablePartIsTheLargestThatFits) {
+  const std::uint64_t budget = PriceOf(all_) / (2 + GetParam());
+  const KeyRange part = reader().FindAffordablePart(all_, budget).value().value();
+  EXPECT_EQ(part.begin, "p");
+  EXPECT_LE(PriceOf(part), budget);
+  EXPECT_GT(PriceOf(part), budget - 2000);
+  EXPECT_EQ(reader().FindAffordablePart(all_, 10).value().has_value(), false);
 }
 
-TEST_F(LargeIndex, AStoreThatIsShortOfRoomDoesNotWait) {
-  member_->store->ReclaimSpace(900 * kValue);
-  EXPECT_TRUE(IsCompacted());
-}
+INSTANTIATE_TEST_SUITE_P(Seeds, DeletionPrice, testing::Range<std::uint64_t>(1, 11));
 
 }  // namespace
 }  // namespace cairn::kv::stress

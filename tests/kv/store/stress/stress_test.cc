@@ -140,7 +140,7 @@ class StoreStress : public testing::TestWithParam<std::uint64_t> {
     while (member.applied() < end && !failed_ &&
            Succeeded(model_.Apply(member, rng.Between(1, batch_max)), "apply")) {
       if (rng.Chance(1, 40)) member.store->StartFlush();
-      if (rng.Chance(1, 10)) member.store->ReclaimSpace(UINT64_MAX);
+      if (rng.Chance(1, 10)) member.store->ReclaimSpace({});
       Pause(rng, 4000);
     }
     running_ = false;

@@ -1,0 +1,233 @@
+#include "kv/api/services/disk_admission.h"
+
+#include <absl/strings/ascii.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "kv/api/protocol/errors.h"
+#include "kv/apply/space_cost.h"
+#include "kv/model/errors.h"
+#include "kv/model/text.h"
+#include "kv/store/deletion_price.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+using Confirmation = SpaceAccount::Confirmation;
+
+constexpr std::chrono::milliseconds kClaimPollInterval{5};
+constexpr std::uint64_t kKeysPricedOnAPoller = 512;
+
+// Adds up the deletions of a request, until they exceed `limits.max_bytes`.
+class DeletionPricer {
+ public:
+  DeletionPricer(Reader& reader, const ReadLimits& limits) : reader_(reader), limits_(limits) {}
+
+  absl::StatusOr<std::uint64_t> Of(const DiskDemand& demand) {
+    if (demand.deletion != nullptr) return Of(*demand.deletion);
+    if (demand.txn != nullptr) return Of(*demand.txn);
+    return demand.revoked == LeaseId{} ? 0 : Read(demand.revoked);
+  }
+  // The most expensive range or lease so far.
+  [[nodiscard]] const std::optional<DeletedKeys>& largest() const { return largest_; }
+
+ private:
+  absl::StatusOr<std::uint64_t> Of(const etcdserverpb::DeleteRangeRequest& deletion) {
+    if (deletion.range_end().empty()) return PriceOfOneKey(deletion.key());
+    return Read(KeyRange::FromRequest(deletion.key(), deletion.range_end()));
+  }
+
+  // The branch is chosen only when the entry is applied, so the more expensive one counts.
+  absl::StatusOr<std::uint64_t> Of(const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion)
+    std::uint64_t most = 0;
+    for (const auto* branch : {&txn.success(), &txn.failure()}) {
+      std::uint64_t sum = 0;
+      for (auto op = branch->begin(); op != branch->end() && sum <= limits_.max_bytes; ++op) {
+        if (!op->has_request_delete_range() && !op->has_request_txn()) continue;
+        CAIRN_ASSIGN_OR_RETURN(const std::uint64_t price, op->has_request_txn()
+                                                              ? Of(op->request_txn())
+                                                              : Of(op->request_delete_range()));
+        sum += price;
+      }
+      most = std::max(most, sum);
+    }
+    return most;
+  }
+
+  // On a poller the ranges of a transaction share one limit.
+  absl::StatusOr<std::uint64_t> Read(DeletedKeys keys) {
+    CAIRN_ASSIGN_OR_RETURN(const std::uint64_t price, reader_.PriceDeletion(keys, limits_));
+    if (limits_.in_memory) limits_.max_keys /= 2;
+    if (price > largest_price_) {
+      largest_price_ = price;
+      largest_ = std::move(keys);
+    }
+    return price;
+  }
+
+  Reader& reader_;
+  ReadLimits limits_;
+  std::optional<DeletedKeys> largest_;
+  std::uint64_t largest_price_ = 0;
+};
+
+// The applier denies such a request without writing anything, and its sender must learn nothing of the keys.
+bool WillBeDenied(const Backend& backend, const CallerIdentity& caller, const DiskDemand& demand) {
+  const auto is_allowed = [&](const auth::Rights& rights) {
+    std::vector<LeaseId> leases;
+    if (demand.deletion != nullptr) return rights.Allows(*demand.deletion);
+    if (demand.txn != nullptr) return rights.Allows(*demand.txn, leases);
+    return backend.access.AllowsLease(rights, auth::Access::kWrite, demand.revoked).value_or(true);
+  };
+  return absl::IsPermissionDenied(backend.access.Check(caller, AccessLevel::kPermission, is_allowed));
+}
+
+// An argument cannot have a zero byte, but a quoted string in a transaction can.
+std::string CommandToDelete(const KeyRange& range) {
+  if ((range.begin + range.end).find('\0') == std::string::npos)
+    return fmt::format("cairnctl del -- {} {}", ShellWord(range.begin), ShellWord(range.end));
+  const auto quoted = [](std::string_view key) {
+    std::string text;
+    for (const char byte : key) {
+      text += absl::ascii_isalnum(static_cast<unsigned char>(byte)) || byte == '/'
+                  ? std::string(1, byte)
+                  : fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+    }
+    return '"' + text + '"';
+  };
+  return fmt::format("printf '%s\\n' '' 'del {} {}' '' '' | cairnctl txn", quoted(range.begin),
+                     quoted(range.end));
+}
+
+// The part takes half of the budget, so that it still fits when the user runs the command. Its bounds are
+// parts of stored keys, so only a user who may read them gets it.
+absl::Status DoesNotFit(const Backend& backend, const CallerIdentity& caller,
+                        const std::optional<DeletedKeys>& keys, std::uint64_t budget) {
+  Reader& reader = backend.deps.reader;
+  const Revision current = reader.current_revision();
+  std::optional<KeyRange> part;
+  if (keys) part = reader.FindAffordablePart(*keys, budget / 2).value_or(std::nullopt);
+  const auto may_read = [&part](const auth::Rights& rights) {
+    return rights.Allows(auth::Access::kRead, *part) && rights.Allows(auth::Access::kRead, part->end);
+  };
+  std::string advice;
+  if (part && backend.access.Check(caller, AccessLevel::kPermission, may_read).ok()) {
+    advice = fmt::format("delete a part with `{} && cairnctl compaction --physical {}`",
+                         CommandToDelete(*part), Next(current));
+  } else if (reader.compacted_revision() < current) {
+    advice = fmt::format("delete fewer keys at a time, or run `cairnctl compaction --physical {}`", current);
+  } else {
+    advice = "delete fewer keys at a time, or free some disk space";
+  }
+  return absl::ResourceExhaustedError(fmt::format(
+      "{}: a deletion takes disk space until it is compacted, and this one needs more than the {} "
+      "bytes that are left: {}, and try again",
+      MessageOf(errors::NoSpace()), budget, advice));
+}
+
+// Waits for the account, which notifies nobody.
+class ClaimWait {
+ public:
+  ClaimWait(const Backend& backend, const std::atomic<bool>& cancelled)
+      : backend_(backend), cancelled_(cancelled) {}
+
+  // Fails if the wait has to end. Without a leader no report is applied and no claim ends.
+  [[nodiscard]] absl::Status Pause() const {
+    if (backend_.stopping.load()) return errors::Stopped();
+    if (cancelled_) return RequestCanceled();
+    if (std::chrono::steady_clock::now() >= deadline_)
+      return backend_.deps.group.status().leader ? errors::TooManyRequests() : errors::NoLeader();
+    std::this_thread::sleep_for(kClaimPollInterval);
+    return absl::OkStatus();
+  }
+
+ private:
+  const Backend& backend_;
+  const std::atomic<bool>& cancelled_;
+  const std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::now() +
+                                                          backend_.options.large_response_deadline +
+                                                          backend_.options.leader_timeout;
+};
+
+// The keys are priced again when the budget has fallen below their price, because the request that took the
+// space may have deleted the same ones.
+absl::Status AwaitDeletions(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
+                            const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim) {
+  SpaceAccount& account = *backend.deps.space_account;
+  const ClaimWait wait(backend, cancelled);
+  std::optional<std::uint64_t> price;
+  for (bool is_claimed = false;;) {
+    if (is_claimed) {
+      const Confirmation confirmation = account.Confirm(claim);
+      if (confirmation == Confirmation::kConfirmed) return absl::OkStatus();
+      is_claimed = confirmation == Confirmation::kPending;
+    } else {
+      const std::uint64_t budget = account.deletion_budget();
+      if (!price || *price > budget) {
+        if (budget == SpaceAccount::kUnlimited || WillBeDenied(backend, caller, demand))
+          return absl::OkStatus();
+        DeletionPricer pricer(backend.deps.reader, {.max_bytes = budget, .cancelled = &cancelled});
+        CAIRN_ASSIGN_OR_RETURN(price, pricer.Of(demand));
+        if (*price > budget) return DoesNotFit(backend, caller, pricer.largest(), budget);
+      }
+      is_claimed = account.TryClaimDeletions(*price, SpaceAccount::Report::kIfNeeded, claim);
+      if (is_claimed) continue;
+    }
+    CAIRN_RETURN_IF_ERROR(wait.Pause());
+  }
+}
+
+bool MayDelete(const DiskDemand& demand) {
+  return demand.deletion != nullptr || demand.txn != nullptr || demand.revoked != LeaseId{};
+}
+
+}  // namespace
+
+DiskDemand DemandOf(const etcdserverpb::RequestOp& op) {
+  if (op.has_request_put()) return {.put_cost = CostOf(op.request_put())};
+  if (op.has_request_txn()) return {.put_cost = CostOf(op.request_txn()), .txn = &op.request_txn()};
+  return {.deletion = &op.request_delete_range()};
+}
+
+bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount::Claim& claim) {
+  SpaceAccount* const account = backend.deps.space_account;
+  if (account == nullptr) return true;
+  if (!account->TryClaimPuts(demand.put_cost, claim)) return false;
+  const std::uint64_t budget = account->deletion_budget();
+  if (budget == SpaceAccount::kUnlimited || !MayDelete(demand)) return true;
+  const ReadLimits limits{.max_bytes = budget, .max_keys = kKeysPricedOnAPoller, .in_memory = true};
+  const absl::StatusOr<std::uint64_t> price = DeletionPricer(backend.deps.reader, limits).Of(demand);
+  if (price.ok() && *price <= budget &&
+      account->TryClaimDeletions(*price, SpaceAccount::Report::kNever, claim))
+    return true;
+  claim = {};  // A claim that waits in the worker's queue would block the requests before it.
+  return false;
+}
+
+absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
+                            const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim) {
+  if (MayDelete(demand)) CAIRN_RETURN_IF_ERROR(AwaitDeletions(backend, caller, demand, cancelled, claim));
+  const ClaimWait wait(backend, cancelled);
+  while (!backend.deps.space_account->TryClaimPuts(demand.put_cost, claim))
+    CAIRN_RETURN_IF_ERROR(wait.Pause());
+  return absl::OkStatus();
+}
+
+bool IsLackOfSpace(const absl::Status& status) {
+  return MessageOf(status).starts_with(MessageOf(errors::NoSpace()));
+}
+
+std::string PlaceholderTxn() {
+  etcdserverpb::TxnRequest txn;
+  txn.add_success();
+  return txn.SerializeAsString();
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/backend/backend.h"
+#include "kv/space/space_account.h"
+
+// Claims the disk space of a request in the SpaceAccount, for unary calls and pipelines (ADR 11).
+namespace cairn::kv::api {
+
+// What a request writes. At most one of the last three is set.
+struct DiskDemand {
+  std::uint64_t put_cost = 0;  // As in kv/apply/space_cost.h.
+  const etcdserverpb::DeleteRangeRequest* deletion = nullptr;
+  const etcdserverpb::TxnRequest* txn = nullptr;  // REQUIRES: CheckTxn() has accepted it.
+  LeaseId revoked = {};
+};
+DiskDemand DemandOf(const etcdserverpb::RequestOp& op);
+
+// Never blocks. After false, the request needs AwaitDiskSpace().
+[[nodiscard]] bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount::Claim& claim);
+// Blocks while other requests hold the space. Fails with ResourceExhausted if the deletions alone do not fit;
+// that error names a command that does.
+absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
+                            const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim);
+[[nodiscard]] bool IsLackOfSpace(const absl::Status& status);  // Whether it is that error.
+
+// Only the applier knows whether a request in a session is a retry of one that took effect. So this
+// transaction is proposed under the sequence number of a request that does not fit. It changes nothing and
+// fails with errors::KeyNotFound(), unless the session has an earlier result.
+std::string PlaceholderTxn();
+
+}  // namespace cairn::kv::api

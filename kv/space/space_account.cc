@@ -1,0 +1,197 @@
+#include "kv/space/space_account.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/base/assert.h"
+
+namespace cairn::kv {
+namespace {
+
+// With so much space no burst can fill a disk between two steps, and the pollers share no counter.
+constexpr std::uint64_t kAmpleBytes = std::uint64_t{2} << 30;
+constexpr std::uint64_t kMinPutLimit = 1 << 20;
+// A claim below this part of a member's share never waits for a report, also while a large one is held.
+constexpr std::uint64_t kShareOfASmallClaim = 256;
+constexpr std::uint64_t kStepsBetweenReports = 128;
+constexpr std::uint64_t kStepsUntilAReportExpires = 3 * kStepsBetweenReports;
+
+std::uint64_t Left(std::uint64_t all, std::uint64_t taken) { return all - std::min(all, taken); }
+
+}  // namespace
+
+SpaceAccount::Claim& SpaceAccount::Claim::operator=(Claim&& other) noexcept {
+  std::swap(account_, other.account_);
+  std::swap(puts_, other.puts_);
+  std::swap(deletions_, other.deletions_);
+  std::swap(awaited_report_, other.awaited_report_);
+  std::swap(member_total_, other.member_total_);
+  return *this;
+}
+
+void SpaceAccount::Step(Measurement measurement) {
+  puts_ -= ended_puts_.exchange(0);
+  const absl::MutexLock lock(&mu_);
+  own_ = std::move(measurement);
+  const std::uint64_t ended = std::exchange(ended_deletions_[++steps_ % ended_deletions_.size()], 0);
+  CAIRN_ASSERT(ended <= deletions_, "{} of {} claimed bytes have ended", ended, deletions_);
+  deletions_ -= ended;
+  std::erase_if(reports_, [now = steps_](const auto& each) {
+    return now - each.second.step > kStepsUntilAReportExpires;
+  });
+  UpdateLimits();
+}
+
+void SpaceAccount::OnReport(const DiskReport& report) {
+  const absl::MutexLock lock(&mu_);
+  reports_[report.member] = {.report = report, .step = steps_};
+  if (report.member == self_) {
+    ++own_reports_;
+    claimed_before_own_report_ = ClaimedByOthers();
+  }
+  UpdateLimits();
+}
+
+// Members report their figures only while one of them is short of space, so a healthy cluster writes nothing.
+std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
+  const absl::MutexLock lock(&mu_);
+  const DiskReport now{.member = self_,
+                       .low = own_.low,
+                       .spendable = own_.spendable,
+                       .claimed = deletions_,
+                       .store_bytes = own_.store_bytes};
+  bool is_wanted = now.low || IsTight(now.spendable);
+  for (const auto& [member, last] : reports_)
+    is_wanted = is_wanted || last.report.low || IsTight(last.report.spendable);
+  bool is_outdated = true;
+  if (const auto last = reports_.find(self_); last != reports_.end()) {
+    const auto differ = [least = std::max(now.spendable / 8, kMinPutLimit / 4)](std::uint64_t a,
+                                                                                std::uint64_t b) {
+      return std::max(a, b) - std::min(a, b) > least;
+    };
+    const DiskReport& before = last->second.report;
+    is_outdated = steps_ - last->second.step >= kStepsBetweenReports ||
+                  differ(now.spendable, before.spendable) || differ(now.claimed, before.claimed);
+  }
+  if (now.low != listed_as_low || own_reports_ < awaited_report_ || (is_wanted && is_outdated)) return now;
+  return std::nullopt;
+}
+
+// The cluster admits entries that a minority may lack the space for. Such a member falls behind instead of
+// filling its disk, and continues once a backup has ended, its compactor has caught up or an operator has
+// made room. Members that the cluster needs must not wait: their puts are rejected, their deletions were
+// priced to fit, and those are the only way out. Until its own report is applied, a member cannot tell which
+// it is, so it waits only at the last moment.
+Room::Kept SpaceAccount::KeptByApplier(bool listed_as_low, bool majority_is_low) const {
+  const absl::MutexLock lock(&mu_);
+  if (!own_.low) return Room::Kept::kNothing;
+  if (listed_as_low && (!majority_is_low || is_left_out_)) return Room::Kept::kFloorAndTable;
+  return majority_is_low ? Room::Kept::kNothing : Room::Kept::kFloor;
+}
+
+// As with puts, a minority that is out of space does not stop the cluster. But members with equal volumes
+// always differ a little, so each counts that has at least half of what a majority has.
+//
+// A member without a report is taken to have what this one has. A report may be from before entries that this
+// member has applied, so it counts as more than this member's figure only as far as the growth of the store
+// does not explain the difference.
+std::uint64_t SpaceAccount::ClusterSpendable() const {
+  std::vector<std::uint64_t> figures;
+  for (const raft::NodeId voter : own_.voters) {
+    figures.push_back(own_.spendable);
+    const auto found = reports_.find(voter);
+    if (voter == self_ || found == reports_.end()) continue;
+    const DiskReport& report = found->second.report;
+    figures.back() = std::max(std::min(own_.spendable, report.spendable),
+                              Left(report.spendable, Left(own_.store_bytes, report.store_bytes)));
+  }
+  if (figures.empty()) return own_.spendable;
+  std::ranges::sort(figures);
+  return *std::ranges::lower_bound(figures, figures[(figures.size() - 1) / 2] / 2);
+}
+
+std::uint64_t SpaceAccount::ClaimedByOthers() const {
+  std::uint64_t claimed = 0;
+  for (const auto& [member, last] : reports_) claimed += member == self_ ? 0 : last.report.claimed;
+  return claimed;
+}
+
+// The others do not report their puts, and are taken to have as many.
+std::uint64_t SpaceAccount::claimed_bytes() const {
+  const absl::MutexLock lock(&mu_);
+  return deletions_ + ClaimedByOthers() + puts_ * own_.voters.size();
+}
+
+// What each member may admit without the others knowing. Together that is half of `bytes`.
+std::uint64_t SpaceAccount::ShareOf(std::uint64_t bytes) const {
+  return bytes / 2 / std::max<std::size_t>(own_.voters.size(), 1);
+}
+
+bool SpaceAccount::IsTight(std::uint64_t spendable) const { return spendable / 2 <= own_.price_of_all; }
+
+void SpaceAccount::UpdateLimits() {
+  const std::uint64_t spendable = ClusterSpendable();
+  deletion_budget_ = IsTight(spendable) ? spendable : kUnlimited;
+  // A member that waits applies no reports, so their expiry must not end the wait.
+  if (reports_.size() > (reports_.contains(self_) ? 1U : 0U) || !own_.low)
+    is_left_out_ = own_.spendable < std::min(spendable, own_.price_of_all);
+  const std::uint64_t for_puts = std::min(Left(spendable, deletions_ + ClaimedByOthers()), own_.log_bytes);
+  put_limit_ = for_puts > kAmpleBytes ? kUnlimited : std::max(ShareOf(for_puts), kMinPutLimit);
+}
+
+// This only paces puts, so that the low threshold stops them in time. A put takes space in the log and in the
+// store. One that exceeds the limit is the last to be admitted, so a large one waits no longer than a small
+// one.
+bool SpaceAccount::TryClaimPuts(std::uint64_t bytes, Claim& claim) {
+  const std::uint64_t limit = put_limit_.load(std::memory_order_relaxed);
+  if (limit == kUnlimited || bytes == 0) return true;
+  if (puts_.load(std::memory_order_relaxed) >= limit) return false;
+  puts_ += 2 * bytes;
+  claim.puts_ += 2 * bytes;
+  claim.account_ = this;
+  return true;
+}
+
+// Deletions through several members must not spend the same bytes. One that exceeds this member's share is
+// therefore reported first. The log orders the reports, and a claim yields to those that precede it.
+bool SpaceAccount::TryClaimDeletions(std::uint64_t bytes, Report report, Claim& claim) {
+  if (bytes == 0) return true;
+  const absl::MutexLock lock(&mu_);
+  if (deletion_budget_ == kUnlimited) return true;
+  const std::uint64_t left = Left(deletion_budget_, ClaimedByOthers());
+  const bool needs_report = own_.voters.size() > 1 && deletions_ + bytes > ShareOf(left) / 2 &&
+                            bytes > ShareOf(left) / kShareOfASmallClaim;
+  if (bytes > Left(left, deletions_) || (needs_report && report == Report::kNever)) return false;
+  deletions_ += bytes;
+  claim.deletions_ += bytes;
+  claim.member_total_ = deletions_;
+  claim.account_ = this;
+  if (needs_report) claim.awaited_report_ = awaited_report_ = own_reports_ + 1;
+  return true;
+}
+
+SpaceAccount::Confirmation SpaceAccount::Confirm(Claim& claim) {
+  if (claim.awaited_report_ == 0) return Confirmation::kConfirmed;
+  const absl::MutexLock lock(&mu_);
+  if (own_reports_ < claim.awaited_report_) return Confirmation::kPending;
+  const std::uint64_t total = std::min(claim.member_total_, deletions_);
+  // A report that was already in flight lacks the claim.
+  if (const auto own = reports_.find(self_); own == reports_.end() || own->second.report.claimed < total) {
+    claim.awaited_report_ = awaited_report_ = own_reports_ + 1;
+    return Confirmation::kPending;
+  }
+  claim.awaited_report_ = 0;
+  if (total <= Left(deletion_budget_, claimed_before_own_report_)) return Confirmation::kConfirmed;
+  deletions_ -= std::exchange(claim.deletions_, 0);
+  awaited_report_ = own_reports_ + 1;  // Tells the others.
+  return Confirmation::kWithdrawn;
+}
+
+void SpaceAccount::Release(const Claim& claim) {
+  if (claim.puts_ > 0) ended_puts_ += claim.puts_;
+  if (claim.deletions_ == 0) return;
+  const absl::MutexLock lock(&mu_);
+  ended_deletions_[steps_ % ended_deletions_.size()] += claim.deletions_;
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,112 @@
+#include "kv/store/deletion_price.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "kv/model/errors.h"
+#include "kv/store/range/range_iterator.h"
+#include "kv/store/schema/lease_rows.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+// A deletion writes its key to `revisions`, `index` and `versions`, and a lease's key also to `lease`. The
+// keys of one request go in order, so each table stores little more than where a key differs from the last.
+// A further copy stands for the tables' own indexes and filters.
+constexpr std::uint64_t kCopiesOfAKey = 4;
+constexpr std::uint64_t kCopiesOfALeasedKey = 5;
+constexpr std::uint64_t kBytesPerDeletedKey = 64;
+constexpr std::size_t kKeysBetweenWholeOnes = 16;  // RocksDB's restart interval.
+constexpr std::size_t kMaxBoundBytes = 512;
+
+std::size_t SharedBytes(std::string_view a, std::string_view b) {
+  return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
+}
+
+// The price of ascending keys.
+class PriceSum {
+ public:
+  void Add(std::string_view key, LeaseId lease) {
+    const std::uint64_t copies = lease == LeaseId{} ? kCopiesOfAKey : kCopiesOfALeasedKey;
+    const std::size_t shared = SharedBytes(key, last_);
+    bytes_ += kBytesPerDeletedKey + copies * (key.size() - shared + shared / kKeysBetweenWholeOnes);
+    last_ = key;
+  }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] const std::string& last() const { return last_; }
+
+ private:
+  std::uint64_t bytes_ = 0;
+  std::string last_;
+};
+
+bool IsShort(std::string_view bound) { return !bound.empty() && bound.size() <= kMaxBoundBytes; }
+
+std::unique_ptr<Cursor> AtFirstAttachedRow(const View& view, LeaseId id) {
+  const CursorBounds rows = schema::AttachedRows(id);
+  std::unique_ptr<Cursor> cursor = view.kv().NewCursor(Family::kLease, rows, view.snapshot());
+  cursor->Seek(rows.lower);
+  return cursor;
+}
+
+}  // namespace
+
+absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys& keys,
+                                            const ReadLimits& limits) {
+  KeyBudget budget(limits.max_keys, limits.cancelled);
+  PriceSum price;
+  if (const auto* range = std::get_if<KeyRange>(&keys)) {
+    RangeIterator live(view, *range, schema::EndOf(view.current()), budget);
+    for (; live.Valid() && price.bytes() <= limits.max_bytes; live.Next())
+      price.Add(live.key(), live.info().lease);
+    CAIRN_RETURN_IF_ERROR(live.status());
+    return price.bytes();
+  }
+  const std::unique_ptr<Cursor> rows = AtFirstAttachedRow(view, std::get<LeaseId>(keys));
+  for (; rows->Valid() && price.bytes() <= limits.max_bytes; rows->Next()) {
+    if (!budget.TryConsume()) return errors::WouldBlock();
+    price.Add(schema::AttachedKey(rows->key()), std::get<LeaseId>(keys));
+  }
+  CAIRN_RETURN_IF_ERROR(rows->status());
+  return price.bytes();
+}
+
+// A user will run the command that is made from the result, so it must never cover a key that the request
+// did not. It lies within the requested range, or ends before the first key that has another lease.
+absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const DeletedKeys& keys,
+                                                           std::uint64_t bytes) {
+  const auto* const lease = std::get_if<LeaseId>(&keys);
+  KeyRange range;
+  if (lease == nullptr) {
+    range = std::get<KeyRange>(keys);
+  } else if (const std::unique_ptr<Cursor> rows = AtFirstAttachedRow(view, *lease); rows->Valid()) {
+    range = {.begin = std::string(schema::AttachedKey(rows->key())), .end = "", .unbounded = true};
+  }
+  KeyBudget budget = KeyBudget::Unlimited();
+  RangeIterator live(view, range, schema::EndOf(view.current()), budget);
+  KeyRange part{.begin = range.begin, .end = ""};
+  if (live.Valid() && (!IsShort(part.begin) || part.begin.front() == '\0'))
+    part.begin = live.key().substr(0, SharedBytes(live.key(), range.begin) + 1);
+  PriceSum price;
+  for (; live.Valid() && price.bytes() <= bytes; live.Next()) {
+    const std::string_view between = live.key().substr(0, SharedBytes(live.key(), price.last()) + 1);
+    if (price.bytes() > 0 && IsShort(between)) part.end = between;
+    if (lease != nullptr && live.info().lease != *lease) break;
+    price.Add(live.key(), live.info().lease);
+  }
+  CAIRN_RETURN_IF_ERROR(live.status());
+  if (!IsShort(part.begin) || part.IsEmpty()) return std::nullopt;
+  return part;
+}
+
+std::uint64_t PriceOfOneKey(std::string_view key) { return PriceOfAllKeys(1, key.size()); }
+
+std::uint64_t PriceOfAllKeys(std::uint64_t keys, std::uint64_t key_bytes) {
+  return kBytesPerDeletedKey * keys + kCopiesOfALeasedKey * key_bytes;
+}
+
+}  // namespace cairn::kv
