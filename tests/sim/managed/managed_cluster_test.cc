@@ -42,8 +42,9 @@ TEST(SelfManaged, KeepsInvariantsUnderFaultsWithMoreSeeds) {
     unreached.insert({step + ": leader crashes", step + ": member crashes"});
   std::uint64_t ended_early = 0;
   std::uint64_t seed = 1;
-  // Any change of timing changes which seeds reach the rare situations.
-  for (; seed <= 30 || (!unreached.empty() && seed <= 120); ++seed) {
+  // Any change of timing changes which seeds reach the rare situations. About one run in 25 ends early, and
+  // fewer seeds would exceed the bound below by chance.
+  for (; seed <= 60 || (!unreached.empty() && seed <= 120); ++seed) {
     const ScenarioResult result = RunSelfManaged(seed);
     std::erase_if(unreached, [&](const std::string& each) { return result.reached.contains(each); });
     if (!result.has_quorum) ++ended_early;
