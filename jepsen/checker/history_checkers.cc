@@ -159,6 +159,7 @@ const std::vector<CheckerRow>& Table() {
       {"balances", {CheckBalancesHistory}},
       {"sets", {CheckSetHistory}},
       {"contracts", {CheckContractHistory}},
+      {"space", {CheckContractHistory}},
       {"counter", {CheckCounterHistory}},
       {"queue", {CheckQueueHistory}},
       {"serializable", {CheckSerializableHistory}},

@@ -61,8 +61,13 @@ bool FaultSchedule::CanOverlap(Layer a, Layer b) const {
 
 absl::Status FaultSchedule::Run(std::chrono::seconds time) {
   const auto end = std::chrono::steady_clock::now() + time;
-  while (std::chrono::steady_clock::now() < end) {
+  while (std::chrono::steady_clock::now() < end ||
+         std::ranges::any_of(parts_.workloads, &Workload::NeedsMoreTime)) {
     ShowActiveFaults();
+    if (!std::ranges::all_of(parts_.workloads, &Workload::WantsFaults)) {
+      CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(50)));
+      continue;
+    }
     CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(rng_.Between(200, 2000))));
     absl::Status status;
     const std::vector<const NemesisKind*> drawn = Draw();
@@ -79,6 +84,7 @@ absl::Status FaultSchedule::Run(std::chrono::seconds time) {
     const absl::Status ended = EndAll();
     CAIRN_RETURN_IF_ERROR(status);
     CAIRN_RETURN_IF_ERROR(ended);
+    for (const std::unique_ptr<Workload>& workload : parts_.workloads) workload->OnRoundEnded();
   }
   return absl::OkStatus();
 }

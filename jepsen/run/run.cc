@@ -73,6 +73,7 @@ class Torture {
   absl::Status EnableAuth();
   absl::Status ReadVersion();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
+  std::uint64_t fills_mib() const { return kinds_.empty() ? 0 : kinds_.front()->fills_mib; }
   void StartWorkloads();
   absl::Status InjectFaults(ProgressPrinter& progress);
   // Empty if the throughput suffices.
@@ -128,10 +129,17 @@ absl::StatusOr<ServerSizes> Torture::ChooseSizes() const {
   const ProcessOptions command{.command = {options_.server, "--help"}, .log = PathOf("help.txt")};
   CAIRN_ASSIGN_OR_RETURN(const CommandResult help, RunCommand(command, kStartUp));
   std::remove(command.log.c_str());
-  return DrawServerSizes(options_.seed, help.output);
+  ServerSizes sizes = DrawServerSizes(options_.seed, help.output);
+  // A server fits its files to a small volume, and tables of a few KiB would fill it with 100,000 files.
+  if (fills_mib() > 0) sizes.environment.clear();
+  return sizes;
 }
 
 absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
+  if (fills_mib() > 0 && (!options_.endpoints.empty() || options_.target != "cairn" || options_.migration)) {
+    return absl::InvalidArgumentError(
+        fmt::format("--workload {} needs a cluster of cairn that the run starts", kinds_.front()->name));
+  }
   if (!options_.endpoints.empty()) {
     CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, {}));
     kv::client::TlsCredentials tls;
@@ -150,6 +158,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
       .nodes = options_.nodes,
       .directory = PathOf("data"),
       .logs = PathOf("logs"),
+      .small_disks_mib = fills_mib(),
       .seed = options_.seed,
       .bare = options_.kills || (options_.failover && options_.failover->fault != LeaderFault::kIsolate),
       .secure = options_.secure,
@@ -171,7 +180,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
   }
   std::istringstream flags(options_.server_flags);
   for (std::string flag; flags >> flag;) cluster.flags.push_back(flag);
-  Capabilities capabilities;
+  Capabilities capabilities{.free_space = fills_mib() == 0};
   CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, capabilities));
   if (!cluster.bare) ChooseLinks();
   cluster.namespaces = namespaces_.get();

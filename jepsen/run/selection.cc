@@ -14,6 +14,9 @@ std::string UnavailableReason(const NemesisKind& kind, const RunOptions& options
   const bool ours = options.endpoints.empty();
   const std::size_t nodes = ours ? options.nodes : options.endpoints.size();
   if (!ours && kind.name != "transfer") return "the cluster is external";
+  // The other faults write, copy or lose data, or allow a member to exit.
+  if (!capabilities.free_space && kind.layer != Layer::kProcess && kind.layer != Layer::kNetwork)
+    return "the workload fills the volumes";
   for (const Prerequisite need : kind.needs) {
     switch (need) {
       case Prerequisite::kNothing:
@@ -94,6 +97,8 @@ absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vect
     if (wanted && kind.needs_auth && !has_auth) {
       return absl::InvalidArgumentError(fmt::format("--workload {} needs --secure", kind.name));
     }
+    if (wanted && kind.fills_mib > 0 && names.size() > 1)
+      return absl::InvalidArgumentError(fmt::format("--workload {} runs alone", kind.name));
     if (wanted) selected.push_back(&kind);
   }
   for (const std::string& name : names) {

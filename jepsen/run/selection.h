@@ -19,7 +19,8 @@ struct Selection {
 
 // The features available to a run.
 struct Capabilities {
-  bool mounts = true;  // Small disks can be mounted.
+  bool mounts = true;      // Small disks can be mounted.
+  bool free_space = true;  // No workload fills the volumes.
 };
 
 // Resolves --nemesis. "all" and prefixes such as "partition" select the available matches, and "none"

@@ -10,6 +10,8 @@ constexpr double kLockMinRate = 2;
 constexpr double kMembersMinRate = 5;
 // The auth workload is paced, and a denial does not count as a success.
 constexpr double kAuthMinRate = 5;
+// One request of the space workload may take seconds, and holds up the others.
+constexpr double kSpaceMinRate = 1;
 
 }  // namespace
 
@@ -32,6 +34,8 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
        /*in_mixed=*/true, kMembersMinRate},
       {"auth", "restricted users read, write and watch while their access changes (with --secure)", StartAuth,
        /*in_mixed=*/true, kAuthMinRate, /*needs_auth=*/true},
+      {"space", "fills volumes of 256 MiB, deletes at the limit and follows the runbook (alone; needs root)",
+       StartSpace, /*in_mixed=*/false, kSpaceMinRate, /*needs_auth=*/false, /*fills_mib=*/256},
       {"lock-unfenced", "locks without fencing: it fails, and shows what fencing is for", StartLockUnfenced,
        /*in_mixed=*/false, kLockMinRate},
   };

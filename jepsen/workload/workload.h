@@ -106,6 +106,13 @@ class Workload {
   // Called while no server runs, after etcd has ended and before cairn starts on its data.
   virtual void OnSwap() {}
 
+  // While this is false, no new round of faults begins. Called while the clients run.
+  virtual bool WantsFaults() const { return true; }
+  // Called after each round of faults has been healed, while the clients run.
+  virtual void OnRoundEnded() {}
+  // While this is true, the run goes on beyond its time. Called while the clients run.
+  virtual bool NeedsMoreTime() const { return false; }
+
   // Stops the clients and waits for their operations in flight.
   virtual void Stop() = 0;
 
@@ -118,10 +125,12 @@ struct WorkloadKind {
   std::string_view name;  // As in the history header.
   std::string_view summary;
   std::unique_ptr<Workload> (*start)(const WorkloadContext& context);
-  bool in_mixed = true;  // False for a workload that is expected to fail.
+  bool in_mixed = true;  // False for a workload that is expected to fail, or runs alone.
   // Successful operations per second needed for a verdict. Divided by the number of workloads in a mixed run.
   double min_rate = 20;
   bool needs_auth = false;  // It runs only with --secure.
+  // If not 0, each member gets a volume of this size, which the workload fills. It then runs alone.
+  std::uint64_t fills_mib = 0;
 };
 const std::vector<WorkloadKind>& WorkloadKinds();
 

@@ -57,6 +57,11 @@ nlohmann::json SerializableKeysIn(const kv::client::pb::RangeResponse& state, co
 // hundred elements.
 std::unique_ptr<Workload> StartSets(const WorkloadContext& context);
 
+// The space workload: fills the members' volumes until puts are rejected, deletes and takes backups at that
+// limit, and then follows the runbook until puts succeed. Its turns fill with small keys, large values and
+// leased keys. REQUIRES: the volumes are small.
+std::unique_ptr<Workload> StartSpace(const WorkloadContext& context);
+
 // The watch workload: continuous puts, deletes and compactions, with two watchers per member. One watches all
 // keys and resumes across streams and members. The other runs short watches with random ranges and filters,
 // from past, current, future and compact revisions.
