@@ -2,7 +2,6 @@
 
 import argparse
 import ctypes
-import os
 import pathlib
 import resource
 import statistics
@@ -15,6 +14,7 @@ import time
 from archive_cost import ALL_KEYS, TIMEOUT, await_archive, fill, revision
 from side_by_side import ROOT, Cluster
 
+from footprint import cpu_seconds
 from rpc import MESSAGES, POOL
 from s3_mock import KEY_ID, SECRET, MockS3
 
@@ -83,17 +83,12 @@ def measure_week(options):
     print(f"{options.days:g} days, {last - 1} changes: {seconds:.1f} s, {cpu:.2f} s of CPU, {len(s3.calls)} requests")
 
 
-def server_cpu(node):
-    fields = pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def cpu_with_keys(options, keys):
     with tempfile.TemporaryDirectory() as directory, Cluster(options.bin / "cairnd", 1, [f"--archive={directory}"]) as cluster:
         def once(source):
-            before = server_cpu(cluster.nodes[0])
+            before = cpu_seconds(cluster.nodes[0])
             _, cpu = history(options.bin / "cairnctl", changes, *ALL_KEYS, source)
-            return cpu, server_cpu(cluster.nodes[0]) - before
+            return cpu, cpu_seconds(cluster.nodes[0]) - before
 
         await_archive(options, cluster)
         fill(options, cluster, keys, 256)

@@ -12,20 +12,12 @@ from etcd3 import etcdrpc
 import suite
 from client import OPTIONS, Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from footprint import memory
 
 MIB = 1 << 20
 ANSWER = 256 * MIB
 # docs/operating/sizing.md: the memory of all responses. More goes to temporary files.
 ANSWERS = 512 * MIB
-
-
-def memory(node, name):
-    """Bytes, from the process's status: proc(5)."""
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
-        for line in status:
-            if line.startswith(name + ":"):
-                return int(line.split()[1]) * 1024
-    raise AssertionError(f"no {name}")
 
 
 class Peak:

@@ -14,15 +14,12 @@ import unittest
 import kubernetes_test
 import suite
 from cluster import wait_for
+from footprint import memory
 from pki import TlsCluster
 
 MIB = 1 << 20
 SECRETS = "/api/v1/namespaces/default/secrets"
 COUNT = 400
-
-
-def memory(node, name):
-    return 1024 * int(re.search(name + r":\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
 
 
 @unittest.skipUnless((kubernetes_test.PROGRAMS / "kube-apiserver").exists(), "KUBERNETES_BIN has no kube-apiserver")
