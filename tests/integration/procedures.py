@@ -186,8 +186,9 @@ class Procedures(unittest.TestCase):
         self.run_block(history)
         self.run_block(undo.replace(REVISION, str(revision)))
         self.assertEqual(self.ctl("get /app/config"), "/app/config\ngood\n")
-        usage, reclaim = self.blocks("Reclaim space")
+        usage, deletion, reclaim = self.blocks("Reclaim space")
         self.run_block(usage)
+        self.run_block(deletion)
         self.run_block(reclaim)
 
     def upgrade_and_go_back(self):
