@@ -79,7 +79,9 @@ COMPARISONS = {
     "etcd_cluster_version": label_names,
     "etcd_debugging_auth_revision": values,
     "etcd_debugging_lease_granted_total": values,
-    "etcd_debugging_lease_renewed_total": cluster_increases,  # etcd counts on the leader, cairn on the client's member.
+    # etcd counts on the leader, cairn on the client's member.
+    # etcd's Lock starts a keep-alive, which at times renews before it is stopped.
+    "etcd_debugging_lease_renewed_total": without(cluster_increases, "lock"),
     "etcd_debugging_lease_revoked_total": values,
     "etcd_debugging_mvcc_compact_revision": values,
     "etcd_debugging_mvcc_current_revision": values,
