@@ -46,8 +46,9 @@ absl::StatusOr<std::int64_t> WriteAnyWay(LoadClient& client, const Request& requ
 
 // The command in the rejection of a deletion.
 struct SpaceAdvice {
-  std::optional<KeySpan> deletion;         // Unset if no part fits.
-  std::optional<std::int64_t> compaction;  // Unset if there is no command.
+  std::optional<KeySpan> deletion;  // Unset if no part of a range fits.
+  std::int64_t leased_keys = 0;     // How many of a lease's keys fit.
+  bool compacts = false;            // False if there is no command.
 };
 
 // The workload's keys have no character that needs an escape.
@@ -64,20 +65,18 @@ std::optional<SpaceAdvice> ParseSpaceAdvice(std::string_view message, const KeyS
   if (parts.size() != 3) return std::nullopt;
   const std::vector<std::string> commands = absl::StrSplit(parts[1], " && ");
   if (commands.size() > 2) return std::nullopt;
-  if (commands.size() == 2) {
+  if (commands.size() == 2 && commands.front().starts_with("cairnctl del --lease=")) {
+    const std::vector<std::string> halves = absl::StrSplit(commands.front(), " --limit=");
+    if (!absl::SimpleAtoi(halves.back(), &advice.leased_keys) || advice.leased_keys <= 0) return std::nullopt;
+  } else if (commands.size() == 2) {
     const std::vector<std::string> words = absl::StrSplit(commands.front(), ' ');
     if (words.size() != 5 || !commands.front().starts_with("cairnctl del -- ")) return std::nullopt;
     const KeySpan part{.begin = WithoutQuotes(words[3]), .end = WithoutQuotes(words[4])};
     if (part.begin < asked.begin || part.end <= part.begin || asked.end < part.end) return std::nullopt;
     advice.deletion = part;
   }
-  constexpr std::string_view kCompaction = "cairnctl compaction --physical ";
-  std::int64_t revision = 0;
-  if (!commands.back().starts_with(kCompaction) ||
-      !absl::SimpleAtoi(commands.back().substr(kCompaction.size()), &revision) || revision <= 0) {
-    return std::nullopt;
-  }
-  advice.compaction = revision;
+  if (commands.back() != "cairnctl compaction --physical --latest") return std::nullopt;
+  advice.compacts = true;
   return advice;
 }
 
@@ -190,19 +189,27 @@ absl::Status SpaceClient::Revoke(std::int64_t lease, const KeySpan& span) {
   return Deletion("revoke", span, [&] { return WriteAnyWay(load_, request, &pb::Lease::Stub::LeaseRevoke); });
 }
 
+absl::Status SpaceClient::DeleteFirst(KeySpan span, std::int64_t keys) {
+  auto request = RequestFor<pb::RangeRequest>(span);
+  request.set_keys_only(true);
+  request.set_limit(keys + 1);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse first, load_.client().kv().Get(request, kBulkCall));
+  if (first.kvs_size() > keys) span.end = first.kvs().rbegin()->key();
+  return Delete(span);
+}
+
 absl::Status SpaceClient::FollowAdvice(const absl::Status& result, const KeySpan& span) {
   if (!IsNoSpace(result)) return result;
   const SpaceAdvice advice = ParseSpaceAdvice(MessageOf(result), span).value_or(SpaceAdvice());
   if (advice.deletion) CAIRN_RETURN_IF_ERROR(Delete(*advice.deletion));
-  if (advice.compaction) CAIRN_RETURN_IF_ERROR(Compact(*advice.compaction));
+  if (advice.leased_keys > 0) CAIRN_RETURN_IF_ERROR(DeleteFirst(span, advice.leased_keys));
+  if (advice.compacts) CAIRN_RETURN_IF_ERROR(Compact());
   return result;
 }
 
-absl::Status SpaceClient::Compact(std::int64_t revision) {
-  if (revision == 0) {
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse now, Count({.begin = "any", .end = ""}));
-    revision = now.header().revision();
-  }
+absl::Status SpaceClient::Compact() {
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse now, Count({.begin = "any", .end = ""}));
+  const std::int64_t revision = now.header().revision();
   pb::CompactionRequest request;
   request.set_revision(revision);
   request.set_physical(true);

@@ -59,8 +59,8 @@ class SpaceClient {
   // else `result`.
   absl::Status FollowAdvice(const absl::Status& result, const KeySpan& span);
 
-  // Physically; 0 is the current revision. OK if it is compacted already.
-  absl::Status Compact(std::int64_t revision = 0);
+  // Physically, to the current revision. OK if it is compacted already.
+  absl::Status Compact();
   absl::Status Defragment();
 
   // Records a result for the checker of contracts.
@@ -70,6 +70,7 @@ class SpaceClient {
   // `send` returns the response's revision.
   absl::Status Deletion(const std::string& f, const KeySpan& span,
                         absl::FunctionRef<absl::StatusOr<std::int64_t>()> send);
+  absl::Status DeleteFirst(KeySpan span, std::int64_t keys);
   void ObserveGone(const KeySpan& span, std::int64_t revision);
 
   LoadClient load_;

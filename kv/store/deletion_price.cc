@@ -46,13 +46,6 @@ class PriceSum {
 
 bool IsShort(std::string_view bound) { return !bound.empty() && bound.size() <= kMaxBoundBytes; }
 
-std::unique_ptr<Cursor> AtFirstAttachedRow(const View& view, LeaseId id) {
-  const CursorBounds rows = schema::AttachedRows(id);
-  std::unique_ptr<Cursor> cursor = view.kv().NewCursor(Family::kLease, rows, view.snapshot());
-  cursor->Seek(rows.lower);
-  return cursor;
-}
-
 }  // namespace
 
 absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys& keys,
@@ -66,8 +59,9 @@ absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys&
     CAIRN_RETURN_IF_ERROR(live.status());
     return price.bytes();
   }
-  const std::unique_ptr<Cursor> rows = AtFirstAttachedRow(view, std::get<LeaseId>(keys));
-  for (; rows->Valid() && price.bytes() <= limits.max_bytes; rows->Next()) {
+  const CursorBounds attached = schema::AttachedRows(std::get<LeaseId>(keys));
+  const std::unique_ptr<Cursor> rows = view.kv().NewCursor(Family::kLease, attached, view.snapshot());
+  for (rows->Seek(attached.lower); rows->Valid() && price.bytes() <= limits.max_bytes; rows->Next()) {
     if (!budget.TryConsume()) return errors::WouldBlock();
     price.Add(schema::AttachedKey(rows->key()), std::get<LeaseId>(keys));
   }
@@ -76,16 +70,9 @@ absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys&
 }
 
 // A user will run the command that is made from the result, so it must never cover a key that the request
-// did not. It lies within the requested range, or ends before the first key that has another lease.
-absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const DeletedKeys& keys,
+// did not.
+absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const KeyRange& range,
                                                            std::uint64_t bytes) {
-  const auto* const lease = std::get_if<LeaseId>(&keys);
-  KeyRange range;
-  if (lease == nullptr) {
-    range = std::get<KeyRange>(keys);
-  } else if (const std::unique_ptr<Cursor> rows = AtFirstAttachedRow(view, *lease); rows->Valid()) {
-    range = {.begin = std::string(schema::AttachedKey(rows->key())), .end = "", .unbounded = true};
-  }
   KeyBudget budget = KeyBudget::Unlimited();
   RangeIterator live(view, range, schema::EndOf(view.current()), budget);
   KeyRange part{.begin = range.begin, .end = ""};
@@ -95,7 +82,6 @@ absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, con
   for (; live.Valid() && price.bytes() <= bytes; live.Next()) {
     const std::string_view between = live.key().substr(0, SharedBytes(live.key(), price.last()) + 1);
     if (price.bytes() > 0 && IsShort(between)) part.end = between;
-    if (lease != nullptr && live.info().lease != *lease) break;
     price.Add(live.key(), live.info().lease);
   }
   CAIRN_RETURN_IF_ERROR(live.status());

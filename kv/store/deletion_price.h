@@ -15,7 +15,7 @@ namespace cairn::kv {
 // As the methods of Reader with these names.
 absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys& keys,
                                             const ReadLimits& limits);
-absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const DeletedKeys& keys,
+absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const KeyRange& range,
                                                            std::uint64_t bytes);
 
 // Whether or not the key exists.

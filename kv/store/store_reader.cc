@@ -341,10 +341,10 @@ absl::StatusOr<std::uint64_t> StoreReader::PriceDeletion(const DeletedKeys& keys
   return kv::PriceDeletion(view, keys, limits);
 }
 
-absl::StatusOr<std::optional<KeyRange>> StoreReader::FindAffordablePart(const DeletedKeys& keys,
+absl::StatusOr<std::optional<KeyRange>> StoreReader::FindAffordablePart(const KeyRange& range,
                                                                         std::uint64_t bytes) {
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
-  return kv::FindAffordablePart(view, keys, bytes);
+  return kv::FindAffordablePart(view, range, bytes);
 }
 
 Reader::Sizes StoreReader::sizes() const {

@@ -37,16 +37,19 @@ class SmallVolumeTest(Procedures):
     def assert_no_member_has_exited(self):
         self.assertEqual([host.state() for host in self.members], self.processes, self.logs())
 
+    def count_jobs(self):
+        return self.rpcs[0].Range(key=b"/jobs/", range_end=b"/jobs0", count_only=True).count
+
     def puts_succeed(self):
         return all(outcome(rpc.Put, key=b"/probe") == "OK" for rpc in self.rpcs)
 
     def fill(self, keys, value_bytes, lease=0, prefix=b"/jobs/"):
-        """Writes through all members at once, until each rejects a transaction of that many keys."""
+        """Writes through all members at once, until each rejects a transaction of that many keys. One in 8 has no lease."""
         def write(rpc, seed):
             rng = random.Random(seed)
             while True:
-                puts = [{"key": prefix + rng.randbytes(24).hex().encode(), "value": rng.randbytes(value_bytes), "lease": lease}
-                        for _ in range(keys)]
+                puts = [{"key": prefix + rng.randbytes(24).hex().encode(), "value": rng.randbytes(value_bytes),
+                         "lease": lease if number % 8 else 0} for number in range(keys)]
                 try:
                     rpc.Txn(success=[{"request_put": put} for put in puts])
                 except grpc.RpcError as error:
@@ -65,7 +68,9 @@ class SmallVolumeTest(Procedures):
     def fill_with_leased_keys(self):
         self.rpcs[0].LeaseGrant(ID=LEASE, TTL=3600)
         self.fill(keys=128, value_bytes=100, lease=LEASE)
+        before = self.count_jobs()
         self.follow_advice(f"cairnctl lease revoke {LEASE:x}")
+        self.assertEqual(self.count_jobs(), before // 8)
         self.fill(keys=128, value_bytes=100)
 
     def delete_through_all_members(self):
@@ -112,7 +117,7 @@ class SmallVolumeTest(Procedures):
         self.run_block(reclaim)
         wait_for(self.puts_succeed, self.logs)
         self.assert_no_member_has_exited()
-        self.assertEqual(self.rpcs[0].Range(key=b"/jobs/", range_end=b"/jobs0", count_only=True).count, 0)
+        self.assertEqual(self.count_jobs(), 0)
         self.wait_until_succeeds("cairnctl check")
         return parts
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <thread>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "kv/api/protocol/errors.h"
@@ -106,25 +107,44 @@ std::string CommandToDelete(const KeyRange& range) {
                      quoted(range.end));
 }
 
-// The part takes half of the budget, so that it still fits when the user runs the command. Its bounds are
-// parts of stored keys, so only a user who may read them gets it.
-absl::Status DoesNotFit(const Backend& backend, const CallerIdentity& caller,
-                        const std::optional<DeletedKeys>& keys, std::uint64_t budget) {
+// Returns a command that deletes the first of `keys` for at most `bytes`, or an empty string.
+//
+// A range's bounds are parts of stored keys, so only a user who may read them gets them. A lease's keys may
+// lie among others, so they are counted instead.
+std::string CommandForAPart(const Backend& backend, const CallerIdentity& caller, const DeletedKeys& keys,
+                            std::uint64_t bytes) {
   Reader& reader = backend.deps.reader;
-  const Revision current = reader.current_revision();
-  std::optional<KeyRange> part;
-  if (keys) part = reader.FindAffordablePart(*keys, budget / 2).value_or(std::nullopt);
+  if (const auto* const lease = std::get_if<LeaseId>(&keys)) {
+    // The price is unfinished only if that many keys fit, and there are more.
+    const auto fit = [&](std::uint64_t first) {
+      return absl::IsAborted(reader.PriceDeletion(keys, {.max_bytes = bytes, .max_keys = first}).status());
+    };
+    std::uint64_t count = 0;
+    for (std::uint64_t next = 1; fit(next); next += next / 2 + 1) count = next;
+    return count == 0 ? "" : fmt::format("cairnctl del --lease={:x} --limit={}", lease->value(), count);
+  }
+  const std::optional<KeyRange> part =
+      reader.FindAffordablePart(std::get<KeyRange>(keys), bytes).value_or(std::nullopt);
   const auto may_read = [&part](const auth::Rights& rights) {
     return rights.Allows(auth::Access::kRead, *part) && rights.Allows(auth::Access::kRead, part->end);
   };
-  std::string advice;
-  if (part && backend.access.Check(caller, AccessLevel::kPermission, may_read).ok()) {
-    advice = fmt::format("delete a part with `{} && cairnctl compaction --physical {}`",
-                         CommandToDelete(*part), Next(current));
-  } else if (reader.compacted_revision() < current) {
-    advice = fmt::format("delete fewer keys at a time, or run `cairnctl compaction --physical {}`", current);
-  } else {
-    advice = "delete fewer keys at a time, or free some disk space";
+  const bool is_usable = part && backend.access.Check(caller, AccessLevel::kPermission, may_read).ok();
+  return is_usable ? CommandToDelete(*part) : "";
+}
+
+// The part takes half of the budget, so that it still fits when the user runs the command.
+absl::Status DoesNotFit(const Backend& backend, const CallerIdentity& caller,
+                        const std::optional<DeletedKeys>& keys, std::uint64_t budget) {
+  constexpr std::string_view kCompaction = "cairnctl compaction --physical --latest";
+  const Reader& reader = backend.deps.reader;
+  const bool may_compact = backend.access.Check(caller, AccessLevel::kRoot).ok();
+  const std::string_view who = may_compact ? "" : ", as root,";
+  const std::string part = keys ? CommandForAPart(backend, caller, *keys, budget / 2) : "";
+  std::string advice = "delete fewer keys at a time, or free some disk space";
+  if (!part.empty()) {
+    advice = fmt::format("delete a part{} with `{} && {}`", who, part, kCompaction);
+  } else if (reader.compacted_revision() < reader.current_revision()) {
+    advice = fmt::format("delete fewer keys at a time, or run{} `{}`", who, kCompaction);
   }
   return absl::ResourceExhaustedError(fmt::format(
       "{}: a deletion takes disk space until it is compacted, and this one needs more than the {} "

@@ -143,8 +143,8 @@ class Jobs final : public Part {
     if (price <= budget && account.TryClaimDeletions(price, SpaceAccount::Report::kIfNeeded, *claim))
       return claim;
     if (price > budget) {
-      expiry_warning_.Log(fmt::format("`cairnctl lease revoke {:x}` says how to delete them in parts",
-                                      static_cast<std::uint64_t>(id.value())));
+      expiry_warning_.Log(
+          fmt::format("`cairnctl lease revoke -- {:x}` says how to delete them in parts", id.value()));
     }
     return std::nullopt;
   }

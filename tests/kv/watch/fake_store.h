@@ -65,7 +65,7 @@ class FakeStore final : public Reader {
                                               const ReadLimits& /*limits*/) override {
     return absl::UnimplementedError("no deletion is priced here");
   }
-  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const DeletedKeys& /*keys*/,
+  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const KeyRange& /*range*/,
                                                              std::uint64_t /*bytes*/) override {
     return std::nullopt;
   }

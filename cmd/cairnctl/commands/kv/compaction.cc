@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -16,26 +17,39 @@ constexpr Usage kCompactionUsage = {
     .examples =
         "cairnctl compaction 1234\n"
         "cairnctl compaction --physical 1234   waits until the responding member has removed the old "
-        "versions",
+        "versions\n"
+        "cairnctl compaction --latest          discards all history",
 };
 
 struct CompactionFlags {
   bool physical = false;
+  bool latest = false;
 
   void AddTo(FlagSet& flags) {
-    flags.Add("physical", &physical, "wait until old versions are physically removed");
+    flags.Add("physical", &physical, "wait until old versions are physically removed")
+        .Add("latest", &latest, "instead of a revision: the current one, even if it is compacted already");
   }
 };
 
 absl::Status RunCompaction(CommandContext& context, const Arguments& arguments,
                            const CompactionFlags& flags) {
-  if (arguments.size() != 1) return BadArguments("compaction command needs 1 argument");
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t revision, ParseInt(arguments[0], 10));
+  if (flags.latest && !arguments.empty()) return BadArguments("--latest replaces the revision");
+  if (!flags.latest && arguments.size() != 1) return BadArguments("compaction command needs 1 argument");
+  CAIRN_ASSIGN_OR_RETURN(std::int64_t revision, flags.latest ? 0 : ParseInt(arguments[0], 10));
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  if (flags.latest) {
+    pb::RangeRequest any;
+    any.set_key("any");
+    any.set_count_only(true);
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse now,
+                           context.client().kv().Get(any, context.call_options()));
+    revision = now.header().revision();
+  }
   pb::CompactionRequest request;
   request.set_revision(revision);
   request.set_physical(flags.physical);
-  CAIRN_RETURN_IF_ERROR(context.client().kv().Compact(request, context.call_options()).status());
+  const absl::Status status = context.client().kv().Compact(request, context.call_options()).status();
+  if (!flags.latest || status.message() != kv::errors::Compacted().message()) CAIRN_RETURN_IF_ERROR(status);
   return context.Write(fmt::format("compacted revision {}\n", revision));
 }
 

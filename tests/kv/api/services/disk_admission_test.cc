@@ -72,7 +72,7 @@ class DiskAdmission : public ApiOnDatabase {
 
   // Runs the commands that `request` is rejected with until it succeeds. Returns how many it took.
   int FollowAdvice(const std::function<grpc::Status()>& request) {
-    const std::regex advice("`cairnctl del -- (.+) (.+) && cairnctl compaction --physical ([0-9]+)`");
+    const std::regex advice("`cairnctl del -- (.+) (.+) && cairnctl compaction --physical --latest`");
     for (int commands = 0; commands < 100; ++commands) {
       const grpc::Status status = request();
       if (status.ok()) return commands;
@@ -81,7 +81,7 @@ class DiskAdmission : public ApiOnDatabase {
       std::smatch match;
       if (!message.starts_with(kNoSpace) || !std::regex_search(message, match, advice)) break;
       Delete(match[1], match[2]);
-      Compact(std::stoll(match[3]));
+      Compact(Range("any", "").header().revision());
       for (int step = 0; step < 4; ++step) Measure(kSomeKeys);
     }
     return -1;
@@ -104,10 +104,16 @@ TEST_F(DiskAdmission, ARangeThatDoesNotFitGoesInTheAdvisedParts) {
   EXPECT_EQ(Range("a", "c").count(), 2);
 }
 
-TEST_F(DiskAdmission, TheAdviceForALeaseSparesTheKeysOfOthers) {
-  ASSERT_TRUE(Put("a/105", "another's").ok());
-  EXPECT_GT(FollowAdvice([this] { return Revoke(); }), 2);
-  EXPECT_THAT(KeysBelow("a"), testing::ElementsAre("a/105"));
+TEST_F(DiskAdmission, TheAdviceForALeaseCountsKeysThatFit) {
+  const std::string message = Revoke().error_message();
+  std::smatch match;
+  ASSERT_TRUE(std::regex_search(message, match, std::regex("`cairnctl del --lease=5 --limit=([0-9]+) && ")))
+      << message;
+  const int keys = std::stoi(match[1]);
+  EXPECT_GT(keys, 5);
+  etcdserverpb::TxnRequest txn;
+  for (int key = 100; key < 100 + keys; ++key) *txn.add_success() = DeletionOf(fmt::format("a/{}", key), "");
+  EXPECT_TRUE(Commit(txn).ok());
 }
 
 TEST_F(DiskAdmission, ATransactionCostsItsMoreExpensiveBranch) {
