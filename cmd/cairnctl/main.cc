@@ -55,19 +55,31 @@ int Help(const std::string& name, CliCommands commands, const Invocation& invoca
   return Print(absl::StrReplaceAll(text, {{"\tcairnctl ", "\t" + name + " "}}));
 }
 
-int RunCommand(const CliCommand& command, const std::vector<std::string>& arguments, GlobalOptions& options,
+int RejectStrayWord(const std::string& word, std::string_view name, std::string_view path) {
+  if (word.size() > 1 && word.starts_with('-'))
+    return Fail("flag needs an argument: " + word, fmt::format("Run '{} {} --help' for usage.", name, path));
+  return Fail(
+      fmt::format("unknown command \"{}\" for \"{}\"", word, name),
+      fmt::format(
+          "Only flags may stand before '{}'. Separate endpoints by commas, and give a switch its value "
+          "as in --debug=false.",
+          path));
+}
+
+int RunCommand(const CliCommand& command, const Invocation& invocation, GlobalOptions& options,
                FlagSet& flags) {
   const std::string_view path = command.usage.path;
   const absl::Status environment = SetFromEnvironment(
       flags, options.has_etcd_name() ? EtcdEnvironment(options.program, path, kv::Getenv) : kv::Getenv);
   if (!environment.ok()) return Fail(MessageOf(environment), "It comes from an environment variable.");
   const BoundCommand run = command.bind(flags);
-  const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(arguments);
+  const absl::StatusOr<FlagSet::Parsed> parsed = flags.Parse(invocation.rest);
   if (!parsed.ok()) {
     return Fail(MessageOf(parsed.status()),
                 SuggestFlag(flags, flags.unknown()) +
                     fmt::format("Run '{} {} --help' for usage.", kv::ClientName(options.program), path));
   }
+  if (invocation.stray) return RejectStrayWord(*invocation.stray, kv::ClientName(options.program), path);
   if (options.has_etcd_name()) flags.JoinRepeated("endpoints");
   CommandContext context(options, flags, [&](CommandContext& caller) -> absl::StatusOr<GlobalOptions> {
     CAIRN_RETURN_IF_ERROR(SelectCluster(caller, path, options, flags));
@@ -97,7 +109,7 @@ int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
   if (options.has_etcd_name() && !WhyUnsupported(asked).empty())
     return Fail(fmt::format("cairn does not support '{} {}'", name, asked), WhyUnsupported(asked));
   if (const CliCommand* const command = FindCommand(commands, invocation.path))
-    return RunCommand(*command, invocation.rest, options, flags);
+    return RunCommand(*command, invocation, options, flags);
   if (!invocation.unknown.has_value()) return Help(name, commands, invocation);
   return Fail(fmt::format("unknown command \"{}\" for \"{}{}{}\"", *invocation.unknown, name,
                           invocation.path.empty() ? "" : " ", invocation.path),

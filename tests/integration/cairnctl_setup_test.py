@@ -27,12 +27,24 @@ class ClusterChoiceTest(EverydayTest):
                              (f"{WHERE} --context c2579 --endpoints 127.0.0.1:2379", 2379), ("./etcdctl get where", 2379),
                              ("ETCDCTL_CONTEXT=c2579 ./etcdctl get where", 2379)):
             self.assertEqual(self.sh(script).split()[-1], str(port), script)
-        self.assertRegex(self.sh(f"CAIRNCTL_ENDPOINTS=127.0.0.1:2379 {WHERE} --context c2579 2>&1"), "overrides.*\n2379")
+        self.assertRegex(self.sh(f"CAIRNCTL_ENDPOINTS=127.0.0.1:2379 CAIRNCTL_CONTEXT=c2579 {WHERE} 2>&1"), "overrides.*\n2379")
         self.assertRegex(self.sh("cairnctl context list"), r"^\* c2479 .*:2479\n  c2579 ")
         for script in (f"{WHERE} --context typo", f"{WHERE} --context ''", "cairnctl context use typo"):
             self.assertIn("no context", self.sh(script, code=128))
         for script in ("cairnctl context use --none", "cairnctl context use c2479; cairnctl context remove c2479"):
             self.assertEqual(self.sh(f"{script}; {WHERE}").split()[-1], "2379")
+
+    def test_a_typed_context_wins_over_all_variables(self):
+        self.serve_named(2379, 2479)
+        self.sh("""cairnctl context add open --endpoints 127.0.0.1:2479; cairnctl user add root:pw; cairnctl auth enable
+            cairnctl context add secured --endpoints 127.0.0.1:2379 --user root""")
+        for prefix in ("ETCDCTL", "CAIRNCTL"):
+            variables = f"{prefix}_ENDPOINTS=127.0.0.1:2379 {prefix}_CACERT=none {prefix}_USER=other {prefix}_DISCOVERY_SRV=test"
+            self.assertEqual(self.sh(f"{variables} {WHERE} --context open 2>&1"), "2479\n")
+        for variables in ("CAIRNCTL_PASSWORD=pw", "ETCDCTL_USER=root:pw", "ETCDCTL_USER=root ETCDCTL_PASSWORD=pw"):
+            self.assertEqual(self.sh(f"ETCDCTL_ENDPOINTS=127.0.0.1:2479 {variables} {WHERE} --context secured"), "2379\n")
+        script = f"ETCDCTL_USER=other ETCDCTL_PASSWORD=pw {WHERE} --context secured"
+        self.assertIn("failed to ask password", self.sh(script, code=128))
 
     def test_a_context_stores_no_password_and_logs_in_only_at_its_endpoints(self):
         self.serve_named(2379, 2479)
@@ -65,7 +77,8 @@ class ClusterChoiceTest(EverydayTest):
     def test_the_local_cluster_is_found_without_its_first_node(self):
         self.assertEqual(re.findall(r"(\w+) at \S+ runs cairn \d", self.up()), ["node1", "node2", "node3"])
         self.assertEqual(len(self.sh("cairnctl endpoint status").splitlines()), 1)
-        self.sh("cairnctl cluster kill 1; cairnctl put where local")
+        self.assertEqual(self.sh("cairnctl put where local 2>&1"), "OK\n")
+        self.assertIn("goes to the test cluster", self.sh("cairnctl cluster kill 1; cairnctl put where local 2>&1"))
         self.assertEqual(self.sh(WHERE), "local\n")
         self.serve_named(2379)
         self.assertEqual(self.sh(WHERE), "2379\n")

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "cmd/cairnctl/output/go_text.h"
@@ -87,6 +88,19 @@ absl::Status FlagSet::Set(std::string_view name, std::string_view value) {
   Flag* flag = Find(name);
   CAIRN_ASSERT(flag != nullptr, "no flag {}", name);
   return Assign(*flag, value);
+}
+
+bool FlagSet::IsTyped(std::string_view name) const {
+  return std::ranges::any_of(flags_,
+                             [name](const Flag& flag) { return flag.name == name && !flag.given.empty(); });
+}
+
+void FlagSet::UnsetUnlessTyped(std::string_view name) {
+  Flag* flag = Find(name);
+  if (flag == nullptr || !flag->given.empty()) return;
+  const absl::Status status = Assign(*flag, flag->default_text);
+  CAIRN_ASSERT(status.ok(), "the default of {} is invalid", name);
+  flag->set = false;
 }
 
 void FlagSet::JoinRepeated(std::string_view name) {

@@ -67,8 +67,12 @@ class FlagSet {
 
   bool IsSet(std::string_view name) const;
   const std::vector<Flag>& flags() const { return flags_; }
-  // Assigns `value` as if it came from the command line.
+  // Assigns `value`, as for a variable or a context.
   absl::Status Set(std::string_view name, std::string_view value);
+  // Whether the command line has the flag. IsSet() is also true after Set().
+  bool IsTyped(std::string_view name) const;
+  // Takes back what Set() did, unless the command line has the flag too.
+  void UnsetUnlessTyped(std::string_view name);
 
  private:
   Flag* Find(std::string_view name);

@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/cli/invocation.h"
 
+#include <algorithm>
 #include <set>
 
 #include "cmd/cairnctl/cli/etcd_names.h"
@@ -22,8 +23,34 @@ bool TakesValue(CliCommands commands, std::string_view argument) {
   return found;
 }
 
+bool IsFlag(std::string_view argument) { return argument.size() > 1 && argument[0] == '-'; }
+
 bool IsGroup(CliCommands commands, const std::string& path) {
   return !path.empty() && !NextWords(commands, path).empty();
+}
+
+// Such a word would become the command's first argument: `kv del KEY` would delete from "kv" to KEY. The
+// first `before` of `rest` stand before the last word of the name. As in etcdctl, a command's only argument
+// may follow one of its switches there, as in `--prefix KEY get`.
+std::optional<std::string> FindStrayWord(const CliCommand& command, const FlagSet& global,
+                                         const std::vector<std::string>& rest, std::size_t before) {
+  FlagSet own;
+  command.bind(own);
+  std::vector<std::size_t> words;
+  for (std::size_t i = 0; i < rest.size(); ++i) {
+    if (!IsFlag(rest[i]) || rest[i] == "--") {
+      words.push_back(i);
+    } else if (global.FindWithValue(rest[i]) != nullptr || own.FindWithValue(rest[i]) != nullptr) {
+      if (++i == before) return rest[i - 1];  // Its value is missing.
+    }
+  }
+  if (words.empty() || words.front() >= before) return std::nullopt;
+  const auto precedes = [&](const FlagSet::Flag& flag) {
+    return rest[words.front() - 1] == "--" + flag.name;
+  };
+  if (words.size() == 1 && words.front() > 0 && std::ranges::any_of(own.flags(), precedes))
+    return std::nullopt;
+  return rest[words.front()];
 }
 
 }  // namespace
@@ -51,6 +78,7 @@ Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abb
   Invocation invocation;
   bool complete = false;
   bool flags_over = false;
+  std::size_t before_name = 0;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     flags_over = flags_over || argument == "--";
@@ -58,7 +86,7 @@ Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abb
       invocation.help = true;
     } else if (argument == "--version" && invocation.path.empty() && !flags_over) {
       invocation.version = true;
-    } else if (!flags_over && argument.size() > 1 && argument[0] == '-') {
+    } else if (!flags_over && IsFlag(argument)) {
       invocation.rest.push_back(argument);
       // Flags after the command are left to its FlagSet.
       if (!complete &&
@@ -73,6 +101,7 @@ Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abb
         invocation.help = true;
       } else if (FindCommand(commands, longer) != nullptr || IsGroup(commands, longer)) {
         invocation.path = longer;
+        before_name = invocation.rest.size();
         complete = !IsGroup(commands, longer);  // "check", "check perf"
       } else {
         invocation.rest.push_back(argument);
@@ -83,6 +112,8 @@ Invocation SplitInvocation(CliCommands commands, const FlagSet& global, bool abb
       invocation.rest.push_back(argument);
     }
   }
+  if (const CliCommand* const command = FindCommand(commands, invocation.path))
+    invocation.stray = FindStrayWord(*command, global, invocation.rest, before_name);
   return invocation;
 }
 

@@ -14,6 +14,8 @@ struct Invocation {
   std::string path;  // Words that name a command or a group of them.
   std::vector<std::string> rest;
   std::optional<std::string> unknown;  // The first word that is not part of a command's name.
+  // A word before the end of a command's name that is no flag's value. The command must not run.
+  std::optional<std::string> stray;
   bool help = false;
   bool version = false;
 

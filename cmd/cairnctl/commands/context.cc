@@ -91,8 +91,8 @@ constexpr Usage kContextUseUsage = {
     .arguments = "<context>",
     .summary = "Makes a context the default for later commands",
     .details =
-        "Flags and variables win over a context. Without any of the three, cairnctl uses the cluster that\n"
-        "`cluster up` started on the default port, or else 127.0.0.1:2379.",
+        "Flags and variables win over this context, but --context wins over variables. Without any of them,\n"
+        "cairnctl uses the cluster that `cluster up` started on the default port, or else 127.0.0.1:2379.",
     .examples =
         "cairnctl context use prod\n"
         "cairnctl context use --none",

@@ -47,6 +47,21 @@ absl::Status SetUnsetFlags(ContextSettings settings, FlagSet& flags) {
   return absl::OkStatus();
 }
 
+// A context on the command line supplies address and identity as a unit: variables that are exported for
+// another cluster must neither redirect the command nor send that cluster's login. A context stores no
+// password, so one from a variable stays, unless a variable names another user.
+absl::Status UseTypedContext(const ContextSettings& settings, const GlobalOptions& options, FlagSet& flags) {
+  const std::string exported = flags.IsTyped("user") ? "" : options.user;
+  for (const char* flag : kContextFlags) flags.UnsetUnlessTyped(flag);
+  flags.UnsetUnlessTyped("auth-jwt-token");
+  CAIRN_RETURN_IF_ERROR(SetUnsetFlags(settings, flags));
+  if (exported.empty()) return absl::OkStatus();
+  if (exported == options.user || exported.starts_with(options.user + ":"))
+    return flags.Set("user", exported);
+  flags.UnsetUnlessTyped("password");
+  return absl::OkStatus();
+}
+
 // Given endpoints get the current context's certificates and user only if they are among its own. A script
 // that names another cluster neither sends a login there nor depends on the file. One that brings its own
 // certificate gets no user, because a login would replace the certificate's identity.
@@ -70,8 +85,9 @@ constexpr std::string_view kAnyMemberCommands[] = {"ls",    "get",    "put",    
 // The local cluster only adds members to the default endpoint, and never replaces another server there. A
 // cluster with another --port is therefore ignored: it would get that server's writes, backups and health
 // checks whenever that server is down. While node 1 runs, commands that report on each endpoint, or choose
-// among them, get only that node, so their output and exit code are those of the default endpoint.
-ContextSettings LocalClusterSettings(std::string_view command) {
+// among them, get only that node, so their output and exit code are those of the default endpoint. While
+// node 1 is stopped, the user may mean another server that is restarting on its port, and is warned.
+ContextSettings LocalClusterSettings(CommandContext& context, std::string_view command) {
   const int default_port = ClusterLayout().client_port(1);
   const absl::StatusOr<std::filesystem::path> directory = DefaultClusterDirectory();
   if (!directory.ok()) return {};
@@ -83,6 +99,12 @@ ContextSettings LocalClusterSettings(std::string_view command) {
   if (nodes.empty()) return {};
   const bool has_default = nodes.front() == 1;
   if (!has_default && !CheckLocalPort(default_port).ok()) return {};
+  if (!has_default) {
+    context.Err(fmt::format(
+        "Warning: nothing listens on 127.0.0.1:{}, so this command goes to the test cluster in {}; "
+        "--endpoints names another\n",
+        default_port, directory->string()));
+  }
   // A stopped node may come back during a watch, unless another server has taken its port.
   for (int node = 1; node <= layout->nodes; ++node) {
     if (std::ranges::count(nodes, node) == 0 && CheckLocalPort(layout->client_port(node)).ok())
@@ -120,7 +142,7 @@ absl::Status SelectCluster(CommandContext& context, std::string_view command, co
   CAIRN_RETURN_IF_ERROR(CheckExpectedContextFile());
   CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
   if (!named && file.current.empty()) {
-    ContextSettings local = LocalClusterSettings(command);
+    ContextSettings local = LocalClusterSettings(context, command);
     // A caller with TLS flags of its own must not become root by surprise.
     if (options.tls.options != kv::client::TlsOptions()) {
       local.erase("cert");
@@ -130,6 +152,7 @@ absl::Status SelectCluster(CommandContext& context, std::string_view command, co
   }
   const std::string& name = named ? options.context : file.current;
   CAIRN_ASSIGN_OR_RETURN(const ContextSettings settings, file.Find(name));
+  if (flags.IsTyped("context")) return UseTypedContext(settings, options, flags);
   WarnIfVariableOverrides(context, flags, name);
   return SetUnsetFlags(settings, flags);
 }

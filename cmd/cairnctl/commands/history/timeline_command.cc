@@ -53,6 +53,7 @@ absl::StatusOr<TimelineQuery> QueryOf(const FlagSet& given, const Arguments& arg
   if (!flags.archive.history.empty() && !given.IsSet("archive"))
     return BadArguments("--archive-history needs --archive");
   CAIRN_RETURN_IF_ERROR(RejectSplitMoments(given, arguments));
+  CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(given));
   TimelineQuery query;
   CAIRN_ASSIGN_OR_RETURN(query.from, MomentOf(given, "from", flags.from));
   CAIRN_ASSIGN_OR_RETURN(query.to, MomentOf(given, "to", flags.to));

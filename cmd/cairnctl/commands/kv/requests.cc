@@ -3,6 +3,8 @@
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/kv.h"
@@ -52,6 +54,17 @@ absl::StatusOr<std::int64_t> LeaseId(const std::string& text) {
   absl::StatusOr<std::int64_t> id = ParseInt(text, 16);
   if (id.ok()) return id;
   return BadArguments(fmt::format("bad lease ID ({}), expecting ID in Hex", MessageOf(id.status())));
+}
+
+// A key such as user:1000 does not.
+bool LooksLikeEndpoint(std::string_view word) {
+  if (word.starts_with("http://") || word.starts_with("https://")) return true;
+  const std::size_t colon = word.rfind(':');
+  if (colon == std::string_view::npos || !ParseUint(word.substr(colon + 1), 10).ok()) return false;
+  const std::string_view host = word.substr(0, colon);
+  if (host.find('/') != std::string_view::npos) return false;
+  return word.ends_with("2379") || host == "localhost" || host.starts_with('[') ||
+         std::ranges::count(host, '.') >= 2;
 }
 
 }  // namespace
@@ -182,6 +195,29 @@ absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {
   pb::MemberListRequest request;
   request.set_linearizable(consistency == "l");
   return request;
+}
+
+// `KEY --prev-kv true` would select all keys from KEY to "true", and `--endpoints A B KEY` those from B to
+// KEY. A user who means such a bound can put it elsewhere.
+absl::Status RejectAccidentalRange(const FlagSet& given) {
+  const std::vector<std::string>& arguments = given.parsed().arguments;
+  if (arguments.size() != 2) return absl::OkStatus();
+  for (const FlagSet::Flag& flag : given.flags()) {
+    if (!flag.next_argument) continue;
+    const std::string& next = arguments[*flag.next_argument];
+    const std::string word = absl::AsciiStrToLower(next);
+    std::string meant;
+    if (std::holds_alternative<bool*>(flag.target) && (word == "true" || word == "false"))
+      meant = fmt::format("--{}={}", flag.name, word);
+    if (flag.name == "endpoints" && LooksLikeEndpoint(word))
+      meant = "the endpoints with commas and no spaces";
+    if (!meant.empty()) {
+      return BadArguments(
+          fmt::format("{} would be a bound of a range of keys: write {}, or put -- before the keys",
+                      Quoted(next), meant));
+    }
+  }
+  return absl::OkStatus();
 }
 
 bool ExceedsMemberLimits(const absl::Status& status) {

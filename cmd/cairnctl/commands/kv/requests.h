@@ -75,6 +75,9 @@ struct KeySpan {
 KeySpan PrefixSpan(const std::string& key);
 KeySpan FromKeySpan(const std::string& key);
 
+// Rejects a command line whose two arguments make a range only because a flag's value is misplaced.
+absl::Status RejectAccidentalRange(const FlagSet& given);
+
 // Whether a request was rejected for its size or its number of operations.
 bool ExceedsMemberLimits(const absl::Status& status);
 
