@@ -25,6 +25,7 @@ absl::Status CommandContext::Prepare(const KeyDisplay& display) {
                           .value_only = display.value_only,
                           .keys_only = display.keys_only,
                           .pretty = display.pretty,
+                          .seconds_left = display.seconds_left,
                           .dialect = options_.has_etcd_name() ? Dialect::kEtcd36 : Dialect::kCairn});
   if (printer_ == nullptr) return BadFeature("unsupported output format");
   return PrepareClient();

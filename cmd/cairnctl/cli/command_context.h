@@ -24,6 +24,7 @@ struct KeyDisplay {
   bool value_only = false;
   bool keys_only = false;
   bool pretty = false;
+  const SecondsByLease* seconds_left = nullptr;
 };
 
 // The options, output streams and client of one command. Out() and Err() are thread-safe, and concurrent

@@ -2,6 +2,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -97,12 +98,16 @@ class Printer {
 // Which columns and fields are printed. cairnctl has those of etcdctl 3.4.
 enum class Dialect : std::uint8_t { kCairn, kEtcd36 };
 
+// The TTLs that leases have left; negative if one has ended.
+using SecondsByLease = std::map<std::int64_t, std::int64_t>;
+
 struct PrinterOptions {
   std::string format = "simple";
   bool hex = false;         // Simple format only: prints keys and values as \x61\x62.
   bool value_only = false;  // Simple format only: omits keys.
   bool keys_only = false;   // The response has no values, which jsonl and `pretty` do not show as empty ones.
   bool pretty = false;      // Simple format only: decodes, indents and escapes values.
+  const SecondsByLease* seconds_left = nullptr;  // For `pretty`. Its owner fills it before each response.
   Dialect dialect = Dialect::kCairn;  // With kEtcd36, `hex` also applies to IDs in fields and JSON.
 };
 

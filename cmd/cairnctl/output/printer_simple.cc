@@ -158,7 +158,7 @@ class PrettyPrinter final : public SimplePrinter {
   std::string Get(const pb::RangeResponse& response) const override {
     std::string out;
     for (const mvccpb::KeyValue& kv : response.kvs()) {
-      if (!options_.value_only) out += QuotedUnlessPlain(kv.key()) + "\n";
+      if (!options_.value_only) out += QuotedUnlessPlain(kv.key()) + LeaseNote(kv.lease()) + "\n";
       if (!options_.keys_only) out += PrettyValue(kv.value(), options_.value_only ? "" : "    ");
     }
     return out;
@@ -181,6 +181,16 @@ class PrettyPrinter final : public SimplePrinter {
   }
 
  private:
+  [[nodiscard]] std::string LeaseNote(std::int64_t lease) const {
+    if (lease == 0 || options_.keys_only) return "";
+    std::string left;
+    if (options_.seconds_left != nullptr && options_.seconds_left->contains(lease)) {
+      const std::int64_t seconds = options_.seconds_left->at(lease);
+      left = seconds < 0 ? ", ended" : fmt::format(", {}s left", seconds);
+    }
+    return fmt::format(" (lease {:016x}{})", lease, left);
+  }
+
   const PrinterOptions options_;
 };
 

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/kv/key_levels.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/commands/lease/lease.h"
 #include "cmd/cairnctl/output/go_text.h"
@@ -108,9 +109,11 @@ absl::Status RunDel(CommandContext& context, const Arguments& arguments, const D
   if (context.flags().IsSet("lease")) return RunDelOfLease(context, arguments, flags);
   if (context.flags().IsSet("limit")) return BadArguments("--limit needs --lease");
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeRequest request, flags.request.Request(arguments));
+  if (!flags.request.range) CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(context.flags()));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
                          context.client().kv().Delete(request, context.call_options()));
+  if (response.deleted() == 0 && request.range_end().empty()) MaybeHintAtPrefix(context, request.key());
   return context.Write(context.printer().Del(response));
 }
 

@@ -1,9 +1,15 @@
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <nlohmann/json.hpp>
+#include <tuple>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/put.h"
@@ -24,12 +30,18 @@ constexpr Usage kEditUsage = {
     .summary = "Opens a value in an editor, and writes it unless the key changed meanwhile",
     .details =
         "Runs $EDITOR, or else $VISUAL or vi. An absent key is created, and a leased key keeps its lease.\n"
-        "The line break that editors add at the end is dropped, unless the value had one. A value that was\n"
-        "JSON must remain JSON. If nothing can be written, the error names a file with the edited text.",
+        "The line break that editors add at the end is dropped, unless the value had one, and so are CRs "
+        "and\n"
+        "a byte order mark that the value lacked. Saving an empty file cancels. A value that was JSON must\n"
+        "remain JSON: on a terminal, the editor opens again with the error. If nothing can be written, the\n"
+        "error names a file with the edited text.",
     .examples =
         "cairnctl edit /app/config\n"
         "cairnctl edit /app/config --pretty   indents one line of JSON for the editor",
 };
+
+// An editor that returns sooner has probably handed the file to a window.
+constexpr std::chrono::seconds kDetachedEditorTime{2};
 
 // Only the user can enter it, which also protects the editor's swap and backup files.
 absl::StatusOr<std::string> MakeEditDirectory() {
@@ -54,6 +66,27 @@ absl::Status RunEditor(const std::string& path) {
       fmt::format("nothing was written: the editor '{}' failed; EDITOR selects another", editor));
 }
 
+// Where and why `text` is no JSON object or array. Its first line is line `first_line` of the file.
+std::string JsonErrorIn(const std::string& text, std::size_t first_line) {
+  std::size_t offset = std::min(text.find_first_not_of(" \t\r\n"), text.size());
+  std::string cause = "expected an object or array, nested at most 64 deep";
+  try {
+    std::ignore = nlohmann::json::parse(text);
+  } catch (const nlohmann::json::parse_error& error) {
+    offset = std::min(error.byte - 1, text.size());
+    // The library's message begins with its own position, and may end with a part of the input.
+    cause = error.what();
+    cause = cause.substr(0, cause.find("; last read"));
+    cause.erase(0, cause.find(" - ") == std::string::npos ? 0 : cause.find(" - ") + 3);
+  } catch (const nlohmann::json::exception&) {
+    cause = "a number is too large";
+  }
+  const std::string_view before = std::string_view(text).substr(0, offset);
+  return fmt::format("line {}, column {}: {}",
+                     first_line + static_cast<std::size_t>(std::ranges::count(before, '\n')),
+                     before.size() - (before.rfind('\n') + 1) + 1, cause);
+}
+
 // Converts between a stored value and the text that the editor gets.
 class EditedValue {
  public:
@@ -68,14 +101,23 @@ class EditedValue {
     return value_.empty() || value_.ends_with('\n') ? value_ : value_ + "\n";
   }
 
-  [[nodiscard]] absl::StatusOr<std::string> ValueOf(std::string text) const {
+  // Removes what an editor adds by itself, unless the value had it.
+  [[nodiscard]] std::string WithoutAdditions(std::string text) const {
+    if (!value_.starts_with(kByteOrderMark)) text = std::string(SkipByteOrderMarks(text));
+    if (Text().find("\r\n") == std::string::npos) absl::StrReplaceAll({{"\r\n", "\n"}}, &text);
+    return text;
+  }
+
+  // Returns nullopt if a JSON value is no longer valid.
+  [[nodiscard]] std::optional<std::string> ValueOf(std::string text) const {
     if (text == Text()) return value_;
     const std::optional<std::string> compact = LayOutJson(text, JsonLayout::kCompact);
-    if (json_ && !compact)
-      return BadInput(
-          "nothing was written: the value is no longer a valid JSON object or array; `put` writes any text");
+    if (json_ && !compact) return std::nullopt;
     if (indents_) text = *compact + "\n";
-    if (text.ends_with('\n') && !value_.ends_with('\n')) text.pop_back();
+    if (text.ends_with('\n') && !value_.ends_with('\n')) {
+      text.pop_back();
+      if (text.ends_with('\r') && !value_.ends_with('\r')) text.pop_back();
+    }
     return text;
   }
 
@@ -93,17 +135,59 @@ struct EditFlags {
   }
 };
 
+// The comment above the text when the editor opens again. JSON has no line that begins so.
+constexpr std::string_view kEditNoteStart = "# cairnctl: ";
+
+std::string WithoutEditNote(const std::string& text) {
+  if (!text.starts_with(kEditNoteStart)) return text;
+  return text.find('\n') == std::string::npos ? "" : text.substr(text.find('\n') + 1);
+}
+
+absl::Status ReplaceEditedFile(const std::string& path, std::string_view text) {
+  std::error_code ignored;
+  std::filesystem::remove(path, ignored);
+  return files::Append(path, text);
+}
+
+// Runs the editor until the text is valid, or is saved empty, or is invalid and was left as it was. Only a
+// person gets another try: a script's command would change the text a second time.
+absl::StatusOr<std::string> EditUntilValid(const EditedValue& value, const std::string& path) {
+  CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
+  for (std::optional<std::string> rejected;;) {
+    CAIRN_RETURN_IF_ERROR(RunEditor(path));
+    CAIRN_ASSIGN_OR_RETURN(std::string text, files::ReadAll(path));
+    if (HasUtf16ByteOrderMark(text))
+      return BadInput("nothing was written: save the text as UTF-8, not as UTF-16");
+    text = value.WithoutAdditions(std::move(text));
+    if (rejected) text = WithoutEditNote(text);
+    if (text != value.Text() && absl::StripAsciiWhitespace(text).empty())
+      return absl::CancelledError(
+          "nothing was written: the file is empty; `put KEY \"\"` stores an empty value");
+    if (std::optional<std::string> edited = value.ValueOf(text)) return *std::move(edited);
+    if (text == rejected || isatty(STDIN_FILENO) == 0) {
+      CAIRN_RETURN_IF_ERROR(ReplaceEditedFile(path, text));
+      return BadInput(
+          fmt::format("nothing was written: the value is no longer valid JSON ({}); `put` writes any text",
+                      JsonErrorIn(text, 1)));
+    }
+    CAIRN_RETURN_IF_ERROR(
+        ReplaceEditedFile(path, fmt::format("{}invalid JSON at {}. Correct it, or quit to cancel.\n{}",
+                                            kEditNoteStart, JsonErrorIn(text, 2), text)));
+    rejected = text;
+  }
+}
+
 absl::Status EditAndPut(CommandContext& context, const mvccpb::KeyValue& stored, const EditedValue& value,
                         const std::string& path) {
-  CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
-  CAIRN_RETURN_IF_ERROR(RunEditor(path));
-  CAIRN_ASSIGN_OR_RETURN(const std::string text, files::ReadAll(path));
   pb::PutRequest put;
   put.set_key(stored.key());
   put.set_lease(stored.lease());
-  CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), value.ValueOf(text));
+  const auto opened = std::chrono::steady_clock::now();
+  CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), EditUntilValid(value, path));
   if (put.value() == stored.value()) {
     context.Err("The value is unchanged, so nothing was written.\n");
+    if (std::chrono::steady_clock::now() - opened < kDetachedEditorTime)
+      context.Err("If the editor opens a window of its own, make it wait, as in EDITOR='code --wait'.\n");
     return absl::OkStatus();
   }
   CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
@@ -128,7 +212,8 @@ absl::Status RunEdit(CommandContext& context, const Arguments& arguments, const 
   CAIRN_ASSIGN_OR_RETURN(const std::string directory, MakeEditDirectory());
   const std::string path = directory + "/" + value.file_name();
   absl::Status status = EditAndPut(context, stored, value, path);
-  if (status.ok() || files::ReadAll(path).value_or(value.Text()) == value.Text()) {
+  if (status.ok() || absl::IsCancelled(status) ||
+      files::ReadAll(path).value_or(value.Text()) == value.Text()) {
     files::RemoveTree(directory);
   } else {
     context.Err(fmt::format("The edited text is kept in {}\n", path));

@@ -1,12 +1,9 @@
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/kv/key_levels.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
-#include "cmd/cairnctl/output/go_text.h"
-#include "kv/model/text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -45,28 +42,29 @@ struct GetCommandFlags {
   void AddTo(FlagSet& flags) {
     request.AddTo(flags);
     flags.Add("stream", &stream, "for results of any size: print them while they arrive")
-        .Add("pretty", &pretty, "indent JSON, decode Kubernetes' objects, and escape unprintable bytes");
+        .Add("pretty", &pretty,
+             "indent JSON, decode Kubernetes' objects, show leases, and escape unprintable bytes");
   }
 };
 
-void MaybeHintAtPrefix(CommandContext& context, pb::RangeRequest request, const GetCommandFlags& flags) {
-  // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
-  if (flags.request.value_only || flags.request.keys_only || context.options().format != "simple") return;
-  if (!CommandContext::OnTerminal() || context.options().has_etcd_name()) return;
-  request.set_range_end(kv::client::PrefixEnd(request.key()));
-  request.set_count_only(true);
-  const absl::StatusOr<pb::RangeResponse> below = context.client().kv().Get(request, context.call_options());
-  if (!below.ok() || below->count() == 0) return;
-  context.Err(fmt::format("There is no such key, but it is the prefix of {}. Add --prefix, or try `ls {}`.\n",
-                          KeyCount(below->count()), kv::ShellWord(request.key())));
+// Each lease costs a request, so a long result shows the TTLs of only its first leases.
+constexpr std::size_t kLeasesTimedMax = 1000;
+
+void AddLeaseTimes(CommandContext& context, const pb::RangeResponse& response, SecondsByLease& left) {
+  for (const mvccpb::KeyValue& kv : response.kvs()) {
+    if (kv.lease() == 0 || left.contains(kv.lease()) || left.size() == kLeasesTimedMax) continue;
+    const absl::StatusOr<pb::LeaseTimeToLiveResponse> time = context.client().lease().TimeToLive(
+        kv.lease(), kv::client::AttachedKeys::kLeaveOut, context.call_options());
+    if (!time.ok()) return;  // A serializable read needs no leader, but a TTL does.
+    left[kv.lease()] = time->ttl();
+  }
 }
 
-absl::Status StreamRange(CommandContext& context, const pb::RangeRequest& request) {
+absl::Status StreamRange(CommandContext& context, const pb::RangeRequest& request,
+                         kv::client::Kv::TakePiece print) {
   kv::client::CallOptions options = context.call_options();
   options.timeout = std::max(options.timeout, kStreamTimeout);
-  return context.client().kv().Stream(request, options, [&](const pb::RangeResponse& chunk) {
-    return context.Write(context.printer().GetChunk(chunk));
-  });
+  return context.client().kv().Stream(request, options, print);
 }
 
 absl::Status RunGet(CommandContext& context, const Arguments& arguments, const GetCommandFlags& flags) {
@@ -75,13 +73,24 @@ absl::Status RunGet(CommandContext& context, const Arguments& arguments, const G
       context.options().format != "json") {
     return BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`");
   }
+  SecondsByLease left;
   CAIRN_RETURN_IF_ERROR(context.Prepare({.value_only = flags.request.value_only,
                                          .keys_only = flags.request.keys_only,
-                                         .pretty = flags.pretty}));
-  if (flags.stream) return StreamRange(context, request);
+                                         .pretty = flags.pretty,
+                                         .seconds_left = &left}));
+  const bool whole_keys = !flags.request.value_only && !flags.request.keys_only;
+  if (flags.stream) {
+    return StreamRange(context, request, [&](const pb::RangeResponse& chunk) {
+      if (flags.pretty && whole_keys) AddLeaseTimes(context, chunk, left);
+      return context.Write(context.printer().GetChunk(chunk));
+    });
+  }
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
                          context.client().kv().Get(request, context.call_options()));
-  if (response.count() == 0 && request.range_end().empty()) MaybeHintAtPrefix(context, request, flags);
+  if (flags.pretty && whole_keys) AddLeaseTimes(context, response, left);
+  // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
+  if (response.count() == 0 && request.range_end().empty() && whole_keys)
+    MaybeHintAtPrefix(context, request.key(), request.revision());
   return context.Write(context.printer().Get(response));
 }
 

@@ -1,9 +1,13 @@
 #include "cmd/cairnctl/commands/kv/key_levels.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/text.h"
 #include "kv/tls/identity.h"
 #include "kv/tls/names.h"
 #include "raft/base/status.h"
@@ -35,7 +39,9 @@ std::string OwnUserName(const CommandContext& context) {
   return identity == nullptr ? "" : kv::tls::CommonNameOf(*identity->chain.front());
 }
 
-// The sorted, disjoint parts of `wanted` that the user may read. Every user may ask for its own roles.
+}  // namespace
+
+// Every user may ask for its own roles.
 absl::StatusOr<std::vector<kv::KeyRange>> ReadableParts(CommandContext& context, kv::KeyRange wanted) {
   kv::client::Auth& auth = context.client().auth();
   CAIRN_ASSIGN_OR_RETURN(const auto user, auth.UserGet(OwnUserName(context), context.call_options()));
@@ -58,7 +64,21 @@ absl::StatusOr<std::vector<kv::KeyRange>> ReadableParts(CommandContext& context,
   return parts;
 }
 
-}  // namespace
+void MaybeHintAtPrefix(CommandContext& context, const std::string& key, std::int64_t revision) {
+  if (!CommandContext::OnTerminal() || context.options().format != "simple" ||
+      context.options().has_etcd_name())
+    return;
+  pb::RangeRequest request;
+  request.set_key(key);
+  request.set_range_end(kv::client::PrefixEnd(key));
+  request.set_revision(revision);
+  request.set_count_only(true);
+  request.set_serializable(true);
+  const absl::StatusOr<pb::RangeResponse> below = context.client().kv().Get(request, context.call_options());
+  if (!below.ok() || below->count() == 0) return;
+  context.Err(fmt::format("There is no such key, but it is the prefix of {}. Add --prefix, or try `ls {}`.\n",
+                          KeyCount(below->count()), kv::ShellWord(key)));
+}
 
 absl::StatusOr<KeyLevels> KeyLevels::Open(CommandContext& context, const std::string& root,
                                           std::int64_t revision) {

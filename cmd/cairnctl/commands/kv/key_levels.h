@@ -32,6 +32,7 @@ class KeyLevels {
                                         std::int64_t revision = 0);
 
   [[nodiscard]] std::int64_t total() const { return total_; }  // The readable keys below the root.
+  [[nodiscard]] std::int64_t revision() const { return revision_; }
   [[nodiscard]] bool restricted() const { return restricted_; }
 
   absl::StatusOr<std::int64_t> Count(const std::string& prefix);
@@ -53,5 +54,11 @@ class KeyLevels {
   std::int64_t total_ = 0;
   bool restricted_ = false;
 };
+
+// The sorted, disjoint parts of `wanted` that the user may read. REQUIRES: the user is not root.
+absl::StatusOr<std::vector<kv::KeyRange>> ReadableParts(CommandContext& context, kv::KeyRange wanted);
+
+// Tells a user at a terminal if other keys begin with the absent `key`.
+void MaybeHintAtPrefix(CommandContext& context, const std::string& key, std::int64_t revision = 0);
 
 }  // namespace cairn::ctl

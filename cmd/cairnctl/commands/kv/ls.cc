@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/commands/kv/key_levels.h"
@@ -53,16 +55,17 @@ class KeyLister {
     if (arguments.size() > 1) return BadArguments("ls takes at most one prefix");
     if (flags_.depth < 0 || flags_.revision < 0)
       return BadArguments("--depth and --rev must not be negative");
-    json_ = context.options().format == "jsonl";
+    json_ = context.options().format.starts_with("json");
+    one_object_ = context.options().format == "json";
     hex_ = context.options().hex;
     if (!json_ && context.options().format != "simple")
-      return BadFeature("ls supports the output formats simple and jsonl");
+      return BadFeature("ls supports the output formats simple, json and jsonl");
     flags_.recursive = flags_.recursive || flags_.depth > 0;
     std::string prefix = arguments.empty() ? "" : arguments[0];
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
     CAIRN_ASSIGN_OR_RETURN(KeyLevels levels, KeyLevels::Open(context, prefix, flags_.revision));
     if (levels.restricted()) context.Hint("Only the keys that this user may read are listed.\n");
-    if (levels.total() == 0) {
+    if (levels.total() == 0 && !one_object_) {
       context.Hint(prefix.empty() ? "There are no keys.\n"
                                   : fmt::format("No key begins with {}.\n", Quoted(prefix)));
       return absl::OkStatus();
@@ -74,16 +77,19 @@ class KeyLister {
     }
     BufferedOutput out(context);
     if (flags_.recursive && !json_) out.Append(TreeLabel(prefix, levels.total()));
+    if (one_object_) out.Append(fmt::format(R"({{"revision":{},"entries":[)", levels.revision()));
     absl::Status status = List(levels, prefix, 1, "", out);
+    if (one_object_ && status.ok()) out.Append("]}\n");
     status.Update(out.Flush());
     return status;
   }
 
  private:
   absl::Status List(KeyLevels& levels, const std::string& prefix, std::int64_t depth,
-                    const std::string& margin, BufferedOutput& out) const {
+                    const std::string& margin, BufferedOutput& out) {
     return levels.List(
         prefix, depth < kTreeDepthMax ? flags_.separator : "", [&](const LevelEntry& entry) -> absl::Status {
+          if (one_object_ && std::exchange(has_entries_, true)) out.Append(",");
           CAIRN_RETURN_IF_ERROR(out.Write(Line(entry, prefix, margin)));
           if (!flags_.recursive || entry.keys == 0 || depth == flags_.depth) return absl::OkStatus();
           return List(levels, entry.name, depth + 1, margin + (entry.last ? "    " : "│   "), out);
@@ -92,8 +98,12 @@ class KeyLister {
 
   [[nodiscard]] std::string Line(const LevelEntry& entry, const std::string& prefix,
                                  const std::string& margin) const {
-    if (json_ && entry.keys == 0) return JsonLine().Bytes("key", entry.name).Line();
-    if (json_) return JsonLine().Bytes("prefix", entry.name).Number("keys", entry.keys).Line();
+    if (json_) {
+      JsonLine line;
+      line.Bytes(entry.keys == 0 ? "key" : "prefix", entry.name);
+      if (entry.keys > 0) line.Number("keys", entry.keys);
+      return one_object_ ? line.Object() : line.Line();
+    }
     if (!flags_.recursive)
       return fmt::format("{:>8}  {}\n", entry.keys == 0 ? "-" : std::to_string(entry.keys), Name(entry.name));
     const std::size_t shown_above = prefix.ends_with(flags_.separator) ? prefix.size() : 0;
@@ -111,6 +121,8 @@ class KeyLister {
 
   LsFlags flags_;
   bool json_ = false;
+  bool one_object_ = false;
+  bool has_entries_ = false;
   bool hex_ = false;
 };
 
