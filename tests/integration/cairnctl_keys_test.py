@@ -1,19 +1,14 @@
-"""ls, readable values, conditional puts, edit, export and import, in a pipe and on a terminal, against cairn and etcd."""
+"""ls, readable values, conditional puts and edit, in a pipe and on a terminal, against cairn and etcd."""
 
 import collections
 import json
 import pathlib
 import random
 import re
-import subprocess
 
 import isolated
 from cluster import wait_for
-from everyday import EverydayTest, field
-
-ODD = {b"/odd/\x1b[2J\nforged": b"\x1b]0;title\x07", b"/odd/\xff": b"\xc0\x80", b"/odd/\\xff": b"\\u0000\0\"",
-       b"\0": b"", b"\xff\xff": bytes(range(256)), "/odd/é\u202e😀".encode(): b"\xef\xbb\xbf a\r\n"}
-SECOND = "--endpoints 127.0.0.1:2479"
+from everyday import ODD, EverydayTest, field
 
 
 def wire(*fields):
@@ -40,6 +35,9 @@ class CairnTest(EverydayTest):
             "└── d/ (1 key)", "    └── e:f"])
         self.assertEqual(self.listed("/a --depth 1"), [(b"/a", None), (b"/a/", 2)])
         self.assertEqual(self.listed("/d --separator :"), [(b"/d/e:", 1)])
+        self.assertEqual(json.loads(self.sh("cairnctl ls -w json")),
+                         {"revision": 2, "entries": self.records("cairnctl ls -w jsonl")})
+        self.assertEqual(json.loads(self.sh("cairnctl ls none -w json")), {"revision": 2, "entries": []})
         self.sh("cairnctl del /d/e:f")
         self.assertEqual(self.listed("/d --prefix --rev 2"), [(b"/d/e:f", None)])
 
@@ -64,7 +62,7 @@ class CairnTest(EverydayTest):
         self.assertIn("permission denied", self.sh("cairnctl export / --user al:p >part", code=1))
         self.assertIn("incomplete", self.sh("cairnctl import part", code=3))
         lines = b'{"key":"/b/x/long","value":""}\n{"key":"/c","value":""}'
-        self.assertRegex(self.sh("cairnctl import --user al:p", code=1, stdin=lines), r"at line 2.*\n.*permission denied")
+        self.assertRegex(self.sh("cairnctl import --user al:p", code=1, stdin=lines), r"(?s)at line 2\..*permission denied")
 
     def test_jsonl_is_lossless_and_nothing_controls_the_terminal(self):
         self.load(ODD)
@@ -95,9 +93,26 @@ class CairnTest(EverydayTest):
         self.assertEqual(self.records("cairnctl get pod -w jsonl")[0]["kubernetes"],
                          {"apiVersion": "v1", "kind": "Pod", "namespace": "shop", "name": "web"})
 
+    def test_pretty_shows_the_lease(self):
+        self.sh("cairnctl lease grant 900 --id 7f; cairnctl put k v --lease 7f")
+        self.assertRegex(self.sh("cairnctl get k --pretty"), r"^k \(lease 0+7f, (8\d\d|900)s left\)\n    v\n$")
+        self.assertIn("7f, ended)", self.sh("cairnctl lease revoke 7f; cairnctl get k --pretty --rev 2"))
+
+    def test_del_takes_a_lease_apart(self):
+        self.sh("cairnctl lease grant 900 --id 7f")
+        lines = (json.dumps({"key": f"{i:03}", "value": "", "lease": "7f" if i % 2 else None}) for i in range(600))
+        self.sh("cairnctl import", stdin="".join(lines).encode())
+        self.assertEqual(self.sh("cairnctl del --lease 7f --limit 250"), "250\n")
+        self.assertEqual(set(self.stored()), {b"%03d" % i for i in range(600) if i % 2 == 0 or i > 500})
+        self.assertEqual(self.sh("cairnctl del --lease 7f"), "50\n")
+        self.assertIn("lease not found", self.sh("cairnctl del --lease 0", code=1))
+        self.assertEqual(len(set(self.sh("cairnctl compaction --latest; cairnctl compaction --latest").splitlines())), 1)
+
     def test_an_empty_get_hints_only_on_a_terminal(self):
         self.sh("cairnctl put /app/a 1")
         self.assertIn("prefix of 1 key", self.terminal("cairnctl get /app >/dev/tty").finish())
+        self.assertIn("prefix of 1 key", self.terminal("cairnctl del /app/").finish())
+        self.assertEqual(self.sh("cairnctl del /app/ 2>&1"), "0\n")
         self.assertEqual(self.terminal("cairnctl get /app | cat; cairnctl get /other").finish(), "")
         for flags in ("--print-value-only", "--keys-only", "-w json"):
             self.assertEqual(self.terminal(f"cairnctl get /app {flags}").finish(), self.sh(f"cairnctl get /app {flags}"))
@@ -124,6 +139,29 @@ class CairnTest(EverydayTest):
         self.assertEqual(self.stored(), {b"k": b'{"a":2}', b"line": b"b\n", b"absent": b"new", b"binary": b"\xff"})
         self.assertIn('"version":2,"lease"', self.sh("cairnctl get k -w jsonl"))
 
+    def test_edit_stores_no_addition_of_the_editor(self):
+        for stored, saved, wanted in ((b"old", b"\xef\xbb\xbfa\r\nb\r\n", b"a\nb"), (b"old\n", b"new\r\n", b"new\n"),
+                                      (b"a\r\nb", b"a\r\nc\r\n", b"a\r\nc"), (b"a\r\n", b"b\r\n", b"b\r\n")):
+            self.load({b"k": stored})
+            self.sh("EDITOR='cat >' cairnctl edit k", stdin=saved)
+            self.assertEqual(self.stored(), {b"k": wanted})
+        for saved in (b"", b"\n", b"\xef\xbb\xbf\r\n"):
+            self.assertIn("the file is empty", self.sh("EDITOR='cat >' cairnctl edit k", code=1, stdin=saved))
+        self.assertIn("UTF-16", self.sh("EDITOR='cat >' cairnctl edit k", code=3, stdin="new".encode("utf-16")))
+        self.assertIn("--wait", self.sh("EDITOR=true cairnctl edit k 2>&1"))
+        self.assertEqual(self.stored(), {b"k": b"b\r\n"})
+
+    def test_edit_opens_again_at_a_json_error(self):
+        self.load({b"k": b'{"a":1}'})
+        editor = self.terminal("""EDITOR='f() { cat $1; echo editing; read -r s; sed -i "$s" $1; }; f' cairnctl edit k""")
+        editor.type("s/1/2,/\n")
+        editor.expect("invalid JSON at line 2, column 8")
+        editor.type("2s/,//\n")
+        editor.finish()
+        self.assertEqual(self.stored(), {b"k": b'{"a":2}'})
+        left = self.terminal("EDITOR='sed -i s/2}/2/' cairnctl edit k").finish(code=3)
+        self.assertEqual(pathlib.Path(re.search("kept in (.*)", left)[1]).read_text(), '{"a":2\n')
+
     def test_edit_overwrites_no_concurrent_change(self):
         for change, left in (("put k created", {b"k": b"created"}), ("put k theirs", {b"k": b"theirs"}), ("del k", {})):
             editor = self.terminal("EDITOR='echo editing; head -n 1 >' cairnctl edit k")
@@ -133,93 +171,12 @@ class CairnTest(EverydayTest):
             kept = pathlib.Path(re.search("kept in (.*)", editor.finish(code=1))[1])
             self.assertEqual((self.stored(), kept.read_text(), kept.parent.stat().st_mode & 0o777), (left, "mine\n", 0o700))
 
-    def test_the_round_trip_is_exact_within_lower_limits(self):
-        rng = random.Random(2)
-        pairs = ODD | {rng.randbytes(8): rng.randbytes(size) for size in [*range(300), 1_500_000, 1_500_000]}
-        self.load(pairs)
-        self.serve(2479, "--max-txn-ops 20")
-        self.assertRegex(self.terminal("cairnctl export '' >all").finish(), r"Exporting \[.*%.*Exported 308 keys")
-        self.assertRegex(self.terminal(f"cairnctl import all {SECOND}").finish(), r"Importing \[.*%.*Imported 308 keys")
-        self.assertEqual(self.stored(SECOND), pairs)
-
-    def test_an_export_is_of_one_revision(self):
-        pairs = {b"%03d" % i: b"v" * 50_000 for i in range(200)}
-        self.load(pairs)
-        with subprocess.Popen(["cairnctl", "export", ""], env=self.environment, stdout=subprocess.PIPE) as export:
-            lines = [export.stdout.readline()]
-            self.sh("cairnctl put 199 late")
-            lines += export.stdout
-        self.assertTrue({field(each, "key"): field(each, "value") for each in map(json.loads, lines)} == pairs)
-
-    def test_prefixes_and_dry_runs(self):
-        before = {b"a/1": b"x", b"a/2": b"y", b"a/3": b"z", b"b/1": b"x", b"b/2": b"old"}
-        self.load(before)
-        self.assertRegex(self.sh("cairnctl export a/ --dry-run"), r"^Would export 3 keys .* revision 2\.\n$")
-        self.assertEqual(self.sh("cairnctl export a/ --dest-prefix b/ | cairnctl import --dry-run"),
-                         '~ b/2 "old" -> "y"\n+ b/3 "z"\nWould import 3 keys: 1 new, 1 changed, 1 unchanged.\n')
-        self.sh("cairnctl get '' --prefix -w jsonl | cairnctl import --prefix b/ --dest-prefix ''")
-        self.assertEqual(self.stored(), before | {b"1": b"x", b"2": b"old"})
-
-    def test_leased_keys_still_expire(self):
-        self.sh("cairnctl lease grant 900 --id 7f; cairnctl put a 1 --lease 7f; cairnctl put b 2 --lease 7f")
-        self.sh("cairnctl export '' >all; cairnctl get a -w jsonl >without-ttl")
-
-        def leases(arguments):
-            self.sh(f"cairnctl del '' --prefix; cairnctl import {arguments}")
-            return [each.get("lease") for each in self.records("cairnctl export ''")]
-
-        self.assertEqual(leases("all"), ["000000000000007f"] * 2)
-        self.sh("cairnctl lease revoke 7f; cairnctl import all --dry-run")
-        self.assertEqual(self.sh("cairnctl lease list"), "found 0 leases\n")
-        first, second = leases("all")
-        self.assertEqual(first, second)
-        self.assertRegex(self.sh(f"cairnctl lease timetolive {first}"), r"TTL\((8\d\d|900)s\)")
-        self.assertEqual([leases(each) for each in ("all --leases drop", "all --leases skip", "without-ttl")],
-                         [[None, None], [], []])
-
-    def test_import_reads_files_as_people_save_them(self):
-        records = [{"key": "a", "value": "first"}, {"key": "é", "value": '}"\\'}, {"value": "last", "key": "a"}]
-        lines = [json.dumps(each, ensure_ascii=False) for each in records]
-        for text in ("\ufeff" + "\r\n\r\n\ufeff".join(lines), json.dumps(records), json.dumps(records, indent=2)):
-            self.sh("cairnctl del '' --prefix; cairnctl import -", stdin=text.encode())
-            self.assertEqual(self.stored(), {b"a": b"last", "é".encode(): b'}"\\'})
-
-    def test_the_help_converts_a_dump_of_etcdctl(self):
-        self.load(ODD)
-        self.sh("cairnctl put lock 1 --ttl 1h; cairnctl get '' --prefix -w json >dump.json; cairnctl del '' --prefix")
-        self.assertIn("import --help", self.sh("cairnctl import dump.json", code=3))
-        self.sh(self.sh("cairnctl import --help | grep dump.json"))
-        self.assertEqual(self.stored(), ODD)
-
-    def test_a_bad_line_is_named_before_anything_is_written(self):
-        good = b"".join(b'{"key":"%d","value":""}\n' % i for i in range(300))
-        for line, cause in ((b'{"key":"k"}', "needs either"), (b'{"key":"k","value":1}', "must be a string"),
-                            (b'{"key":"","value":""}', "empty"), (b'{"key":"k","value":"', "not closed"),
-                            (b'{"key":"k","value":"","value":""}', "twice"), (b'{"key":"k","value_base64":"*"}', "not base64"),
-                            (b'{"key":"k","value":"\xe9"}', "UTF-8"), ("{}".encode("utf-16"), "UTF-8"),
-                            (b'{"key":"aw==","value":"dg==","mod_revision":2}', "-w json"), (b'{"key":"k",}', "not valid JSON"),
-                            (b'{"key":"k","flags":0,"value":"dg=="}', "unknown field"), (b"k\tv", "expected an object"),
-                            (b'[{"key":"k","value":""}', "inside an array"), (b'{"key":"k","value":"","ttl":-1}', "seconds"),
-                            (b'{"key":"k","value":"%s"}' % (b"v" * 1_600_000), "max-request-bytes"),
-                            (b'{"key":"k","value":"%s"}' % (b"v" * 3_000_000), "max-request-bytes")):
-            with self.subTest(cause):
-                self.assertRegex(self.sh("cairnctl import", code=3, stdin=good + line), f"line 301: .*{cause}")
-        self.assertEqual(self.stored(), {})
-
 
 class EtcdTest(CairnTest):
     server = isolated.ETCD
 
 
 class OnlyCairnTest(EverydayTest):
-    def test_an_export_outlives_its_member(self):
-        self.addCleanup(self.sh, "cairnctl cluster down")
-        self.sh("cairnctl cluster up")
-        self.load({b"%03d" % i: b"v" * 200_000 for i in range(200)})
-        self.sh("""cairnctl export '' >whole
-            cairnctl export '' | { read -rN 1; cairnctl put 199 late >&2; cairnctl cluster kill 1 >&2; printf {; cat; } >resumed
-            cmp whole resumed""")
-
     def test_history_and_diff_show_changed_lines(self):
         self.serve()
         self.sh("seq 20 | cairnctl put k; seq 20 | sed '3d; s/^15/x/' | cairnctl put k; cairnctl del k")

@@ -8,6 +8,9 @@ from isolated import CAIRNCTL, CAIRND, IsolatedTest
 from programs import run_program
 from terminal import Terminal
 
+ODD = {b"/odd/\x1b[2J\nforged": b"\x1b]0;title\x07", b"/odd/\xff": b"\xc0\x80", b"/odd/\\xff": b"\\u0000\0\"",
+       b"\0": b"", b"\xff\xff": bytes(range(256)), "/odd/é\u202e😀".encode(): b"\xef\xbb\xbf a\r\n"}
+
 
 def field(record, name):
     """The bytes of a key or value in the jsonl format."""

@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
+#include <deque>
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
@@ -22,7 +24,8 @@ constexpr Usage kExportUsage = {
     .details =
         "All keys are of one revision. Bytes that are not UTF-8 appear as key_base64 or value_base64.\n"
         "A leased key has its lease and the seconds that are left. History, users and roles are not\n"
-        "included; `snapshot save` makes a full backup.",
+        "included; `snapshot save` makes a full backup. `import` rejects the output of an interrupted "
+        "export.",
     .examples =
         "cairnctl export /app/ > app.jsonl\n"
         "cairnctl export \"\" --dry-run   counts all keys\n"
@@ -32,6 +35,58 @@ constexpr Usage kExportUsage = {
 constexpr std::int64_t kExportPageBytes = 4 << 20;
 constexpr std::int64_t kExportPageKeysMax = 1000;
 constexpr std::size_t kExportLeasesCached = 1 << 16;
+constexpr std::int64_t kExportWalksMax = 32;
+
+// Reads a range in pages, in linear time.
+//
+// etcd walks all keys of a request's range to count them, whatever the limit. While many pages are left, the
+// next part of the keys is therefore listed first, so that each page can ask for exactly its own range.
+class RangePager {
+ public:
+  // REQUIRES: `rest` has a revision.
+  RangePager(CommandContext& context, pb::RangeRequest rest) : context_(context), rest_(std::move(rest)) {}
+
+  absl::Status Run(kv::client::Kv::TakePiece take) {
+    for (std::int64_t limit = 8;;) {
+      pb::RangeRequest request = rest_;
+      request.set_limit(limit);
+      const bool is_listed = !listed_.empty();
+      if (is_listed) {
+        const auto end = listed_.begin() + std::min(limit, std::ssize(listed_));
+        request.set_range_end(*(end - 1) + '\0');
+        listed_.erase(listed_.begin(), end);
+      }
+      CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page,
+                             context_.client().kv().Get(request, context_.call_options()));
+      CAIRN_RETURN_IF_ERROR(take(page));
+      if (page.kvs().empty() || (!is_listed && !page.more())) return absl::OkStatus();
+      rest_.set_key(page.kvs().rbegin()->key() + '\0');
+      // A request cannot limit bytes, so each page's size is estimated from the one before.
+      const std::int64_t fitting =
+          page.kvs_size() * kExportPageBytes / static_cast<std::int64_t>(page.ByteSizeLong());
+      limit = std::min({fitting + 1, 2 * limit, kExportPageKeysMax});
+      if (!is_listed) part_ = std::max(part_, page.count() / kExportWalksMax);
+      if (listed_.empty() && part_ > std::min(fitting, kExportPageKeysMax))
+        CAIRN_RETURN_IF_ERROR(ListNextPart());
+    }
+  }
+
+ private:
+  absl::Status ListNextPart() {
+    pb::RangeRequest request = rest_;
+    request.set_limit(part_);
+    request.set_keys_only(true);
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse part,
+                           context_.client().kv().Get(request, context_.call_options()));
+    for (const mvccpb::KeyValue& kv : part.kvs()) listed_.push_back(kv.key());
+    return absl::OkStatus();
+  }
+
+  CommandContext& context_;
+  pb::RangeRequest rest_;
+  std::int64_t part_ = 0;           // The number of keys to list at once.
+  std::deque<std::string> listed_;  // The first keys of `rest_`.
+};
 
 // Streams a range. Continues in pages if the server cannot stream, as etcd, or if the stream breaks.
 // REQUIRES: `request` has a revision.
@@ -45,17 +100,38 @@ absl::Status ReadWholeRange(CommandContext& context, const pb::RangeRequest& req
   };
   absl::Status streamed = context.client().kv().Stream(request, context.call_options(), advance);
   if (!taken.ok() || !(absl::IsUnimplemented(streamed) || absl::IsAborted(streamed))) return streamed;
-  // A request cannot limit bytes, so each page's size is estimated from the one before.
-  for (rest.set_limit(8);;) {
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page,
-                           context.client().kv().Get(rest, context.call_options()));
-    CAIRN_RETURN_IF_ERROR(advance(page));
-    if (!page.more() || page.kvs().empty()) return absl::OkStatus();
-    const std::int64_t fitting =
-        rest.limit() * kExportPageBytes / static_cast<std::int64_t>(page.ByteSizeLong());
-    rest.set_limit(std::min({fitting + 1, 2 * rest.limit(), kExportPageKeysMax}));
-  }
+  return RangePager(context, std::move(rest)).Run(take);
 }
+
+// Writes lines of JSON so that the output ends inside an object until Finish().
+//
+// A signal can end the process between any two writes, and `import` would take whole lines for a whole
+// export. No write therefore ends at an object's end, and none is so large that a pipe may take only a part
+// of it.
+class UnfinishedOutput {
+ public:
+  explicit UnfinishedOutput(CommandContext& context) : context_(context) {}
+
+  absl::Status Write(std::string_view lines) {
+    const std::string text = std::exchange(held_, {}).append(lines);
+    std::string_view rest = text;
+    while (rest.size() > kObjectEnd.size()) {
+      std::size_t size = std::min<std::size_t>(rest.size(), PIPE_BUF);
+      while (rest[size - 1] == '\n' || rest.substr(size).starts_with('\n')) --size;
+      CAIRN_RETURN_IF_ERROR(context_.Write(rest.substr(0, size)));
+      rest.remove_prefix(size);
+    }
+    held_ = rest;
+    return absl::OkStatus();
+  }
+  absl::Status Finish() { return context_.Write(std::exchange(held_, {})); }
+
+ private:
+  static constexpr std::string_view kObjectEnd = "}\n";
+
+  CommandContext& context_;
+  std::string held_;
+};
 
 struct ExportFlags {
   std::string destination;
@@ -74,7 +150,7 @@ struct ExportFlags {
 // Prints the keys of one export, and counts them for the summary.
 class KeyExporter {
  public:
-  explicit KeyExporter(ExportFlags flags) : flags_(std::move(flags)) {}
+  KeyExporter(CommandContext& context, ExportFlags flags) : flags_(std::move(flags)), out_(context) {}
 
   absl::Status Run(CommandContext& context, const Arguments& arguments) {
     if (arguments.size() != 1)
@@ -82,12 +158,13 @@ class KeyExporter {
     if (flags_.revision < 0) return BadArguments("--rev must not be negative");
     prefix_ = arguments[0];
     if (!context.flags().IsSet("dest-prefix")) flags_.destination = prefix_;
-    if (absl::Status status = Export(context); !status.ok()) {
-      // Without this line, `import` would take the lines so far for a whole export.
-      if (!flags_.dry_run && isatty(STDOUT_FILENO) == 0)
-        context.Write(JsonLine().Bytes("error", "the export is incomplete").Line()).IgnoreError();
+    absl::Status status = Export(context);
+    // Without this line, `import` would take the lines so far for a whole export.
+    if (!status.ok() && !flags_.dry_run && isatty(STDOUT_FILENO) == 0 &&
+        !out_.Write(JsonLine().Bytes("error", "the export is incomplete").Line()).ok())
       return status;
-    }
+    status.Update(out_.Finish());
+    CAIRN_RETURN_IF_ERROR(status);
     const std::string summary =
         fmt::format("{} ({}) of revision {}{}.\n", KeyCount(keys_), HumanBytes(bytes_), flags_.revision,
                     leased_ == 0 ? "" : fmt::format(", {} with a lease", leased_));
@@ -137,7 +214,7 @@ class KeyExporter {
     }
     keys_ += piece.kvs_size();
     bytes_ += lines.size();
-    return flags_.dry_run ? absl::OkStatus() : context.Write(lines);
+    return flags_.dry_run ? absl::OkStatus() : out_.Write(lines);
   }
 
   absl::StatusOr<std::int64_t> SecondsLeft(CommandContext& context, std::int64_t lease) {
@@ -151,6 +228,7 @@ class KeyExporter {
   }
 
   ExportFlags flags_;
+  UnfinishedOutput out_;
   std::string prefix_;
   std::int64_t keys_ = 0;
   std::int64_t leased_ = 0;
@@ -159,7 +237,7 @@ class KeyExporter {
 };
 
 absl::Status RunExport(CommandContext& context, const Arguments& arguments, const ExportFlags& flags) {
-  return KeyExporter(flags).Run(context, arguments);
+  return KeyExporter(context, flags).Run(context, arguments);
 }
 
 }  // namespace

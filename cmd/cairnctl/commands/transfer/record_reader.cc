@@ -4,8 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
-#include <nlohmann/json.hpp>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -13,162 +14,246 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
 
 namespace cairn::ctl {
 namespace {
 
-constexpr std::size_t kRecordBytesMax = 256 << 20;  // Escapes make a value up to six times as long.
-constexpr int kRecordDepthMax = 64;
 constexpr std::uint64_t kRecordTtlMax = 9'000'000'000;  // The servers' limit.
-constexpr char kSaveAsUtf8[] = "the text is not UTF-8; save the file as UTF-8";
 
-// The first six are read. `get`, `watch` and `history` print the others, which a put cannot set.
-constexpr std::string_view kRecordFields[] = {"key",         "key_base64", "value",     "value_base64",
-                                              "lease",       "ttl",        "revision",  "create_revision",
-                                              "version",     "type",       "time",      "user",
-                                              "user_base64", "previous",   "kubernetes"};
+// The first eight are read. `get`, `watch` and `history` print the others, which a put cannot set.
+constexpr std::string_view kRecordFields[] = {
+    "key",   "value",       "key_base64", "value_base64",    "lease",   "ttl",
+    "flags", "type",        "revision",   "create_revision", "version", "time",
+    "user",  "user_base64", "previous",   "kubernetes"};
+constexpr std::string_view kResponseKeyFields[] = {"key",          "value",  "lease", "create_revision",
+                                                   "mod_revision", "version"};
+constexpr std::string_view kResponseFields[] = {"header", "kvs", "more", "count"};
 
-absl::StatusOr<nlohmann::json> ParseRecordObject(const std::string& text) {
-  std::size_t names = 0;
-  const auto count_names = [&names](int depth, nlohmann::json::parse_event_t event, const nlohmann::json&) {
-    if (depth == 1 && event == nlohmann::json::parse_event_t::key) ++names;
-    return true;
-  };
-  try {
-    nlohmann::json object = nlohmann::json::parse(text, count_names);
-    if (names != object.size()) return BadInput("a field appears twice");
-    return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(object));
-  } catch (const nlohmann::json::exception& error) {
-    if (!IsUtf8(text)) return BadInput(kSaveAsUtf8);
-    // The library's position is relative to the object, and its message ends with a part of the input.
-    std::string_view cause = error.what();
-    cause = cause.substr(0, cause.find("; last read"));
-    if (const std::size_t dash = cause.find(" - "); dash != std::string_view::npos)
-      cause.remove_prefix(dash + 3);
-    return BadInput(fmt::format("the object is not valid JSON: {}", cause));
-  }
-}
-
-// An unknown field is an error, because it shows that the file is another tool's, whose values may be base64.
-absl::Status CheckRecordFields(const nlohmann::json& object) {
-  if (object.contains("error")) return BadInput("the export failed here, so the file is incomplete");
-  if (object.contains("mod_revision") || object.contains("header"))
+absl::Status UnknownRecordField(const std::string& name) {
+  if (name == "error") return BadInput("the export failed here, so the file is incomplete");
+  if (name == "mod_revision")
     return BadInput(
-        "this is the output of -w json, whose keys are base64; `import --help` shows how to convert it");
-  for (const auto& field : object.items()) {
-    if (std::ranges::count(kRecordFields, std::string_view(field.key())) == 0)
-      return BadInput(fmt::format(R"(unknown field {}; an object has "key" and "value")",
-                                  Quoted(field.key().substr(0, 64))));
+        "this is a part of the output of -w json, whose keys are base64; import the whole output");
+  return BadInput(
+      fmt::format(R"(unknown field {}; an object has "key", and "value" for text or "value_base64" )"
+                  "for base64, which many tools write",
+                  Quoted(name.substr(0, 64))));
+}
+
+// The fields of one object.
+class RecordFields {
+ public:
+  struct Field {
+    bool is_string = false;
+    std::string text;  // Decoded if it is a string.
+  };
+
+  explicit RecordFields(std::span<const std::string_view> names) : names_(names) {}
+
+  // Consumes the object from after the name of its first field.
+  absl::Status Read(JsonScanner& scanner, std::string name) {
+    while (true) {
+      const std::size_t index = IndexOf(name);
+      if (index == names_.size()) return UnknownRecordField(name);
+      std::optional<Field>& field = fields_.at(index);
+      if (field) return BadInput("a field appears twice");
+      field = {.is_string = scanner.Peek() == '"', .text = ""};
+      if (name == "value" && (scanner.Peek() == '[' || scanner.Peek() == '{')) return NotAString(name);
+      CAIRN_ASSIGN_OR_RETURN(field->text, field->is_string ? scanner.TakeString() : scanner.TakeValue());
+      if (scanner.TakeIf('}')) return absl::OkStatus();
+      if (!scanner.TakeIf(',')) return scanner.Unexpected("',' or '}'");
+      CAIRN_ASSIGN_OR_RETURN(name, scanner.TakeName());
+    }
   }
-  if (object.contains("type") && object["type"] != "PUT")
-    return BadInput("the type is not PUT; import deletes no keys");
-  return absl::OkStatus();
-}
 
-// Null counts as absent, because jq prints it for a field that its input lacks.
-const nlohmann::json* RecordField(const nlohmann::json& object, const std::string& name) {
-  const auto field = object.find(name);
-  return field == object.end() || field->is_null() ? nullptr : &*field;
-}
+  // Null counts as absent, because jq prints it for a field that its input lacks.
+  Field* Find(std::string_view name) {
+    std::optional<Field>& field = fields_.at(IndexOf(name));
+    return field && (field->is_string || field->text != "null") ? &*field : nullptr;
+  }
 
-absl::StatusOr<std::string> RecordBytes(const nlohmann::json& object, const std::string& name) {
-  const nlohmann::json* const text = RecordField(object, name);
-  const nlohmann::json* const encoded = RecordField(object, name + "_base64");
-  if ((text == nullptr) == (encoded == nullptr))
-    return BadInput(fmt::format(R"(the object needs either "{0}" or "{0}_base64")", name));
-  if (text != nullptr && text->is_string()) return text->get<std::string>();
-  if (text != nullptr)
+  // From `name`, or from `encoded_name` in base64.
+  absl::StatusOr<std::string> TakeBytes(std::string_view name, std::string_view encoded_name) {
+    Field* const text = Find(name);
+    const Field* const encoded = Find(encoded_name);
+    if ((text == nullptr) == (encoded == nullptr))
+      return BadInput(fmt::format(R"(the object needs either "{}" or "{}")", name, encoded_name));
+    if (text != nullptr && !text->is_string) return NotAString(name);
+    if (text != nullptr) return std::move(text->text);
+    std::string bytes;
+    if (encoded->is_string && absl::Base64Unescape(encoded->text, &bytes)) return bytes;
+    return BadInput(fmt::format(R"("{}" is not base64)", encoded_name));
+  }
+
+  // A field that `tool` writes in base64, and may leave out if it is empty. Only the tool's own form passes,
+  // so that text which somebody has decoded or added is seldom taken for base64.
+  absl::StatusOr<std::string> Decoded(std::string_view name, std::string_view tool) {
+    const Field* const field = Find(name);
+    std::string bytes;
+    if (field == nullptr ||
+        (field->is_string && absl::Base64Unescape(field->text, &bytes) && Base64(bytes) == field->text))
+      return bytes;
+    return BadInput(fmt::format(R"("{}" is not base64, as it has to be in the format of {})", name, tool));
+  }
+
+ private:
+  static absl::Status NotAString(std::string_view name) {
     return BadInput(fmt::format(R"("{0}" must be a string; jq '.{0} |= tostring' converts it)", name));
-  std::string bytes;
-  if (encoded->is_string() && absl::Base64Unescape(encoded->get<std::string>(), &bytes)) return bytes;
-  return BadInput(fmt::format(R"("{}_base64" is not base64)", name));
-}
+  }
+  [[nodiscard]] std::size_t IndexOf(std::string_view name) const {
+    return static_cast<std::size_t>(std::ranges::find(names_, name) - names_.begin());
+  }
 
-absl::StatusOr<KeyRecord> ParseKeyRecord(const std::string& text) {
-  CAIRN_ASSIGN_OR_RETURN(const nlohmann::json object, ParseRecordObject(text));
-  CAIRN_RETURN_IF_ERROR(CheckRecordFields(object));
-  KeyRecord record;
-  CAIRN_ASSIGN_OR_RETURN(record.key, RecordBytes(object, "key"));
-  if (record.key.empty()) return BadInput("the key is empty");
-  CAIRN_ASSIGN_OR_RETURN(record.value, RecordBytes(object, "value"));
-  if (const nlohmann::json* const lease = RecordField(object, "lease")) {
-    const absl::StatusOr<std::int64_t> id = ParseInt(lease->is_string() ? lease->get<std::string>() : "", 16);
+  const std::span<const std::string_view> names_;
+  std::array<std::optional<Field>, std::size(kRecordFields)> fields_;
+};
+
+absl::Status ReadRecordLease(RecordFields& fields, KeyRecord& record) {
+  if (const auto* const lease = fields.Find("lease")) {
+    const absl::StatusOr<std::int64_t> id = ParseInt(lease->is_string ? lease->text : "", 16);
     if (!id.ok()) return BadInput(R"("lease" must be a string of hexadecimal digits)");
     record.lease = *id;
   }
-  if (const nlohmann::json* const ttl = RecordField(object, "ttl")) {
-    if (!ttl->is_number_unsigned() || ttl->get<std::uint64_t>() > kRecordTtlMax)
+  if (const auto* const ttl = fields.Find("ttl")) {
+    const std::uint64_t seconds = ParseUint(ttl->is_string ? "" : ttl->text, 10).value_or(UINT64_MAX);
+    if (seconds > kRecordTtlMax)
       return BadInput(fmt::format(R"("ttl" must be a whole number of seconds, up to {})", kRecordTtlMax));
-    record.ttl = ttl->get<std::int64_t>();
+    record.ttl = static_cast<std::int64_t>(seconds);
     if (record.ttl == 0 && record.lease == 0)
       return BadInput(R"("ttl" is 0; leave it out for a key that does not expire)");
   }
-  return record;
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-int RecordReader::Get() {
-  const int c = getc_unlocked(file_);  // NOLINT(concurrency-mt-unsafe): one thread reads the file.
-  ++bytes_read_;
-  if (c == '\n') ++line_;
-  return c;
+std::string RecordPosition::Text() const {
+  return in_line == 1 ? fmt::format("line {}", line) : fmt::format("line {}, object {}", line, in_line);
 }
 
 absl::StatusOr<bool> RecordReader::FindObject() {
-  constexpr std::string_view kSkipped = " \t\r\n,\x1A";  // 0x1A is the end-of-file mark of DOS tools.
-  for (int c = Get(); c != EOF; c = Get()) {
+  for (int c = scanner_.Peek(); c != EOF; c = scanner_.Peek()) {
     if (c == '{') return true;
-    if (kSkipped.find(static_cast<char>(c)) != std::string_view::npos) continue;
-    if (c == 0xEF && Get() == 0xBB && Get() == 0xBF) continue;
-    if (c == 0 || c >= 0xFE) return BadInput(kSaveAsUtf8);
+    if (c == 0 || c >= 0xFE) return scanner_.Unexpected("");
+    scanner_.Take();
+    if (c == ',' || c == 0x1A) continue;  // 0x1A is the end-of-file mark of DOS tools.
+    if (c == 0xEF && scanner_.Take() == 0xBB && scanner_.Take() == 0xBF) continue;
     if (c == 0x1F) return BadInput("the file is compressed; pipe it through zcat");
     if (c != (in_array_ ? ']' : '['))
       return BadInput(R"(expected an object such as {"key":"a","value":"b"})");
     in_array_ = !in_array_;
+    array_is_consul_.reset();
   }
   if (in_array_) return BadInput("the file ends inside an array");
   return false;
 }
 
-absl::StatusOr<std::string> RecordReader::TakeObject() {
-  std::string text = "{";
-  bool in_string = false;
-  bool escaped = false;
-  for (int depth = 1; depth > 0;) {
-    const int c = Get();
-    if (c == EOF) return BadInput("the object is not closed");
-    if (c == 0) return BadInput(kSaveAsUtf8);
-    if (c == '\n' && in_string) return BadInput("a string is not closed; write a line break as \\n");
-    if (text.size() == kRecordBytesMax) return BadInput("the object is not closed within 256 MiB");
-    text += static_cast<char>(c);
-    if (std::exchange(escaped, false)) continue;
-    if (c == '"') in_string = !in_string;
-    escaped = in_string && c == '\\';
-    if (in_string) continue;
-    if (c == '}' || c == ']') --depth;
-    if ((c == '{' || c == '[') && ++depth > kRecordDepthMax)
-      return BadInput("the object is nested too deeply");
+absl::StatusOr<std::string> RecordReader::OpenObject() {
+  CAIRN_RETURN_IF_ERROR(scanner_.Expect('{'));
+  position_ = {.line = scanner_.line(),
+               .in_line = position_.line == scanner_.line() ? position_.in_line + 1 : 1};
+  if (scanner_.Peek() == '}') return BadInput(R"(the object needs either "key" or "key_base64")");
+  return scanner_.TakeName();
+}
+
+absl::StatusOr<KeyRecord> RecordReader::ReadRecord(std::string name) {
+  RecordFields fields(kRecordFields);
+  CAIRN_RETURN_IF_ERROR(fields.Read(scanner_, std::move(name)));
+  if (const auto* const type = fields.Find("type"); type != nullptr && type->text != "PUT")
+    return BadInput("the type is not PUT; import deletes no keys");
+  const auto* const flags = fields.Find("flags");
+  // Consul also decodes an object that lacks its flags.
+  if (std::exchange(array_is_consul_, flags != nullptr).value_or(flags != nullptr) != (flags != nullptr) &&
+      in_array_)
+    return BadInput(R"(only some objects have Consul's "flags", so it is unclear which values are base64)");
+  KeyRecord record;
+  CAIRN_ASSIGN_OR_RETURN(record.key, fields.TakeBytes("key", "key_base64"));
+  if (flags != nullptr && fields.Find("value_base64") == nullptr) {
+    if (flags->is_string || !ParseUint(flags->text, 10).ok())
+      return BadInput(R"("flags" must be a whole number, as in Consul's format, whose values are base64)");
+    if (flags->text != "0") ++losses_.consul_flags;
+    CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", "`consul kv export`"));
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(record.value, fields.TakeBytes("value", "value_base64"));
   }
-  return text;
+  CAIRN_RETURN_IF_ERROR(ReadRecordLease(fields, record));
+  return record;
+}
+
+absl::Status RecordReader::ReadResponseUpToKeys(std::string name) {
+  while (true) {
+    if (std::ranges::count(kResponseFields, name) == 0) return UnknownRecordField(name);
+    if (name == "kvs" && scanner_.TakeIf('[')) {
+      in_response_keys_ = !scanner_.TakeIf(']');
+      if (in_response_keys_) return absl::OkStatus();
+    } else {
+      CAIRN_ASSIGN_OR_RETURN(const std::string value, scanner_.TakeValue());
+      if (name == "kvs" && value != "null") return BadInput(R"("kvs" must be an array)");
+      if (name == "more") losses_.limited = value == "true";
+    }
+    if (scanner_.TakeIf('}')) return absl::OkStatus();
+    if (!scanner_.TakeIf(',')) return scanner_.Unexpected("',' or '}'");
+    CAIRN_ASSIGN_OR_RETURN(name, scanner_.TakeName());
+  }
+}
+
+absl::Status RecordReader::CloseResponseKeys() {
+  if (!scanner_.TakeIf(']')) return scanner_.Unexpected("',' or ']'");
+  in_response_keys_ = false;
+  if (scanner_.TakeIf('}')) return absl::OkStatus();
+  if (!scanner_.TakeIf(',')) return scanner_.Unexpected("',' or '}'");
+  CAIRN_ASSIGN_OR_RETURN(std::string name, scanner_.TakeName());
+  return ReadResponseUpToKeys(std::move(name));
+}
+
+absl::StatusOr<KeyRecord> RecordReader::ReadResponseKey() {
+  constexpr std::string_view kTool = "`etcdctl get -w json`";
+  CAIRN_ASSIGN_OR_RETURN(std::string name, OpenObject());
+  RecordFields fields(kResponseKeyFields);
+  CAIRN_RETURN_IF_ERROR(fields.Read(scanner_, std::move(name)));
+  KeyRecord record;
+  CAIRN_ASSIGN_OR_RETURN(record.key, fields.Decoded("key", kTool));
+  CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", kTool));
+  // The JSON gateway quotes its numbers.
+  if (const auto* const lease = fields.Find("lease")) {
+    const absl::StatusOr<std::int64_t> id = ParseInt(lease->text, 10);
+    if (!id.ok()) return BadInput(R"("lease" must be a whole number; jq may have rounded it)");
+    record.lease = *id;
+  }
+  has_response_keys_ = true;
+  has_response_values_ = has_response_values_ || fields.Find("value") != nullptr;
+  if (!scanner_.TakeIf(',')) CAIRN_RETURN_IF_ERROR(CloseResponseKeys());
+  return record;
+}
+
+absl::StatusOr<std::optional<KeyRecord>> RecordReader::Read() {
+  while (!in_response_keys_) {
+    const absl::StatusOr<bool> found = FindObject();
+    if (!found.value_or(false)) position_ = {.line = scanner_.line()};
+    CAIRN_RETURN_IF_ERROR(found.status());
+    // etcdctl leaves out an empty value, so such a dump would empty every key.
+    if (!*found && has_response_keys_ && !has_response_values_) {
+      position_ = {};
+      return BadInput(
+          R"(no key has a value, as after --keys-only; if all values are empty, jq '.kvs[].value = ""' says so)");
+    }
+    if (!*found) return std::nullopt;
+    CAIRN_ASSIGN_OR_RETURN(std::string name, OpenObject());
+    if (std::ranges::count(kResponseFields, name) == 0) return ReadRecord(std::move(name));
+    losses_.limited = false;
+    CAIRN_RETURN_IF_ERROR(ReadResponseUpToKeys(std::move(name)));
+    if (in_response_keys_) --position_.in_line;  // Only its keys are counted.
+  }
+  return ReadResponseKey();
 }
 
 absl::StatusOr<std::optional<KeyRecord>> RecordReader::Next() {
-  const absl::StatusOr<bool> found = FindObject();
-  const std::uint64_t line = line_;
-  const auto in_line = [&](const absl::Status& status) {
-    if (std::ferror(file_) != 0) return BadInput("cannot read the input: " + ErrnoText(errno));
-    return BadInput(fmt::format("line {}: {}", line, MessageOf(status)));
-  };
-  if (!found.ok() || std::ferror(file_) != 0) return in_line(found.status());
-  if (!*found) return std::nullopt;
-  const absl::StatusOr<std::string> text = TakeObject();
-  if (!text.ok()) return in_line(text.status());
-  absl::StatusOr<KeyRecord> record = ParseKeyRecord(*text);
-  if (!record.ok()) return in_line(record.status());
-  record->line = line;
-  return std::optional(*std::move(record));
+  absl::StatusOr<std::optional<KeyRecord>> record = Read();
+  if (scanner_.failed()) return BadInput("cannot read the input: " + ErrnoText(errno));
+  if (record.ok() && *record && (*record)->key.empty()) record = BadInput("the key is empty");
+  if (!record.ok()) return BadInput(fmt::format("{}: {}", position_.Text(), MessageOf(record.status())));
+  if (*record) (*record)->position = position_;
+  return record;
 }
 
 }  // namespace cairn::ctl

@@ -1,8 +1,14 @@
 // The input of `import`: no bytes crash the reader, and any bytes survive `export` and `import`.
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "cmd/cairnctl/commands/transfer/record_reader.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/assert.h"
+#include "raft/json/json.h"
 
 namespace {
 
@@ -19,8 +25,33 @@ std::vector<cairn::ctl::KeyRecord> ReadRecords(std::string text) {
 void CheckRoundTrip(const std::string& key, const std::string& value, std::int64_t lease) {
   const std::string line = cairn::ctl::JsonLine().Bytes("key", key).Bytes("value", value).Lease(lease).Line();
   const auto read = ReadRecords(line + line);
-  CAIRN_ASSERT(read.size() == 2 && read[1].line == 2, "rejected: {}", line);
+  CAIRN_ASSERT(read.size() == 2 && read[1].position.line == 2, "rejected: {}", line);
+  const std::string key64 = cairn::ctl::Base64(key);
+  const std::string value64 = cairn::ctl::Base64(value);
+  const std::string dump =
+      fmt::format(R"({{"kvs":[{{"key":"{}","value":"{}","lease":{}}}]}})", key64, value64, lease);
+  const std::string consul = fmt::format(R"([{{"key":"k","flags":0,"value":"{}"}}])", value64);
+  const auto others = ReadRecords(dump + consul);
+  CAIRN_ASSERT(others.size() == 2 && others[0].key == key && others[0].value == value &&
+                   others[0].lease == lease && others[1].value == value,
+               "misread: {}", dump);
   CAIRN_ASSERT(read[1].key == key && read[1].value == value && read[1].lease == lease, "misread: {}", line);
+}
+
+// The scanner accepts a value exactly if the JSON library does.
+void CheckAgainstLibrary(const std::string& value) {
+  if (value.find_first_of(std::string_view("\0\xEF", 2)) != std::string::npos)
+    return;  // The library skips these.
+  if (std::ranges::count(value, '[') + std::ranges::count(value, '{') > 60) return;
+  std::string text = value + " ";
+  std::FILE* const file = fmemopen(text.data(), text.size(), "r");
+  cairn::ctl::JsonScanner scanner(file);
+  const bool is_string = scanner.Peek() == '"';
+  const absl::StatusOr<std::string> taken = is_string ? scanner.TakeString() : scanner.TakeValue();
+  const bool is_accepted = taken.ok() && scanner.Peek() == EOF;
+  std::fclose(file);
+  CAIRN_ASSERT(is_accepted == cairn::IsValidJson(value), "judged differently: {}", value);
+  CAIRN_ASSERT(!is_accepted || !is_string || cairn::ParseJson(value) == *taken, "misread: {}", value);
 }
 
 }  // namespace
@@ -29,9 +60,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   const std::string bytes(data, data + size);
   CheckRoundTrip(bytes, bytes.substr(1), 0);
+  CheckAgainstLibrary(bytes);
+  CheckAgainstLibrary('"' + bytes + '"');
   // The valid beginnings let a short run reach the checks of the fields.
   for (const char* start : {"", R"([{"key":"k","value_base64":")", R"({"key":"k","value":"","lease":")",
-                            R"({"key":"k","value":"","ttl":)"}) {
+                            R"({"key":"k","value":"","ttl":)", R"({"key":"k","value":"","previous":)",
+                            R"([{"key":"k","flags":0,"value":")", R"({"header":{},"kvs":[{"key":"aw==",)"}) {
     for (const auto& record : ReadRecords(start + bytes))
       CheckRoundTrip(record.key, record.value, record.lease);
   }
