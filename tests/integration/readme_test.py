@@ -43,8 +43,10 @@ class ReadmeTest(unittest.TestCase):
         for line in commands():
             line = re.sub(r"^\./dev (kill|restart|down)\b", r"cairnctl cluster \1", line)
             # The other verbs of ./dev have tests of their own, and a watch would wait for ever.
-            if line.startswith(("./dev", "alias", "cairnctl watch")):
+            if line.startswith(("./dev", "alias")):
                 continue
+            if line.startswith("cairnctl watch"):
+                line = "cairnctl put greeting hi"  # As the reader does from another terminal.
             line = re.sub(rf"\b({'|'.join(ports)})\b", lambda match: str(ports[match[1]]), line)
             if assigned := re.match(r"(?:export )?(\w+)=", line):
                 environment[assigned[1]] = run(f'{line}; printf %s "${assigned[1]}"')
@@ -55,6 +57,8 @@ class ReadmeTest(unittest.TestCase):
             return [output for line, output in printed if words in line]
 
         self.assertEqual(outputs_of("--rev"), ["greeting\nhello\n"], "the store as it was")
+        self.assertRegex(*outputs_of("txn"), "^SUCCESS")
+        self.assertIn("-  greeting", outputs_of("cairnctl ls")[0])
         self.assertIn('"count":"1"', *outputs_of("curl"))
         before, after = (set(re.findall(r"\b[0-9a-f]{12,16}\b", output)) for output in outputs_of("--self-managed"))
         self.assertEqual((len(after), len(after - before)), (3, 1), "one member has a new ID")
