@@ -1,5 +1,6 @@
 """Drives the page at /ui in Chromium. Its tests are skipped without Debian's chromium-driver and python3-selenium."""
 
+import json
 import os
 import shutil
 import unittest
@@ -77,6 +78,10 @@ class PageTest(unittest.TestCase):
             field.clear()
             field.send_keys(text)
         field.send_keys("\n")
+
+    def map_in_page(self, function, inputs):
+        script = f"return Promise.all(JSON.parse(arguments[0]).map({function})).then(JSON.stringify)"
+        return json.loads(self.browser.execute_script(script, json.dumps(inputs)))
 
     def go(self, fragment):
         self.browser.get(f"{self.origin}ui#{fragment}")

@@ -59,10 +59,6 @@ class KeyBrowserTest(PageTest):
         for key in keys:
             self.browser.switch_to.active_element.send_keys(key)
 
-    def map_in_page(self, function, inputs):
-        script = f"return Promise.all(JSON.parse(arguments[0]).map({function})).then(JSON.stringify)"
-        return json.loads(self.browser.execute_script(script, json.dumps(inputs)))
-
     def expect_watchers(self, number):
         wait_for(lambda: self.node.metric("etcd_debugging_mvcc_watcher_total") == number, f"{number} watchers")
 

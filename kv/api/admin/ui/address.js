@@ -8,7 +8,7 @@
  * @property {Bytes} [key]
  * @property {string} [rev] The revision at which `key` is read.
  * @property {string} [diff] The revision that it is compared with.
- * @property {string} [raw] If set, JSON is not indented.
+ * @property {string} [raw] If set, JSON is not indented and Kubernetes' objects are not decoded.
  * @property {string} [id] A lease, in hexadecimal.
  */
 

@@ -142,8 +142,9 @@ class KeyDetails {
   #showValue(kv, other) {
     const {rev, diff, raw} = this.#address;
     const json = indentJson(valueBytes(kv));
-    const modes = [this.#modeLink({diff: "", raw: ""}, "Value", {current: !diff && !(raw && json)})];
-    if (json) modes.push(this.#modeLink({diff: "", raw: "1"}, "Raw", {current: !diff && Boolean(raw)}));
+    const decoded = json ?? decodeKubernetes(valueBytes(kv));
+    const modes = [this.#modeLink({diff: "", raw: ""}, "Value", {current: !diff && !(raw && decoded)})];
+    if (decoded) modes.push(this.#modeLink({diff: "", raw: "1"}, "Raw", {current: !diff && Boolean(raw)}));
     if (diff || kv.version !== "1") {
       modes.push(this.#modeLink({rev: kv.mod_revision, diff: revisionBefore(kv.mod_revision), raw: ""}, "Difference", {current: Boolean(diff)}));
     }
@@ -151,10 +152,10 @@ class KeyDetails {
     update(byId("key-modes"), modes);
     byId("download").hidden = false;
     byId("download").onclick = () => downloadValue(kv);
-    if (!diff) return update(byId("key-value"), [json && !raw ? jsonBlock(json) : textBlock(valueBytes(kv))]);
+    if (!diff) return update(byId("key-value"), [json && !raw ? jsonBlock(json) : textBlock((!raw && decoded) || valueBytes(kv))]);
     const [older, newer] = BigInt(diff) < BigInt(kv.mod_revision) ? [other, kv] : [kv, other];
     const [from, to] = [older, newer].map((each) => each ? `version ${each.version} (revision ${each.mod_revision})` : `no key (revision ${diff})`);
-    return update(byId("key-value"), [note(`From ${from} to ${to}`), diffBlock(valueBytes(older), valueBytes(newer), {indent: !raw})]);
+    return update(byId("key-value"), [note(`From ${from} to ${to}`), diffBlock(valueBytes(older), valueBytes(newer), {raw: Boolean(raw)})]);
   }
 
   /**

@@ -92,13 +92,13 @@ function diffLines(before, after) {
 }
 
 /**
- * Compares JSON in its indented form, unless that would hide the only difference.
- * @param {Bytes} before @param {Bytes} after @param {{indent: boolean}} options
+ * Compares JSON indented and Kubernetes' objects decoded, unless that would hide the only difference.
+ * @param {Bytes} before @param {Bytes} after @param {{raw: boolean}} options
  */
-function diffBlock(before, after, {indent}) {
+function diffBlock(before, after, {raw}) {
   if (before === after) return note("The values are the same.");
-  const indented = [before, after].map((value) => (indent && indentJson(value)) || value);
-  const [old, current] = (indented[0] === indented[1] ? [before, after] : indented).map((value) => value ? value.split("\n") : []);
+  const decoded = [before, after].map((value) => raw ? value : indentJson(value) ?? decodeKubernetes(value) ?? value);
+  const [old, current] = (decoded[0] === decoded[1] ? [before, after] : decoded).map((value) => value ? value.split("\n") : []);
   const lines = diffLines(old, current);
   /** @param {number} i */
   const nearChange = (i) => lines.slice(Math.max(0, i - DIFF_CONTEXT_LINES), i + DIFF_CONTEXT_LINES + 1).some(({sign}) => sign !== " ");
