@@ -38,7 +38,7 @@ endif()
 set(page_files common/base.css common/dom.js common/chart.js
     page.html page.css api.js view.js bytes.js address.js permissions.js charts.js overview.js recovery.js slow.js usage.js
     protobuf.js quoting.js kubernetes.js level.js value.js
-    live_changes.js key_details.js keys.js leases.js locks.js page.js)
+    key_history.js live_changes.js key_details.js keys.js leases.js locks.js page.js)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/admin/ui/)
 list(JOIN page_files "," joined)
 set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)

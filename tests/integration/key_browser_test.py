@@ -155,6 +155,80 @@ class KeyBrowserTest(PageTest):
         self.go(f"keys?key=a&diff={revisions[-1]}")
         self.expect("del, ins", [values[-1], values[-1] + " "])
 
+    def delete(self, key, **fields):
+        return self.rpc.DeleteRange(key=key.encode(), **fields).header.revision
+
+    def test_history_of_a_deleted_key(self):
+        self.put("app/a", "first")
+        first_deletion = self.delete("app/a")
+        for value in ("second", "third"):
+            self.put("app/a", value)
+        deletion = self.delete("app/a")
+        self.put("app/ab")
+        history = ["Deleted", "Version 2", "Version 1", "Deleted", "Version 1"]
+        self.go("keys?key=app/a")
+        self.expect("#key-value", f"Deleted at revision {deletion}")
+        self.expect("#versions b", history)
+        self.go("keys")
+        self.submit(prefix="app/a")
+        self.expect("#keys .bytes, #keys .note", ["a", f"deleted at {deletion}", "ab", "version 1"])
+        self.expect("#key-count", ["1 key"])
+        self.click("#keys a", "deleted")
+        self.click("#versions li:last-child a")
+        self.expect(".value", ["first"])
+        self.click("[aria-label='Compare with version 2']")
+        self.expect("del, ins", ["first", "third"])
+        self.expect("#versions b", history)
+        self.put("app/a", "fourth")
+        self.expect("#versions b", ["Version 1", *history])
+        self.expect(SUMMARIES, ["version 1"] * 2)
+
+        deletion = self.delete("app/a")
+        compacted = "Older versions were compacted."
+        for revision, kept, remark in ((first_deletion + 2, ["Deleted", "Version 1", *history[:2]], compacted),
+                                       (deletion, ["Deleted"], compacted),
+                                       (self.put("other"), [], "If it was deleted, its history was compacted.")):
+            self.rpc.Compact(revision=revision, physical=True)
+            self.go("keys?key=app/a")
+            self.browser.refresh()
+            self.expect("#details .note", remark)
+            self.expect("#versions b", kept)
+            self.expect("#key-error", [])
+
+    def test_the_selected_key_is_deleted_among_many(self):
+        put_all(self.rpc, [b"k/%04d" % i for i in range(1500)])
+        self.go("keys?key=k/0000")
+        self.expect("#versions b", ["Version 1"])
+        self.expect_watchers(1)
+        deletion = self.delete("k/", range_end=b"k0")
+        self.expect("#key-value", f"Deleted at revision {deletion}")
+        self.expect("#versions b", ["Deleted", "Version 1"])
+
+    def test_a_deletion_is_found_without_reading_all_changes(self):
+        second = [self.put("big") for _ in range(2)][1]
+        # Above 4,096 changes of a key the member scans its history, and below it reads the index.
+        for _ in range(50):
+            for put in [self.rpc.start("Put", key=b"big", value=bytes(6000)) for _ in range(100)]:
+                put.result()
+        deletion = self.delete("big")
+        for _ in range(100):
+            self.put("other")
+        self.go("keys?key=big")
+        self.expect("#key-value", f"Deleted at revision {deletion}")
+        self.expect("#versions b", ["Deleted", *(f"Version {i}" for i in range(5002, 4993, -1))])
+        self.go(f"keys?key=big&rev={second}")
+        self.expect("#versions b", ["Version 2", "Version 1"])
+        self.go("status")
+        search = """async (revision) => {
+            performance.clearResourceTimings();
+            const found = await findDeletion(btoa("big"), revision, new AbortController().signal);
+            return [found.kv.mod_revision, performance.getEntriesByName(`${location.origin}/v3/cairn/history/changes`).length];
+        }"""
+        for later in (0, 1, 37, 100):
+            [[found, requests]] = self.map_in_page(search, [str(deletion + later)])
+            self.assertEqual(found, str(deletion))
+            self.assertIn(requests, range(2, 10))  # The changes fill 30 pages.
+
     def test_live_changes(self):
         self.put("a", "last words")
         self.go("keys?key=a")
@@ -163,7 +237,7 @@ class KeyBrowserTest(PageTest):
         self.expect("#changes .note", [f"DELETE at {revision}"])
         self.expect("#key-value", f"Deleted at revision {revision}")
         self.expect("#key-count", ["No keys"])
-        self.click("#versions a")
+        self.click("#versions a", "Version 1")
         self.expect(".value", ["last words"])
         self.expect("#key-facts", "since deleted")
 
@@ -238,6 +312,13 @@ class KeyBrowserTest(PageTest):
         for key in ("zone", "secret/new", "shared/one", "app/new"):
             self.put(key)
         self.expect("#changes .bytes", ["app/new", "shared/one", "zone"])
+        for key in ("shared/one", "shared/on"):
+            self.put(key)
+            deletion = self.delete(key)
+        self.submit(prefix="shared/on")
+        self.expect("#keys a, #key-count, #keys-error", ["No keys"])
+        self.submit(prefix="shared/one")
+        self.expect(SUMMARIES, [f"deleted at {deletion - 2}"])
         self.go("locks")
         self.expect("#locks th", ["app/lock"])
         self.expect("#locks .stamp", "by root")

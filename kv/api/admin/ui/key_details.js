@@ -4,8 +4,6 @@ const VERSIONS_PER_PAGE = 10;
 
 /** @param {KeyValue | undefined} kv */
 const valueBytes = (kv) => atob(kv?.value ?? "");
-/** @param {Int64} revision */
-const revisionBefore = (revision) => String(BigInt(revision) - 1n);
 
 /** @param {KeyValue} kv */
 function downloadValue(kv) {
@@ -44,12 +42,12 @@ class KeyDetails {
 
   /** @param {LiveChanges} changes */
   async refresh(changes) {
-    const deletion = changes.deletionOf(this.#key);
-    if (this.#read && !deletion && !changes.mayHaveChangedSince(this.#read.revision)) return;
+    if (this.#read && !changes.mayHaveChangedSince(this.#read.revision)) return;
     try {
       const {header, kvs: [latest] = []} = await readRange({key: btoa(this.#key), keys_only: true}, this.#signal);
-      const state = latest?.mod_revision ?? deletion ?? "";
-      if (state !== this.#read?.state) await this.#show(this.#address.rev || (!latest && deletion) || header.revision, latest);
+      const newest = latest ?? (await findDeletion(btoa(this.#key), header.revision, this.#signal))?.kv;
+      const state = newest?.mod_revision ?? "";
+      if (state !== this.#read?.state) await this.#show(this.#address.rev || (!latest && state) || header.revision, newest);
       this.#read = {revision: header.revision, state};
     } catch (error) {
       if (!this.#read && !this.#signal.aborted) this.#showNoValue();  // What is there belongs to the previous address.
@@ -94,8 +92,8 @@ class KeyDetails {
     }
   }
 
-  /** @param {string} revision @param {KeyValue | undefined} latest */
-  async #show(revision, latest) {
+  /** @param {string} revision @param {KeyValue | undefined} newest The key's latest version, or its deletion. */
+  async #show(revision, newest) {
     const {rev, diff} = this.#address;
     const kv = await this.#readVersion(revision);
     const change = await readChange(btoa(this.#key), kv?.mod_revision ?? revision, this.#signal);
@@ -103,14 +101,12 @@ class KeyDetails {
     this.#signal.throwIfAborted();
     if (!kv) {
       this.#showNoValue(change ? note(`Deleted at revision ${revision}: `, stamp(change)) :
-        note(rev ? `The key did not exist at revision ${rev}.` : "The key does not exist."));
-      return this.#showVersions(change ? revisionBefore(revision) : latest);
+        note(rev ? `The key did not exist at revision ${rev}.` : "The key does not exist. If it was deleted, its history was compacted."));
+      return this.#showVersions(newest, change?.kv);
     }
-    this.#showFacts(kv, change, latest);
+    this.#showFacts(kv, change, newest);
     this.#showValue(kv, other);
-    // The list starts at the latest version, unless it would then lack the selected one.
-    const near = latest?.create_revision === kv.create_revision && number(latest?.version) - number(kv.version) < this.#versionsWanted;
-    return this.#showVersions(near ? latest : kv, kv, other);
+    return this.#showVersions(newest, kv, other);
   }
 
   /** @param {Partial<Address>} fields @param {string} label */
@@ -159,43 +155,37 @@ class KeyDetails {
   }
 
   /**
-   * Lists versions back to the key's creation.
-   * @param {KeyValue | Int64 | undefined} newest The first one, or the revision to read it at.
-   * @param {KeyValue} [selected] @param {KeyValue} [compared]
+   * The list starts at `newest`, unless it would then lack `selected`. Both may be deletions.
+   * @param {KeyValue | undefined} newest @param {KeyValue} [selected] @param {KeyValue} [compared] @returns {Promise<void>}
    */
   async #showVersions(newest, selected, compared) {
     const listing = ++this.#listings;
-    const rows = [];
-    let [next, failure] = [newest, ""];
-    try {
-      while (next && rows.length < this.#versionsWanted) {
-        const kv = typeof next === "string" ? await this.#readAt(next, {keys_only: true}) : next;
-        if (kv) rows.push(this.#versionRow(kv, await readChange(kv.key, kv.mod_revision, this.#signal), selected, compared));
-        next = kv && kv.version !== "1" ? revisionBefore(kv.mod_revision) : undefined;
-      }
-    } catch (error) {
-      failure = isCompacted(error) ? "Older versions were compacted." : messageOf(error);
-      if (isCompacted(error)) next = undefined;
-    }
+    const {entries = [], more = false, failure = ""} = newest ? await readKeyHistory(newest, this.#versionsWanted, this.#signal) : {};
     if (this.#signal.aborted || listing !== this.#listings) return;
-    update(byId("versions"), rows);
+    if (selected && selected !== newest && !entries.some(({kv}) => kv.mod_revision === selected.mod_revision)) {
+      return this.#showVersions(selected, selected, compared);
+    }
+    update(byId("versions"), entries.map((entry) => this.#versionRow(entry, selected, compared)));
     setText("versions-note", failure);
     byId("history").hidden = !newest;
-    byId("older").hidden = !next;
+    byId("older").hidden = !more;
     byId("older").onclick = () => {
-      this.#versionsWanted = Math.max(VERSIONS_PER_PAGE, 2 * rows.length);
+      this.#versionsWanted = Math.max(VERSIONS_PER_PAGE, 2 * entries.length);
       this.#showVersions(newest, selected, compared);
     };
   }
 
-  /** @param {KeyValue} kv @param {Change | undefined} change @param {KeyValue} [selected] @param {KeyValue} [compared] */
-  #versionRow({version, mod_revision: rev}, change, selected, compared) {
+  /** @param {HistoryEntry} entry @param {KeyValue} [selected] @param {KeyValue} [compared] */
+  #versionRow({kv, change}, selected, compared) {
+    const {version, mod_revision: rev} = kv;
     const isSelected = rev === selected?.mod_revision;
+    const comparable = selected && !isSelected && !isDeletion(selected) && !isDeletion(kv);
     const compare = {"class": "button", "data-id": `compare ${rev}`, "aria-label": `Compare with version ${version}`,
       "aria-current": rev === compared?.mod_revision && "true"};
     return make("li", {},
       link({...this.#address, rev, diff: ""}, {"data-id": rev, "aria-current": isSelected && "true"},
-        make("b", {}, `Version ${version}`), make("span", {class: "note"}, `revision ${rev}`), stamp(change)),
-      selected && !isSelected ? link({...this.#address, rev: selected.mod_revision, diff: rev}, compare, "Compare") : null);
+        isDeletion(kv) ? make("b", {class: "deleted"}, "Deleted") : make("b", {}, `Version ${version}`),
+        make("span", {class: "note"}, `revision ${rev}`), stamp(change)),
+      comparable ? link({...this.#address, rev: selected.mod_revision, diff: rev}, compare, "Compare") : null);
   }
 }

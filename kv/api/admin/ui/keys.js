@@ -14,12 +14,30 @@ function breadcrumbs(prefix) {
   return [link({view: "keys"}, {}, "All keys"), ...links];
 }
 
+/**
+ * Lists the key that is named exactly `prefix` even if it is deleted, so that a search leads to its history.
+ * @param {Bytes} prefix @param {Bytes} from @param {AbortSignal} signal
+ */
+async function readLevelWithDeletedKey(prefix, from, signal) {
+  const level = await readLevel(prefix, from, signal);
+  if (from || level.entries[0]?.name === prefix || readableRanges(prefix)[0]?.start !== prefix) return level;
+  const deletion = await findDeletion(btoa(prefix), level.revision, signal);
+  if (deletion) level.entries.unshift({name: prefix, keys: 0, kv: deletion.kv});
+  return level;
+}
+
+/** @param {KeyValue} kv */
+function keySummary(kv) {
+  if (isDeletion(kv)) return make("span", {class: "note deleted"}, `deleted at ${kv.mod_revision}`);
+  return make("span", {class: "note"}, `${kv.lease ? "leased, " : ""}version ${count(number(kv.version))}`);
+}
+
 /** @param {Entry} entry @param {Address} address */
 function entryItem({name, keys, kv}, {prefix = "", from, key}) {
   const target = kv ? {view: "keys", prefix, from, key: name} : {view: "keys", prefix: name};
   const attributes = {"class": kv ? "key" : "level", "data-id": btoa(name), "aria-current": kv && name === key && "true"};
-  const summary = kv ? `${kv.lease ? "leased, " : ""}version ${count(number(kv.version))}` : countOf(keys, "key");
-  return make("li", {}, link(target, attributes, bytesLabel(name.slice(levelOf(prefix).length) || name), make("span", {class: "note"}, summary)));
+  const summary = kv ? keySummary(kv) : make("span", {class: "note"}, countOf(keys, "key"));
+  return make("li", {}, link(target, attributes, bytesLabel(name.slice(levelOf(prefix).length) || name), summary));
 }
 
 class KeyBrowser {
@@ -52,7 +70,9 @@ class KeyBrowser {
     let opening = true;
     keepRefreshing(async () => {
       const isNewPage = !this.#level;
-      if (!this.#level || changes.mayHaveChangedSince(this.#level.revision)) this.#level = await readLevel(prefix, from, signal);
+      if (!this.#level || changes.mayHaveChangedSince(this.#level.revision)) {
+        this.#level = await readLevelWithDeletedKey(prefix, from, signal);
+      }
       this.#showLevel(this.#level, address);
       if (isNewPage) byId("keys").scrollTop = 0;
       if (opening) this.#restoreFocus(key ?? (isNewPage ? last?.prefix : last?.key) ?? "");

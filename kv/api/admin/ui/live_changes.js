@@ -32,12 +32,6 @@ class LiveChanges {
     return !this.#stream || !this.#watches || this.#watches.some(({seen}) => seen > BigInt(revision));
   }
 
-  /** @param {Bytes} key */
-  deletionOf(key) {
-    const last = this.#changes.find((change) => change.key === key);
-    return last?.deleted ? last.revision : undefined;
-  }
-
   /**
    * Resumes where the watch stopped, or else starts after `revision`.
    * @param {Int64} revision
