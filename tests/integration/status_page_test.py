@@ -1,6 +1,7 @@
 """The page's status, usage and login in Chromium."""
 
 import http.client
+import re
 import shutil
 import unittest
 
@@ -32,6 +33,27 @@ class StatusPageTest(PageTest):
         self.cluster.nodes[0].kill()
         self.expect("#state", ["No data"])
         self.expect("#watch-state", "Stopped")
+
+    def test_every_view_names_the_cluster(self):
+        rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=FAST))
+        node = self.cluster.nodes[0]
+        name = f"cluster {rpc.Put(key=b'k').header.cluster_id:x}, member n1"
+
+        def expect_names(identity, title):
+            self.expect("#identity", [f"{node.client} {identity}"])
+            wait_for(lambda: re.fullmatch(f"{node.client} · {title} · cairn", self.browser.title),
+                     lambda: f"{title} in the title, but got {self.browser.title}")
+
+        for fragment, place in (("keys?key=k", "k · "), ("leases", "Leases · "), ("locks", "Locks · "), ("usage", "Usage · "),
+                                ("status", "")):
+            self.go(fragment)
+            expect_names(name, rf"{place}\w+ · {name}")
+        enable(node)
+        expect_names("", "Login required")
+        self.submit(user="root", password=password("root"))
+        self.expect("#identity", name)
+        node.kill()
+        expect_names(name, f"No data · {name}")
 
     def test_backups_and_archive(self):
         cluster = Cluster(cairnd_from_environment(), nodes=1)

@@ -35,10 +35,11 @@ function showAddress() {
   if (view === "locks") keepRefreshing(() => refreshLocks(address, signal), {milliseconds: 2000, errorId: "lock-error", signal});
 }
 
+// The host comes first, because a narrow tab shows only the start, and clusters founded with the same flags have the same ID.
 function showTitle() {
   const {view, key, prefix} = parseAddress(location.hash);
   const place = toTyped((key ?? prefix ?? "").slice(0, KEY_BYTES_SHOWN)) || (view !== "status" && view[0].toUpperCase() + view.slice(1));
-  document.title = [place, byId("state").textContent, "cairn"].filter(Boolean).join(" · ");
+  document.title = [location.host, place, byId("state").textContent, byId("cluster-name").textContent, "cairn"].filter(Boolean).join(" · ");
 }
 
 // Links to the same address on the other members. Each advertises its own URLs, so other schemes than HTTP's are left out.
@@ -60,6 +61,7 @@ function search() {
 function logOut() {
   for (const item of [TOKEN, USER, READABLE]) sessionStorage.removeItem(item);
   lastUpdate = null;
+  setText("cluster-name", "");
   showAddress();
   showSlowRequests([], "");
   clearUsage();
@@ -104,6 +106,8 @@ async function refreshStatus() {
   byId("login").hidden = true;
   byId("cluster").hidden = false;
   const own = response.members.find(({member}) => member.ID === response.header.member_id);
+  const {cluster_id, member_id} = response.header;
+  setText("cluster-name", `cluster ${hexId(cluster_id)}, member ${own ? nameOf(own) : hexId(member_id)}`);
   otherMembers = response.members.filter((report) => report !== own);
   byId("failover").hidden = Boolean(own?.status?.leader);  // A member without a leader may be the one that is cut off.
   if (isFirst) showAddress();
@@ -173,6 +177,7 @@ document.onkeydown = (event) => {
 };
 window.onhashchange = showAddress;
 
+setText("host", location.host);
 showAddress();
 // Polling without a token would fill the audit log with denials.
 repeatWhileVisible(() => byId("login").hidden || sessionStorage.getItem(TOKEN) ? refreshStatus() : askForLogin(), 2000);
