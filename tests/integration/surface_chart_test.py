@@ -1,0 +1,21 @@
+"""The chart has every recorded value and renders every recorded field, but for those in surface/corrected.txt."""
+
+import unittest
+
+import suite
+from deploy_tools import CHART, HELMS
+from surface_test import SurfaceCase
+
+
+@unittest.skipUnless(HELMS, "HELM_BIN has no helm")
+class ChartSurfaceTest(SurfaceCase):
+    def test_values_and_objects(self):
+        from surface import chart  # Here, since it needs python3-yaml, which only this test's stage installs.
+
+        for helm in HELMS:
+            with self.subTest(str(helm)):
+                self.assert_kept(chart.KINDS, chart.facts(helm, CHART))
+
+
+if __name__ == "__main__":
+    suite.main()

@@ -1,0 +1,46 @@
+"""The build has every recorded fact, but for those in surface/corrected.txt. surface_chart_test.py checks the chart."""
+
+import os
+import unittest
+
+import suite
+from cluster import cairnd_from_environment
+from surface import commands, flags, member, records, sources
+from version_test import RELEASES, ROOT, VERSION
+
+
+class SurfaceCase(unittest.TestCase):
+    def assert_kept(self, kinds, facts):
+        if differences := records.differences(kinds, facts):
+            self.fail("\n".join(["restore these, or name the wrong result in surface/corrected.txt:", *differences]))
+
+
+class SurfaceTest(SurfaceCase):
+    def test_every_release_is_recorded(self):
+        self.assertEqual([release for release, _ in RELEASES if not records.path_of(release).exists()], [],
+                         "run record_surface.py")
+
+    def test_flags_of_cairnd(self):
+        self.assert_kept(["cairnd-flag"], flags.of_cairnd(flags.page_of(ROOT, "configuration.md")))
+
+    def test_commands_and_flags_of_cairnctl(self):
+        self.assert_kept(["cairnctl-command", "cairnctl-flag"], flags.of_cairnctl(flags.page_of(ROOT, "cli.md")))
+
+    def test_variables(self):
+        self.assert_kept(["variable"], sources.variable_facts(ROOT))
+
+    def test_headers(self):
+        self.assert_kept(["header"], sources.header_facts(ROOT))
+
+    def test_metrics(self):
+        self.assert_kept(["metric"], member.metric_facts(cairnd_from_environment(), VERSION))
+
+    def test_routes_and_rpcs(self):
+        self.assert_kept(["route", "rpc"], member.route_facts(cairnd_from_environment(), ROOT))
+
+    def test_exit_codes_and_json_fields(self):
+        self.assert_kept(["exit-code", "json"], commands.facts(cairnd_from_environment(), os.environ["CAIRNCTL"], VERSION))
+
+
+if __name__ == "__main__":
+    suite.main()
