@@ -71,7 +71,9 @@ absl::Status Pipeline::Send(pb::RequestOp command) {
   bytes_ += bytes;
   // A slow caller gives too few steps to log in and reconnect before a token or the session expires.
   if (steady_clock::now() - paused_at_ > kLongPause) return Flush();
-  if (!IsFull() && unanswered_.size() - written_ < kBatch) return absl::OkStatus();
+  // A small window must not wait until it is full, or the caller and the server would take turns.
+  if (!IsFull() && unanswered_.size() - written_ < std::min(kBatch, options_.window / 4))
+    return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(Step(steady_clock::now()));
   while (IsFull()) CAIRN_RETURN_IF_ERROR(Step(SteadyTime::max()));
   return absl::OkStatus();

@@ -112,7 +112,7 @@ class CairnTest(EverydayTest):
         self.sh("cairnctl put /app/a 1")
         self.assertIn("prefix of 1 key", self.terminal("cairnctl get /app >/dev/tty").finish())
         self.assertIn("prefix of 1 key", self.terminal("cairnctl del /app/").finish())
-        self.assertEqual(self.sh("cairnctl del /app/ 2>&1"), "0\n")
+        self.assertEqual(self.sh("cairnctl del /app/ 2>&1") + self.terminal("cairnctl del /ap").finish(), "0\n0\n")
         self.assertEqual(self.terminal("cairnctl get /app | cat; cairnctl get /other").finish(), "")
         for flags in ("--print-value-only", "--keys-only", "-w json"):
             self.assertEqual(self.terminal(f"cairnctl get /app {flags}").finish(), self.sh(f"cairnctl get /app {flags}"))
@@ -153,14 +153,16 @@ class CairnTest(EverydayTest):
 
     def test_edit_opens_again_at_a_json_error(self):
         self.load({b"k": b'{"a":1}'})
-        editor = self.terminal("""EDITOR='f() { cat $1; echo editing; read -r s; sed -i "$s" $1; }; f' cairnctl edit k""")
+        editor = self.terminal("""EDITOR='f() { read -r s; sed -i "$s" $1; }; f' cairnctl edit k""")
         editor.type("s/1/2,/\n")
-        editor.expect("invalid JSON at line 2, column 8")
-        editor.type("2s/,//\n")
+        editor.expect("invalid at line 1, column 8")
+        editor.type("\ns/,//\n")
         editor.finish()
+        script = self.terminal("EDITOR='sed -i s/2/2,/' cairnctl edit k")
+        script.expect("again?")
+        script.type("n\n")
+        self.assertEqual(pathlib.Path(re.search("kept in (.*)", script.finish(code=3))[1]).read_text(), '{"a":2,}\n')
         self.assertEqual(self.stored(), {b"k": b'{"a":2}'})
-        left = self.terminal("EDITOR='sed -i s/2}/2/' cairnctl edit k").finish(code=3)
-        self.assertEqual(pathlib.Path(re.search("kept in (.*)", left)[1]).read_text(), '{"a":2\n')
 
     def test_edit_overwrites_no_concurrent_change(self):
         for change, left in (("put k created", {b"k": b"created"}), ("put k theirs", {b"k": b"theirs"}), ("del k", {})):

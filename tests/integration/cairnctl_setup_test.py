@@ -43,6 +43,8 @@ class ClusterChoiceTest(EverydayTest):
             self.assertEqual(self.sh(f"{variables} {WHERE} --context open 2>&1"), "2479\n")
         for variables in ("CAIRNCTL_PASSWORD=pw", "ETCDCTL_USER=root:pw", "ETCDCTL_USER=root ETCDCTL_PASSWORD=pw"):
             self.assertEqual(self.sh(f"ETCDCTL_ENDPOINTS=127.0.0.1:2479 {variables} {WHERE} --context secured"), "2379\n")
+        self.sh("cairnctl context add address --endpoints 127.0.0.1:2379")
+        self.assertEqual(self.sh(f"CAIRNCTL_USER=root:pw {WHERE} --context address"), "2379\n")
         script = f"ETCDCTL_USER=other ETCDCTL_PASSWORD=pw {WHERE} --context secured"
         self.assertIn("failed to ask password", self.sh(script, code=128))
 

@@ -160,6 +160,7 @@ class SlipsTest(EverydayTest):
                            ("del --endpoints 127.0.0.1:2379 127.0.0.1:22379 zone", 128),
                            (f"undo app/a --to {self.names['FIRST']} --yes true", 128)):
             self.sh(f"cairnctl {line}", code=code)
+        self.sh("cairnctl '' endpoint health")
         self.assertEqual(self.state(), self.clean)
         self.assertEqual(self.sh("""cairnctl --limit 1 get app/ --prefix --print-value-only; cairnctl --prefix app/ del
             cairnctl del --endpoints 127.0.0.1:2379 user:1000 user:2000; cairnctl del --debug -- false m"""), "v\n2\n0\n1\n")

@@ -81,7 +81,7 @@ class CairnTest(EverydayTest):
         for file in ("dump", "sorted"):
             self.sh(f"cairnctl del '' --prefix; cairnctl import {file}")
             self.assertEqual(self.stored(), ODD)
-        self.assertIn("--keys-only", self.sh("cairnctl import keys", code=3))
+        self.assertIn("--keys-only", self.sh("cat dump keys | cairnctl import", code=3))
         self.assertIn("--limit", self.sh("cairnctl import part 2>&1"))
         self.assertIn("incomplete", self.sh("head -c -20 dump | cairnctl import", code=3))
         self.assertIn("line 1, object 2: ", self.sh("""jq -c '.kvs[1].value = "text!"' sorted | cairnctl import""", code=3))
@@ -106,6 +106,15 @@ class CairnTest(EverydayTest):
             self.assertEqual(collections.Counter(self.stored().values()), {b"old": 997, b"live": 3})
         self.sh("cairnctl import all --include-leased")
         self.assertEqual(set(self.stored().values()), {b"old"})
+
+    def test_an_import_replaces_its_own_leases_and_those_that_it_drops(self):
+        self.sh("cairnctl lease grant 900 --id 7f; cairnctl put named old --lease 7f")
+        for value in ("first", "second"):
+            records = [{"key": "copy", "value": value, "lease": "1", "ttl": 900}, {"key": "twice", "value": "", "lease": "7f"},
+                       {"key": "twice", "value": value}]
+            self.sh("cairnctl import", stdin=json.dumps(records).encode())
+        self.sh("cairnctl export named | cairnctl import --leases drop; cairnctl lease revoke 7f")
+        self.assertEqual(self.stored(), {b"copy": b"second", b"twice": b"second", b"named": b"old"})
 
     def test_the_last_record_of_a_key_wins_although_transactions_are_rejected(self):
         rng = random.Random(3)
@@ -171,7 +180,8 @@ class OnlyCairnTest(EverydayTest):
             cmp whole resumed""")
 
     def test_a_dry_run_foresees_a_full_quota(self):
-        self.serve()
+        self.serve(flags="--quota-backend-bytes 1000000")
+        self.assertIn("--quota-backend-bytes", self.sh("cairnctl import --dry-run 2>&1", stdin=lines_of(map(str, range(20_000)))))
         wait_for(lambda: self.sh("cairnctl quota set a/ --bytes 10kB || true"), "the cluster version")
         self.sh("cairnctl import --dry-run", stdin=lines_of(f"a/{i}" for i in range(50)))
         many = lines_of(f"a/{i}" for i in range(1000))

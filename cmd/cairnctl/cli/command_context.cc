@@ -172,7 +172,7 @@ std::string AdviceForRejection(std::string_view message) {
       {"request is too large", "a value may have about 1.5 MiB: store it in parts"},
       {"a deletion takes disk space", ""},  // The error has its own advice.
       {"database space exceeded",
-       "delete or compact, then disarm the alarm; without an alarm, see `cairnctl quota list` and `cairnctl "
+       "delete and compact, then disarm the alarm; without an alarm, see `cairnctl quota list` and `cairnctl "
        "doctor`"},
       {"election: not leader", "campaign again: another candidate leads, or the lease has expired"},
       {"bad leader transferee", "name a voting member: see `cairnctl member list`"},

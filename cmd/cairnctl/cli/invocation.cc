@@ -38,6 +38,7 @@ std::optional<std::string> FindStrayWord(const CliCommand& command, const FlagSe
   command.bind(own);
   std::vector<std::size_t> words;
   for (std::size_t i = 0; i < rest.size(); ++i) {
+    if (rest[i].empty() && command.usage.arguments.empty()) continue;  // An unset variable, as in etcdctl.
     if (!IsFlag(rest[i]) || rest[i] == "--") {
       words.push_back(i);
     } else if (global.FindWithValue(rest[i]) != nullptr || own.FindWithValue(rest[i]) != nullptr) {

@@ -48,16 +48,24 @@ absl::Status SetUnsetFlags(ContextSettings settings, FlagSet& flags) {
 }
 
 // A context on the command line supplies address and identity as a unit: variables that are exported for
-// another cluster must neither redirect the command nor send that cluster's login. A context stores no
-// password, so one from a variable stays, unless a variable names another user.
+// another cluster must neither redirect the command nor send that cluster's login. Variables without an
+// address are no other cluster's, and may add what the context lacks. A context stores no password, so one
+// from a variable stays, unless a variable names another user.
 absl::Status UseTypedContext(const ContextSettings& settings, const GlobalOptions& options, FlagSet& flags) {
-  const std::string exported = flags.IsTyped("user") ? "" : options.user;
-  for (const char* flag : kContextFlags) flags.UnsetUnlessTyped(flag);
-  flags.UnsetUnlessTyped("auth-jwt-token");
+  const auto is_exported = [&flags](const char* flag) { return flags.IsSet(flag) && !flags.IsTyped(flag); };
+  const bool is_foreign = is_exported("endpoints") || is_exported("discovery-srv");
+  const bool has_identity = settings.contains("user") || settings.contains("cert");
+  for (const std::string flag : kContextFlags) {
+    const bool is_identity = flag == "user" || flag == "cert" || flag == "key";
+    if (is_foreign || settings.contains(flag) || (has_identity && is_identity)) flags.UnsetUnlessTyped(flag);
+  }
+  if (is_foreign || has_identity) flags.UnsetUnlessTyped("auth-jwt-token");
   CAIRN_RETURN_IF_ERROR(SetUnsetFlags(settings, flags));
-  if (exported.empty()) return absl::OkStatus();
-  if (exported == options.user || exported.starts_with(options.user + ":"))
-    return flags.Set("user", exported);
+  std::string login = kv::Getenv("CAIRNCTL_USER").value_or("");
+  if (login.empty()) login = kv::Getenv("ETCDCTL_USER").value_or("");
+  if (login.empty() || login == options.user) return absl::OkStatus();
+  if (login.starts_with(options.user + ":"))
+    return flags.IsTyped("user") ? absl::OkStatus() : flags.Set("user", login);
   flags.UnsetUnlessTyped("password");
   return absl::OkStatus();
 }

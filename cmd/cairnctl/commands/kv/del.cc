@@ -113,7 +113,9 @@ absl::Status RunDel(CommandContext& context, const Arguments& arguments, const D
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
                          context.client().kv().Delete(request, context.call_options()));
-  if (response.deleted() == 0 && request.range_end().empty()) MaybeHintAtPrefix(context, request.key());
+  // The hint would advise deleting job/10 for an absent job/1.
+  if (response.deleted() == 0 && request.range_end().empty() && request.key().ends_with('/'))
+    MaybeHintAtPrefix(context, request.key());
   return context.Write(context.printer().Del(response));
 }
 

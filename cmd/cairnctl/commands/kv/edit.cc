@@ -12,6 +12,7 @@
 #include <tuple>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/put.h"
 #include "cmd/cairnctl/output/pretty_value.h"
 #include "kv/config/environment.h"
@@ -33,7 +34,7 @@ constexpr Usage kEditUsage = {
         "The line break that editors add at the end is dropped, unless the value had one, and so are CRs "
         "and\n"
         "a byte order mark that the value lacked. Saving an empty file cancels. A value that was JSON must\n"
-        "remain JSON: on a terminal, the editor opens again with the error. If nothing can be written, the\n"
+        "remain JSON: on a terminal, you can correct an error in the editor. If nothing can be written, the\n"
         "error names a file with the edited text.",
     .examples =
         "cairnctl edit /app/config\n"
@@ -66,8 +67,8 @@ absl::Status RunEditor(const std::string& path) {
       fmt::format("nothing was written: the editor '{}' failed; EDITOR selects another", editor));
 }
 
-// Where and why `text` is no JSON object or array. Its first line is line `first_line` of the file.
-std::string JsonErrorIn(const std::string& text, std::size_t first_line) {
+// Where and why `text` is no JSON object or array.
+std::string JsonErrorIn(const std::string& text) {
   std::size_t offset = std::min(text.find_first_not_of(" \t\r\n"), text.size());
   std::string cause = "expected an object or array, nested at most 64 deep";
   try {
@@ -82,8 +83,7 @@ std::string JsonErrorIn(const std::string& text, std::size_t first_line) {
     cause = "a number is too large";
   }
   const std::string_view before = std::string_view(text).substr(0, offset);
-  return fmt::format("line {}, column {}: {}",
-                     first_line + static_cast<std::size_t>(std::ranges::count(before, '\n')),
+  return fmt::format("line {}, column {}: {}", 1 + std::ranges::count(before, '\n'),
                      before.size() - (before.rfind('\n') + 1) + 1, cause);
 }
 
@@ -135,45 +135,32 @@ struct EditFlags {
   }
 };
 
-// The comment above the text when the editor opens again. JSON has no line that begins so.
-constexpr std::string_view kEditNoteStart = "# cairnctl: ";
-
-std::string WithoutEditNote(const std::string& text) {
-  if (!text.starts_with(kEditNoteStart)) return text;
-  return text.find('\n') == std::string::npos ? "" : text.substr(text.find('\n') + 1);
+// A script's editor would change the text a second time, so only a person's answer opens it again.
+bool WantsToEditAgain(CommandContext& context, const std::string& error) {
+  if (isatty(STDIN_FILENO) == 0 || !CommandContext::OnTerminal()) return false;
+  context.Err(fmt::format("The JSON is invalid at {}.\nEdit it again? [Y/n] ", error));
+  const std::optional<std::string> answer = InputLineReader(stdin).Next();
+  return answer &&
+         (answer->empty() || absl::ascii_tolower(static_cast<unsigned char>(answer->front())) == 'y');
 }
 
-absl::Status ReplaceEditedFile(const std::string& path, std::string_view text) {
-  std::error_code ignored;
-  std::filesystem::remove(path, ignored);
-  return files::Append(path, text);
-}
-
-// Runs the editor until the text is valid, or is saved empty, or is invalid and was left as it was. Only a
-// person gets another try: a script's command would change the text a second time.
-absl::StatusOr<std::string> EditUntilValid(const EditedValue& value, const std::string& path) {
+absl::StatusOr<std::string> EditUntilValid(CommandContext& context, const EditedValue& value,
+                                           const std::string& path) {
   CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
-  for (std::optional<std::string> rejected;;) {
+  while (true) {
     CAIRN_RETURN_IF_ERROR(RunEditor(path));
     CAIRN_ASSIGN_OR_RETURN(std::string text, files::ReadAll(path));
     if (HasUtf16ByteOrderMark(text))
       return BadInput("nothing was written: save the text as UTF-8, not as UTF-16");
     text = value.WithoutAdditions(std::move(text));
-    if (rejected) text = WithoutEditNote(text);
     if (text != value.Text() && absl::StripAsciiWhitespace(text).empty())
       return absl::CancelledError(
           "nothing was written: the file is empty; `put KEY \"\"` stores an empty value");
     if (std::optional<std::string> edited = value.ValueOf(text)) return *std::move(edited);
-    if (text == rejected || isatty(STDIN_FILENO) == 0) {
-      CAIRN_RETURN_IF_ERROR(ReplaceEditedFile(path, text));
-      return BadInput(
-          fmt::format("nothing was written: the value is no longer valid JSON ({}); `put` writes any text",
-                      JsonErrorIn(text, 1)));
-    }
-    CAIRN_RETURN_IF_ERROR(
-        ReplaceEditedFile(path, fmt::format("{}invalid JSON at {}. Correct it, or quit to cancel.\n{}",
-                                            kEditNoteStart, JsonErrorIn(text, 2), text)));
-    rejected = text;
+    const std::string error = JsonErrorIn(text);
+    if (!WantsToEditAgain(context, error))
+      return BadInput(fmt::format(
+          "nothing was written: the value is no longer valid JSON ({}); `put` writes any text", error));
   }
 }
 
@@ -183,7 +170,7 @@ absl::Status EditAndPut(CommandContext& context, const mvccpb::KeyValue& stored,
   put.set_key(stored.key());
   put.set_lease(stored.lease());
   const auto opened = std::chrono::steady_clock::now();
-  CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), EditUntilValid(value, path));
+  CAIRN_ASSIGN_OR_RETURN(*put.mutable_value(), EditUntilValid(context, value, path));
   if (put.value() == stored.value()) {
     context.Err("The value is unchanged, so nothing was written.\n");
     if (std::chrono::steady_clock::now() - opened < kDetachedEditorTime)

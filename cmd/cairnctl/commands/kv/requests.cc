@@ -206,9 +206,10 @@ absl::Status RejectAccidentalRange(const FlagSet& given) {
     if (!flag.next_argument) continue;
     const std::string& next = arguments[*flag.next_argument];
     const std::string word = absl::AsciiStrToLower(next);
+    const bool is_on = word == "true" || word == "yes";
     std::string meant;
-    if (std::holds_alternative<bool*>(flag.target) && (word == "true" || word == "false"))
-      meant = fmt::format("--{}={}", flag.name, word);
+    if (std::holds_alternative<bool*>(flag.target) && (is_on || word == "false" || word == "no"))
+      meant = fmt::format("--{}={}", flag.name, is_on);
     if (flag.name == "endpoints" && LooksLikeEndpoint(word))
       meant = "the endpoints with commas and no spaces";
     if (!meant.empty()) {

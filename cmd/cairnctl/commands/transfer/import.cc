@@ -86,8 +86,8 @@ class KeyImporter {
       return absl::OkStatus();
     });
     if (!checked.ok()) return BadInput(fmt::format("{}. Nothing was written", MessageOf(checked)));
-    if (largest.key.empty() && unselected_ == 0)
-      context.Err("Warning: the input has no key. An export that ends before its first one is empty too.\n");
+    if (file.size() == 0)
+      context.Hint("The input is empty, as is an export that ends before its first key.\n");
     if (losses_.consul_flags > 0)
       context.Err(
           fmt::format("Warning: Consul's flags of {} are not imported.\n", KeyCount(losses_.consul_flags)));
@@ -159,7 +159,7 @@ class KeyImporter {
       if (record->key.replace(0, flags_.prefix.size(), flags_.destination).empty())
         return BadInput(fmt::format("{}: the key is empty without its prefix", record->position.Text()));
       if (flags_.leases == "drop") {
-        record->lease = 0;
+        record->dropped_lease = std::exchange(record->lease, 0);
         record->ttl.reset();
       }
       CAIRN_RETURN_IF_ERROR(visit(*record));
@@ -174,8 +174,9 @@ class KeyImporter {
     if (flags_.dry_run || totals.written == 0) return text;
     const std::string& common = totals.common_prefix;
     return text + fmt::format(
-                      "On cairn, this takes back all changes below the prefix during the import: "
-                      "cairnctl undo --prefix{} --to {} -- {}\n",
+                      "On cairn, this lists what the import and any other client changed below its prefix "
+                      "meanwhile, and asks "
+                      "before it takes that back: cairnctl undo --prefix{} --to {} -- {}\n",
                       unknown_outcome ? "" : fmt::format(" --from {}", totals.last_revision),
                       totals.first_revision - 1, kv::ShellWord(common.substr(0, common.find('\0'))));
   }

@@ -13,6 +13,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/log/entropy.h"
 
 namespace cairn::ctl {
 namespace {
@@ -20,10 +21,14 @@ namespace {
 // Within the servers' default limits. Send() splits a batch for a server with lower ones.
 constexpr std::size_t kImportBatchKeys = 128;
 constexpr std::size_t kImportBatchBytes = 512 << 10;
-constexpr std::size_t kImportBatchesInFlight = 16;
+constexpr std::size_t kImportBatchesInFlight = 32;
 // A transaction is at most this much larger than its only put.
 constexpr std::size_t kTxnWrapperBytes = 16;
 constexpr int kImportAttemptsMax = 16;
+// The IDs of the leases that an import grants begin with these bits. Nobody renews such a lease, so a later
+// import may take its keys, as when it refreshes a copy.
+constexpr std::int64_t kImportLeaseMark = 0x1a9027;
+constexpr int kImportLeaseRandomBits = 40;
 
 pb::PutRequest PutOfRecord(const KeyRecord& record) {
   pb::PutRequest put;
@@ -77,12 +82,21 @@ absl::StatusOr<bool> ImportWriter::ChooseLease(Row& row) {
     record.lease = known->second;
     return true;
   }
-  CAIRN_ASSIGN_OR_RETURN(const auto lease, context_.client().lease().Grant(std::chrono::seconds(*record.ttl),
-                                                                           0, context_.call_options()));
-  if (record.lease != 0) granted_for_[record.lease] = lease.id();
-  granted_.insert(lease.id());
-  record.lease = lease.id();
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease, Grant(std::chrono::seconds(*record.ttl)));
+  if (record.lease != 0) granted_for_[record.lease] = lease;
+  record.lease = lease;
   return true;
+}
+
+absl::StatusOr<std::int64_t> ImportWriter::Grant(std::chrono::seconds ttl) {
+  for (int attempt = 1;; ++attempt) {
+    const std::int64_t id = (kImportLeaseMark << kImportLeaseRandomBits) |
+                            static_cast<std::int64_t>(RandomNonZero() >> (64 - kImportLeaseRandomBits));
+    absl::Status status = context_.client().lease().Grant(ttl, id, context_.call_options()).status();
+    if (status.ok()) return id;
+    if (status.message() != kv::errors::LeaseExists().message() || attempt == kImportAttemptsMax)
+      return status;
+  }
 }
 
 absl::Status ImportWriter::Add(KeyRecord record) {
@@ -256,8 +270,10 @@ absl::StatusOr<std::vector<mvccpb::KeyValue>> ImportWriter::ReadStored(Batch bat
     if (!kvs.empty()) stored = std::move(kvs[0]);
     stored.set_key(row.record.key);
     row.stored_lease = stored.lease();
-    const bool is_foreign =
-        stored.lease() != 0 && stored.lease() != row.record.lease && !granted_.contains(stored.lease());
+    const std::int64_t lease = stored.lease();
+    const bool is_foreign = lease != 0 && lease != row.record.lease && lease != row.record.dropped_lease &&
+                            lease >> kImportLeaseRandomBits != kImportLeaseMark &&
+                            !leased_keys_.contains(HashOfKey(row.record));
     if (!is_foreign || options_.include_leased || std::exchange(row.is_held, true)) continue;
     ++totals_.held;
     const std::string cause = fmt::format("it is on the live lease {:016x}", stored.lease());
@@ -275,6 +291,7 @@ void ImportWriter::CountWritten(Batch batch, std::int64_t revision) {
     if (row.is_held) continue;
     ++totals_.written;
     if (row.has_new_lease) ++totals_.with_new_lease;
+    if (!row.has_new_lease && row.record.lease != 0) leased_keys_.insert(HashOfKey(row.record));
   }
   if (totals_.first_revision == 0) totals_.first_revision = revision;
   totals_.last_revision = revision;
@@ -290,6 +307,7 @@ absl::Status ImportWriter::Preview(Batch batch) {
     write.after.set_lease(row.record.lease);
     write.after.set_version(write.before.version() + 1);
     if (quotas_) quotas_->Add(write);
+    foreseen_bytes_ += kv::VersionBytes(row.record.key, row.record.value);
     if (HaveSameContent(write.before, write.after)) continue;
     ++(IsLive(write.before) ? totals_.changed : totals_.created);
     CAIRN_RETURN_IF_ERROR(options_.dry_run->Difference(write));
@@ -322,6 +340,16 @@ absl::Status ImportWriter::Foreseen() const {
   for (const auto& [prefix, after] : quotas_->Exceeded()) {
     if (after.rejects)
       return absl::ResourceExhaustedError("the import would stop: it " + ExcessText(prefix, after.usage));
+  }
+  // A store compresses its values, so this is only a warning. etcd reports its quota from 3.6 on.
+  const pb::StatusResponse store =
+      context_.client().maintenance().Status(0, context_.call_options()).value_or(pb::StatusResponse());
+  if (store.dbsizequota() > 0 && store.dbsizeinuse() + foreseen_bytes_ > store.dbsizequota()) {
+    context_.Err(fmt::format(
+        "Warning: the import would stop at --quota-backend-bytes, unless its {} compress to {}.\n",
+        HumanBytes(static_cast<std::uint64_t>(foreseen_bytes_)),
+        HumanBytes(static_cast<std::uint64_t>(
+            std::max<std::int64_t>(store.dbsizequota() - store.dbsizeinuse(), 0)))));
   }
   return absl::OkStatus();
 }

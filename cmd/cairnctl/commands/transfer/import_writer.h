@@ -4,6 +4,7 @@
 #include <absl/container/flat_hash_set.h>
 #include <absl/status/statusor.h>
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -71,6 +72,7 @@ class ImportWriter {
 
   // Sets the lease to write the row with. Returns false if the key has expired.
   absl::StatusOr<bool> ChooseLease(Row& row);
+  absl::StatusOr<std::int64_t> Grant(std::chrono::seconds ttl);
   absl::Status Dispatch();
   void OnAnswer(const v1::PipelineAnswer& answer);
   absl::Status Send(Batch batch);
@@ -87,10 +89,11 @@ class ImportWriter {
   const Options options_;
   KnownLeases leases_;
   absl::flat_hash_map<std::int64_t, std::int64_t> granted_for_;  // By the lease in the file.
-  absl::flat_hash_set<std::int64_t> granted_;
+  absl::flat_hash_set<std::size_t> leased_keys_;       // Hashes of those that this import has put on a lease.
   std::optional<std::vector<kv::KeyRange>> readable_;  // Unset until a request is denied.
   std::optional<QuotaForecast> quotas_;                // Only in a dry run.
   absl::Status foreseen_;
+  std::int64_t foreseen_bytes_ = 0;
 
   std::size_t max_batch_keys_;
   std::vector<Row> batch_;

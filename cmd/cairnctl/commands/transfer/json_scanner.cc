@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "cmd/cairnctl/cli/exit_code.h"
@@ -55,9 +56,23 @@ absl::Status JsonScanner::Unexpected(std::string_view wanted) {
   return BadInput(fmt::format("the object is not valid JSON: expected {}", wanted));
 }
 
+// Most of a file's bytes pass through this loop.
+void JsonScanner::AppendPlainRun(std::string& text) {
+  std::array<char, 256> run{};
+  std::size_t size = 0;
+  int c = next_;
+  for (; size < run.size() && c >= ' ' && c != '"' && c != '\\'; c = Read())
+    run[size++] = static_cast<char>(c);
+  next_ = c;
+  bytes_read_ += size;
+  if (size > sizeof(std::string)) text.reserve(text.size() + size + 1);  // With the closing quotation mark.
+  text.append(run.data(), size);
+}
+
 absl::Status JsonScanner::AppendString(std::string& text) {
   text += static_cast<char>(Take());
   for (bool escaped = false;;) {
+    if (!escaped) AppendPlainRun(text);
     if (next_ == '\n') return BadInput("a string is not closed; write a line break as \\n");
     if (next_ < ' ') return Unexpected("an escape for a control character");
     if (text.size() >= kScannedBytesMax) return ValueTooLong();

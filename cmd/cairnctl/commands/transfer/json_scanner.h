@@ -39,6 +39,8 @@ class JsonScanner {
 
  private:
   int Read();
+  // Appends some of the next bytes of a string that need no attention.
+  void AppendPlainRun(std::string& text);
   // Appends a string with its quotation marks.
   absl::Status AppendString(std::string& text);
 

@@ -200,6 +200,10 @@ absl::Status RecordReader::ReadResponseUpToKeys(std::string name) {
 absl::Status RecordReader::CloseResponseKeys() {
   if (!scanner_.TakeIf(']')) return scanner_.Unexpected("',' or ']'");
   in_response_keys_ = false;
+  // etcdctl leaves out an empty value, so such a dump would empty every key.
+  if (!std::exchange(has_response_values_, false))
+    return BadInput(
+        R"(no key has a value, as after --keys-only; if all values are empty, jq '.kvs[].value = ""' says so)");
   if (scanner_.TakeIf('}')) return absl::OkStatus();
   if (!scanner_.TakeIf(',')) return scanner_.Unexpected("',' or '}'");
   CAIRN_ASSIGN_OR_RETURN(std::string name, scanner_.TakeName());
@@ -220,7 +224,6 @@ absl::StatusOr<KeyRecord> RecordReader::ReadResponseKey() {
     if (!id.ok()) return BadInput(R"("lease" must be a whole number; jq may have rounded it)");
     record.lease = *id;
   }
-  has_response_keys_ = true;
   has_response_values_ = has_response_values_ || fields.Find("value") != nullptr;
   if (!scanner_.TakeIf(',')) CAIRN_RETURN_IF_ERROR(CloseResponseKeys());
   return record;
@@ -231,12 +234,6 @@ absl::StatusOr<std::optional<KeyRecord>> RecordReader::Read() {
     const absl::StatusOr<bool> found = FindObject();
     if (!found.value_or(false)) position_ = {.line = scanner_.line()};
     CAIRN_RETURN_IF_ERROR(found.status());
-    // etcdctl leaves out an empty value, so such a dump would empty every key.
-    if (!*found && has_response_keys_ && !has_response_values_) {
-      position_ = {};
-      return BadInput(
-          R"(no key has a value, as after --keys-only; if all values are empty, jq '.kvs[].value = ""' says so)");
-    }
     if (!*found) return std::nullopt;
     CAIRN_ASSIGN_OR_RETURN(std::string name, OpenObject());
     if (std::ranges::count(kResponseFields, name) == 0) return ReadRecord(std::move(name));

@@ -26,6 +26,7 @@ struct KeyRecord {
   std::int64_t lease = 0;
   std::optional<std::int64_t> ttl;  // The seconds that the key had left; 0 if its lease had ended.
   RecordPosition position;
+  std::int64_t dropped_lease = 0;  // The file's, if the user has asked to take the key from it.
 };
 
 // Reads the input of `import`, and holds one key at a time. Objects follow each other or stand in arrays,
@@ -69,7 +70,6 @@ class RecordReader {
   bool in_array_ = false;
   std::optional<bool> array_is_consul_;  // Known after its first object.
   bool in_response_keys_ = false;
-  bool has_response_keys_ = false;
   bool has_response_values_ = false;
   Losses losses_;
 };

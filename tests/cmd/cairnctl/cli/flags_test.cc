@@ -205,11 +205,11 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "put",
        .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv", "raw", "ttl", "if-absent",
                  "if-rev", "if-value"}},
-      {.path = "del", .names = {"from-key", "prefix", "prev-kv", "range"}},
+      {.path = "del", .names = {"from-key", "lease", "limit", "prefix", "prev-kv", "range"}},
       {.path = "txn", .names = {"interactive"}},
       // The last is ours.
       {.path = "watch", .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev", "pretty"}},
-      {.path = "compaction", .names = {"physical"}},
+      {.path = "compaction", .names = {"latest", "physical"}},
       {.path = "lease grant", .names = {"id"}},  // Ours; etcdctl leaves the choice to the server.
       {.path = "lease revoke", .names = {}},
       {.path = "lease timetolive", .names = {"keys"}},
