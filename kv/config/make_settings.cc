@@ -131,7 +131,7 @@ void ApplyRestartFlags(const FlagValues& flags, Settings& settings) {
   settings.previous_etcd_version = flags.Text("previous-etcd-version", "");
 }
 
-absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyInitialMembers(const FlagValues& flags, bool has_data, Settings& settings) {
   // etcd adapts its default to the other flags, even if that default is given explicitly.
   constexpr std::string_view kEtcdDefault = "default=http://localhost:2380";
   const bool listed = flags.Text("initial-cluster", kEtcdDefault) != kEtcdDefault;
@@ -161,15 +161,22 @@ absl::Status ApplyInitialMembers(const FlagValues& flags, Settings& settings) {
       !flags.Has(kAdvertisePeer) && own->urls == std::vector<std::string>{"http://localhost:2380"};
   if (!etcd_default && own->urls != settings.advertise_peer_urls &&
       !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
-    return InvalidSetting("--{} gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
-                          listed ? "initial-cluster" : "discovery-srv", JoinText(own->urls, ","),
-                          settings.name, JoinText(settings.advertise_peer_urls, ","));
+    absl::Status stale =
+        InvalidSetting("--{} gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
+                       listed ? "initial-cluster" : "discovery-srv", JoinText(own->urls, ","), settings.name,
+                       JoinText(settings.advertise_peer_urls, ","));
+    if (!has_data) return stale;
+    // A self-managed member that has moved is no founder of this list, and needs only its peers' entries.
+    settings.warnings.push_back(
+        fmt::format("{}, or this member cannot start without its data", MessageOf(stale)));
+    settings.joins = true;
+    own->urls = settings.advertise_peer_urls;
   }
   settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
   return absl::OkStatus();
 }
 
-absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyBootstrapFlags(const FlagValues& flags, bool has_data, Settings& settings) {
   for (const FlagSpec& flag : FlagTable()) {
     if (flag.kind == FlagKind::kRejected && flags.Has(flag.name))
       return InvalidSetting("--{} is rejected: {}", flag.name, flag.help);
@@ -187,7 +194,7 @@ absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
     return InvalidSetting("--initial-cluster-state is '{}'; it is either new or existing", state);
   }
   settings.joins = state == "existing";
-  return ApplyInitialMembers(flags, settings);
+  return ApplyInitialMembers(flags, has_data, settings);
 }
 
 absl::Status ApplyMembershipFlags(const FlagValues& flags, bool has_data, Settings& settings) {
@@ -214,7 +221,8 @@ absl::Status ApplyMembershipFlags(const FlagValues& flags, bool has_data, Settin
     settings.token_checksum = Checksum(token);
   if (has_data) ApplyRestartFlags(flags, settings);
   // A self-managed member may have to join again.
-  return has_data && !settings.self_managed ? absl::OkStatus() : ApplyBootstrapFlags(flags, settings);
+  return has_data && !settings.self_managed ? absl::OkStatus()
+                                            : ApplyBootstrapFlags(flags, has_data, settings);
 }
 
 absl::Status ApplyTimingFlags(const FlagValues& flags, Settings& settings) {

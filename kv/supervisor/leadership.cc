@@ -35,6 +35,7 @@ bool Helps(LeaveReason reason, const Situation& situation, const HealthPolicy& h
   const v1::HealthReport* const report = health.ReportOf(situation.view, id);
   if (report == nullptr || !IsInSync(situation.facts.cluster(), id)) return false;
   if (reason != kStalled && CountCutOff(situation, id) > 0) return false;
+  if (reason == kFollowerMoved) return !report->degraded();
   return reason == kPriority ? health.IsPreferred(*report) : health.IsMuchBetter(*report);
 }
 
@@ -52,6 +53,8 @@ bool Applies(LeaveReason reason, const Step& step, const HealthPolicy& health, b
       return true;  // A leader that is not surplus has no candidates for this reason.
     case LeaveReason::kStarved:
       return has_reports && is_degraded && health.is_starved();
+    case LeaveReason::kFollowerMoved:
+      return has_reports;
     case LeaveReason::kPriority:
       // The preferred member may be about to leave.
       return has_reports && !is_degraded &&
@@ -91,6 +94,8 @@ const char* TransferTextOf(LeaveReason reason) {
       return "transferring leadership, because this member lacks --follow-etcd";
     case LeaveReason::kSurplus:
       return "transferring leadership, because this member is surplus";
+    case LeaveReason::kFollowerMoved:
+      return "transferring leadership, so that a member that has moved to another host catches up";
     case LeaveReason::kPriority:
       return "transferring leadership to a member with a higher --leader-priority";
     default:
@@ -127,10 +132,12 @@ std::optional<raft::NodeId> ChooseSuccessor(LeaveReason reason, const Situation&
 }
 
 void Leadership::Run(const Step& step, HealthPolicy& health, bool has_reports,
-                     std::span<const raft::NodeId> staying) {
+                     std::span<const raft::NodeId> staying, bool has_moved_follower) {
   using enum LeaveReason;
   if (!step.facts.raft.is_leader() || step.facts.is_stopping) return;
-  for (const LeaveReason reason : {kCorrupt, kStalled, kLacksFollowFlag, kSurplus, kStarved, kPriority}) {
+  for (const LeaveReason reason :
+       {kCorrupt, kStalled, kLacksFollowFlag, kSurplus, kStarved, kFollowerMoved, kPriority}) {
+    if (reason == kFollowerMoved && !has_moved_follower) continue;
     if (!Applies(reason, step, health, has_reports)) continue;
     const std::optional<raft::NodeId> successor = ChooseSuccessor(reason, step, health, staying);
     if (!successor) continue;

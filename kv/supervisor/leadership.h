@@ -17,10 +17,11 @@ enum class LeaveReason : std::uint8_t {
   kLacksFollowFlag,
   kSurplus,
   kStarved,
+  kFollowerMoved,
   kPriority,
 };
 
-// The follower that should lead instead, if any would help. The last two reasons are no need, so they never
+// The follower that should lead instead, if any would help. The last three reasons are no need, so they never
 // cost a member its leader. `staying` are the candidates of a surplus leader.
 [[nodiscard]] std::optional<raft::NodeId> ChooseSuccessor(LeaveReason reason, const Situation& situation,
                                                           const HealthPolicy& health,
@@ -29,8 +30,10 @@ enum class LeaveReason : std::uint8_t {
 // Moves the leadership for the most urgent reason that has a successor.
 class Leadership {
  public:
-  // `has_reports`: no round of health reports is in flight.
-  void Run(const Step& step, HealthPolicy& health, bool has_reports, std::span<const raft::NodeId> staying);
+  // `has_reports`: no round of health reports is in flight. `has_moved_follower`: a follower lacks entries
+  // that its member's previous process acknowledged beside it. Only the next leader sends those again.
+  void Run(const Step& step, HealthPolicy& health, bool has_reports, std::span<const raft::NodeId> staying,
+           bool has_moved_follower = false);
 
  private:
   std::optional<Time> last_transfer_;

@@ -70,9 +70,31 @@ void Strangers::Note(const Sighting& sighting, Time now) {
   found->last = now;
 }
 
+// A process that restarts after a crash is a copy too, until the stream of the previous one has ended. That
+// one ran beside it only if it has acknowledged entries since, later than any message that was on its way.
+void Strangers::NoteOverlaps(const Step& step) {
+  for (Known& each : known_) {
+    const raft::NodeId member{each.stranger.member()};
+    const auto stream = step.facts.streams.find(member);
+    const auto follower = std::ranges::find(step.facts.raft.followers, member, &raft::FollowerStatus::id);
+    if (each.stranger.kind() != Stranger::COPY || stream == step.facts.streams.end() ||
+        follower == step.facts.raft.followers.end())
+      continue;
+    const bool has_advanced = std::exchange(each.match, follower->match) < follower->match;
+    if (stream->second.run == each.run) {
+      if (each.ran_beside == each.run) admitted_copies_[member] = each.run;
+    } else if (each.is_reported || (has_advanced && step.now() - each.first > 2 * Timing::kTick)) {
+      each.ran_beside = each.run;
+    }
+  }
+  std::erase_if(admitted_copies_,
+                [&](const auto& each) { return step.members().Find(each.first) == nullptr; });
+}
+
 // A member that restarts is rejected until the stream of its previous process has ended. So only a process
 // that outlasts such a stream is reported, or routine restarts would raise alerts.
 void Strangers::Run(const Step& step) {
+  NoteOverlaps(step);
   std::erase_if(known_, [&](const Known& each) {
     const raft::NodeId member{each.stranger.member()};
     const auto stream = step.facts.streams.find(member);
@@ -88,6 +110,13 @@ void Strangers::Run(const Step& step) {
     if (each.last - each.first >= grace && !std::exchange(each.is_reported, true))
       step.acts.events.push_back(EventOf(each.stranger, step.self()));
   }
+}
+
+bool Strangers::WasCopy(const Facts& facts, raft::NodeId member) const {
+  const auto copy = admitted_copies_.find(member);
+  const auto stream = facts.streams.find(member);
+  return copy != admitted_copies_.end() && stream != facts.streams.end() &&
+         stream->second.run == copy->second;
 }
 
 void Strangers::Describe(Time now, cairn::v1::MemberDetails& details) const {

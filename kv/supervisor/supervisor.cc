@@ -300,7 +300,11 @@ void Supervisor::RunMember(const Step& step, bool has_health_reports) {
   }
   const std::vector<raft::NodeId> staying =
       options_.self_managed ? duties_.Run(step) : std::vector<raft::NodeId>();
-  leadership_.Run(step, health_, has_health_reports, staying);
+  // Any other loss of entries points to a faulty disk, and stays visible. A self-managed member replaces
+  // itself.
+  const auto has_moved = [&](raft::NodeId id) { return strangers_.WasCopy(step.facts, id); };
+  leadership_.Run(step, health_, has_health_reports, staying,
+                  !options_.self_managed && std::ranges::any_of(status.lost_acknowledged, has_moved));
   // Releases up to 0.3.0 would keep the idle time of an entry that they discard (ADR 8). The cluster version
   // rules them out also while a member is down.
   const auto is_later_release = [&](raft::NodeId id) {

@@ -95,6 +95,33 @@ class CopiesTest(unittest.TestCase):
             wait_for(lambda: "address-differs" not in findings(moved), "the finding to end")
             self.assertEqual(run(moved, "get", "k"), "k\nmoved\n")
 
+    def test_a_new_host_that_starts_before_the_old_one_stops_catches_up(self):
+        with plain() as cluster:
+            first, _, node = fill(cluster)
+            identity = member_id(node)
+            stop(node)
+            moved = copy_of(node, node.name)
+            node.start()
+            wait_until_ready(node)
+            run(node, "move-leader", member_id(first), "--endpoints", cluster.endpoints)
+            start_rejected(moved, "another process with its identity")
+            run(node, "put", "k", "meanwhile")
+            stop(node)
+            run(first, "member", "update", identity, "--peer-urls", moved.peer_url)
+            wait_until_ready(moved)
+            self.assertEqual(run(moved, "get", "k"), "k\nmeanwhile\n")
+            self.assertIn("has moved to another host", first.log_text())
+
+    def test_a_self_managed_member_with_data_starts_despite_its_stale_entry(self):
+        with managed() as cluster:
+            node = fill(cluster)[2]
+            stop(node)
+            moved = copy_of(node, node.name)
+            moved.joins = cluster.founders
+            moved.start()
+            wait_until_ready(moved)
+            self.assertIn("cannot start without its data", moved.log_text())
+
     def test_a_clone_with_a_token_of_its_own_does_not_take_a_stopped_members_place(self):
         with plain() as cluster:
             node = fill(cluster)[2]
