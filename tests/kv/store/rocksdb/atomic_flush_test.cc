@@ -25,16 +25,21 @@ void PassOnAnotherThread(FlushGate& gate) {
 // Holds every flush up until it has got through the gate.
 struct GateProbe final : rocksdb::EventListener {
   void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
+    ASSERT_TRUE(is_published);
     PassOnAnotherThread(*gate);
     ++passed;
   }
   const std::shared_ptr<FlushGate> gate = std::make_shared<FlushGate>();
   std::atomic<int> passed = 0;
+  // The thread sanitizer does not see how RocksDB hands the probe to a thread that an earlier test has
+  // started.
+  std::atomic<bool> is_published = false;
 };
 
 TEST(FlushGate, IsOpenAgainBeforeRocksDbWritesAFile) {
   const TempDirectory directory;
   const auto passer = std::make_shared<GateProbe>();
+  passer->is_published = true;
   rocksdb::Options options;
   options.create_if_missing = true;
   options.atomic_flush = true;
