@@ -117,8 +117,11 @@ absl::StatusOr<Settings> SettingsOfStart(const FlagValues& flags) {
   CAIRN_ASSIGN_OR_RETURN(Settings settings, MakeSettings(flags, &DataDirectory::HoldsMember));
   absl::Status enforced = CheckAuthVariables(settings);
   if (enforced.ok()) return settings;
-  // Earlier releases started with these variables, and an upgrade must not stop their members.
-  if (std::error_code error; !std::filesystem::exists(settings.data_directory + "/identity", error))
+  // Earlier releases started with these variables, so they stop only a member that founds a cluster. A
+  // self-managed one learns later whether it does.
+  std::error_code error;
+  if (!settings.joins && !settings.self_managed &&
+      !std::filesystem::exists(settings.data_directory + "/identity", error))
     return enforced;
   settings.warnings.push_back(fmt::format("the store may be open to anybody: {}", MessageOf(enforced)));
   return settings;

@@ -145,7 +145,8 @@ absl::Status ApplyRestoreFlags(const FlagValues& flags, Settings& settings) {
     return absl::InvalidArgumentError("--restore-bump-revision must not be negative");
   if (!settings.joins && !settings.found_before) {
     settings.warnings.emplace_back(
-        "--restore-from restores only with --found-before; remove it once the cluster runs");
+        "--restore-from wants --found-before, or the loss of all disks brings this backup back; remove it "
+        "once the cluster runs");
   }
   settings.restore = std::move(restore);
   return absl::OkStatus();

@@ -113,7 +113,8 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"found-before", kText, "TIME", "none",
      "with --self-managed: found no cluster if started after this RFC 3339 time"},
     {"restore-from", kText, "FILE|URL", "none",
-     "with --found-before: found the cluster from this snapshot or archive; ignored once it exists"},
+     "with --self-managed and --found-before: found the cluster from this snapshot or archive; ignored once "
+     "it exists"},
     {"restore-to", kText, "MOMENT", "the newest state",
      "a revision, an RFC 3339 time or a duration in the archive of --restore-from"},
     {"restore-history", kText, "ID", "none", "one of several histories in the archive of --restore-from"},

@@ -5,7 +5,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from cluster_version_test import at_first_version
+from cluster_version_test import wait_for_newest_version
 from self_managed import findings, run, wait_until_ready
 
 PASSWORD = "s3cret pw"
@@ -55,36 +55,41 @@ class AuthVariablesTest(unittest.TestCase):
         for name, value, node.extra in UNENFORCEABLE:
             with variables(**{name: value}):
                 code, said = node.start_refused()
-            self.assertEqual((code, node.data.exists()), (2, False))
+            # A self-managed member first learns that it would found the cluster.
+            self.assertEqual((code, (node.data / "identity").exists()), (1 if node.extra else 2, False))
             self.assertIn(name, said.splitlines()[-1])
         node.extra = []
         with variables(ALLOW_NONE_AUTHENTICATION="Yes", ETCD_ROOT_PASSWORD="", ETCD_CFG_CLIENT_CERT_AUTH="false"):
             node.start()
         wait_until_ready(node)
+        warned = node.log_text().count("may be open to anybody")
         for name, value, node.extra in UNENFORCEABLE:
             node.kill()
             with variables(**{name: value}):
                 node.start()
             wait_until_ready(node)
             run(node, "put", "k", "v")
-        self.assertEqual(node.log_text().count("may be open to anybody"), len(UNENFORCEABLE))
+        self.assertEqual(node.log_text().count("may be open to anybody") - warned, len(UNENFORCEABLE))
         self.assertNotIn("s3cret", node.log_text())
 
-    def test_a_store_in_use_is_served_until_authentication_can_be_enabled(self):
-        with at_first_version(Cluster(cairnd_from_environment())) as cluster:
-            node, _, absent = cluster.nodes
+    def test_the_password_applies_to_a_store_in_use_and_before_the_last_founder_starts(self):
+        with Cluster(cairnd_from_environment(), 1) as cluster:
+            (node,) = cluster.nodes
             run(node, "put", "k", "v")
-            absent.kill()
-            node.process.terminate()
-            node.wait()
+            wait_for_newest_version(node)
+            node.kill()
             with variables(ETCD_ROOT_PASSWORD=PASSWORD):
                 node.start()
-            wait_until_ready(node)
-            self.assertEqual(run(node, ROOT, "get", "k"), "k\nv\n")
-            self.assertIn("stays open to anybody", node.log_text())
-            absent.start()
-            wait_for(lambda: "enabled authentication" in node.log_text(), "authentication")
             self.assert_needs_the_password(node)
+        cluster = Cluster(cairnd_from_environment())
+        self.addCleanup(cluster.close)
+        with variables(ETCD_ROOT_PASSWORD=PASSWORD):
+            for node in cluster.nodes[:2]:
+                node.start()
+            wait_for(lambda: "serving no clients until" in node.log_text(), "the wait for the third")
+            self.assertIn("not available until", run(node, "put", "k", "v", "--command-timeout=1s", code=1))
+            cluster.nodes[2].start()
+        self.assert_needs_the_password(node)
 
 
 if __name__ == "__main__":

@@ -79,7 +79,7 @@ class ClusterVersionTest(DoctorCase):
         self.assertIn("has no quota", run(first, "quota", "remove", "a/", code=1))
         self.assertEqual(Rpc(first.client).Version().cluster_version, 1)
         self.assertIn("`cairnctl cluster finish-upgrade`", self.doctor(first).stdout)
-        self.assertNotIn("upgrade", self.doctor(first, "-w", "json").stdout)
+        self.assertIn('"findings":[],"cluster_version":1,"upgrade_unfinished":true', self.doctor(first, "-w", "json").stdout)
         backup = cluster.directory / "backup"
         run(first, "snapshot", "save", backup)
 
@@ -88,6 +88,7 @@ class ClusterVersionTest(DoctorCase):
         self.assertIn("permission denied", run(first, *as_ann, code=1))
         third.process.terminate()
         third.wait()
+        self.assertIn("do not respond: n3", run(first, *as_root, "--dry-run", code=1))
         self.assertIn("(n3) does not respond", run(first, *as_root, code=1))
         self.assertEqual(first.metric("cairn_cluster_version"), 2)
         third.start()
@@ -97,7 +98,8 @@ class ClusterVersionTest(DoctorCase):
         self.assertEqual(run(first, *as_root, "-w", "json"), f'{{"cluster_version":{NEWEST}}}\n')
 
         with migration.restore(backup, Cluster(cairnd_from_environment(), 1)) as restored:
-            wait_for_newest_version(*restored.nodes)
+            wait_for(lambda: not may_raise_version(restored.nodes[0]), "the end of the thread that could raise it")
+            self.assertEqual(restored.nodes[0].metric("cairn_cluster_version"), 1)
 
     @unittest.skipUnless(migration.ETCD, "etcd is missing")
     def test_a_converted_cluster_is_new(self):

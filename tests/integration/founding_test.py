@@ -91,7 +91,6 @@ class FoundingTest(ArchiveCase):
                               (["--grow-to=16"], "1 to 15"), (["--restore-to=5"], "needs an archive's URL"),
                               (["--restore-from=x", "--self-managed=false"], "needs --self-managed"),
                               ([f"--restore-from={node.data}/x"], "must be outside"),
-                              ([f"--restore-from={self.snapshot()}"], "needs --found-before"),
                               ([f"--restore-from={self.archive}", DEADLINE], "No such file"),
                               ([f"--restore-from={self.file('cut', self.snapshot().read_bytes()[:-4096])}", DEADLINE],
                                "--restore-from: ")):

@@ -113,6 +113,20 @@ class UpgradeTest(unittest.TestCase):
         cluster.wait_ready()
         run(first, "check", "--cluster")
 
+    def test_a_snapshot_in_etcds_format_goes_back_after_the_command(self):
+        if released_before("0.5.0"):
+            return  # The manual promises this way back from 0.5.0 on. A skip would hide this file's other results.
+        with Cluster(cairnd_from_environment(), 1) as cluster:
+            (node,) = cluster.nodes
+            for command in ("cluster finish-upgrade", "quota set t/ --bytes=1MB", "user add ann:pw", "put k last"):
+                run(node, *command.split())
+            ctl(cluster, "snapshot", "save", cluster.directory / "now.db")
+            with Cluster(RELEASED, 1, ["--self-managed", f"--restore-from={cluster.directory / 'now.db'}",
+                                       "--found-before=2200-01-01T00:00:00Z"]) as restored:
+                (old,) = restored.nodes
+                self.assertEqual(run(old, "get", "k") + run(old, "user", "list"), "k\nlast\nann\n")
+                self.assertIn("t/", run(old, "quota", "list"))
+
     def test_up_and_back(self):
         with Cluster(RELEASED, extra=["--snapshot-count=50", "--snapshot-catchup-entries=10"]) as cluster:
             with Writers(cluster.nodes, b"written/") as writers, Traveller(cluster, b"read-back/") as reader:

@@ -53,6 +53,8 @@ struct SnapshotStatus {
   std::int64_t keys = 0;
   std::uint64_t bytes = 0;
   std::string storage_version = {};
+  std::uint32_t cluster_version = 0;  // 0: not recorded.
+  std::string oldest_release = {};    // That can restore it. Empty if etcd made it.
 };
 
 // Formats responses in one output format, including the final line break. Does no I/O and cannot fail.

@@ -133,8 +133,13 @@ class JsonPrinter : public Printer {
   }
 
   std::string Snapshot(const SnapshotStatus& snapshot) const override {
-    const std::string version =
-        dialect_ == Dialect::kEtcd36 ? ",\"version\":" + JsonString(snapshot.storage_version) : "";
+    std::string version;
+    if (dialect_ == Dialect::kEtcd36) {
+      version = ",\"version\":" + JsonString(snapshot.storage_version);
+    } else if (!snapshot.oldest_release.empty()) {
+      version = fmt::format(R"(,"clusterVersion":{},"oldestRelease":{})", snapshot.cluster_version,
+                            JsonString(snapshot.oldest_release));
+    }
     return fmt::format("{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{}{}}}\n", snapshot.hash,
                        snapshot.revision, snapshot.keys, snapshot.bytes, version);
   }

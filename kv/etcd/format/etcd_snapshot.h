@@ -13,6 +13,7 @@
 
 #include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_schema.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/progress.h"
 #include "kv/recovery/backup/backup_reader.h"
 #include "raft/base/byte_order.h"
@@ -22,24 +23,28 @@ namespace cairn::kv::etcd {
 // Tells a snapshot that a cairn member served, whose restore raises the revision, from one that moves a
 // cluster. It lies in unused bytes of page 0, which etcd ignores and clears with its first write.
 struct BackupLabel {
-  std::int64_t keys = 0;  // Live keys.
+  std::int64_t keys = 0;               // Live keys.
+  ClusterVersion cluster_version = 0;  // 0 from releases up to 0.6.0.
 };
 
 inline constexpr std::string_view kLabelMagic = "cairnsnp";
 inline constexpr std::size_t kLabelOffset = bolt::kPageHeaderBytes + bolt::kMetaBytes + 8;
-inline constexpr std::size_t kLabelBytes = kLabelMagic.size() + 8;
+inline constexpr std::size_t kLabelBytes = kLabelMagic.size() + 8 + 4;
 inline constexpr std::size_t kLabelEnd = kLabelOffset + kLabelBytes;
 
 // `head` is the start of a file.
 inline std::optional<BackupLabel> BackupLabelOf(std::string_view head) {
   if (head.size() < kLabelEnd || !head.substr(kLabelOffset).starts_with(kLabelMagic)) return std::nullopt;
-  return BackupLabel{.keys = static_cast<std::int64_t>(FromLittleEndian(head.substr(kLabelEnd - 8, 8)))};
+  return BackupLabel{
+      .keys = static_cast<std::int64_t>(FromLittleEndian(head.substr(kLabelEnd - 12, 8))),
+      .cluster_version = static_cast<ClusterVersion>(FromLittleEndian(head.substr(kLabelEnd - 4, 4)))};
 }
 
 // nullopt removes the label. REQUIRES: `head` holds page 0.
 inline void SetBackupLabel(std::string& head, std::optional<BackupLabel> label) {
   head.replace(kLabelOffset, kLabelBytes,
-               label ? std::string(kLabelMagic) + LittleEndian(static_cast<std::uint64_t>(label->keys), 8)
+               label ? std::string(kLabelMagic) + LittleEndian(static_cast<std::uint64_t>(label->keys), 8) +
+                           LittleEndian(label->cluster_version, 4)
                      : std::string(kLabelBytes, '\0'));
 }
 

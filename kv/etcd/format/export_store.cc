@@ -179,7 +179,8 @@ class ExportStream final : public BackupStream {
     if (!finished) return false;
     announced_head_ = head_;
     piece_ = head_;
-    SetBackupLabel(piece_, BackupLabel{.keys = store_.state().live_keys});
+    CAIRN_ASSIGN_OR_RETURN(const ClusterVersion version, schema::ReadClusterVersion(*kv_));
+    SetBackupLabel(piece_, BackupLabel{.keys = store_.state().live_keys, .cluster_version = version});
     BeginPass();
     return true;
   }

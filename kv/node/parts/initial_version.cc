@@ -3,9 +3,11 @@
 #include <chrono>
 #include <memory>
 #include <stop_token>
+#include <string>
 
 #include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
@@ -15,12 +17,21 @@ namespace {
 //
 // Only the cluster's first leader does that, and only in the run in which it was elected. Any other founder
 // may have started late, in a cluster that an earlier release founded and that must still be able to go back.
+// A cluster that is restored from a backup of cairn keeps the backup's version, and with it the way back.
 class InitialVersion final : public Part {
  public:
-  explicit InitialVersion(const PartContext& member) : member_(member) {}
+  explicit InitialVersion(const PartContext& member)
+      : member_(member),
+        is_new_(member.FoundsCluster() && member.database().WantsNewestVersion().value_or(false)) {}
 
   void Start() override {
-    thread_ = Thread("cairn-version", [this](const std::stop_token& stop) { Run(stop); });
+    thread_ = Thread("cairn-version", [this](const std::stop_token& stop) {
+      is_new_ ? Raise(stop) : LogUnfinishedUpgrade(stop);
+    });
+  }
+  void Describe(cairn::v1::MemberDetails& details) const override {
+    if (member_.settings.restore && !member_.settings.found_before && IsUnfinished())
+      details.add_waiting_settings(cairn::v1::MemberDetails::RESTORE_WITHOUT_DEADLINE);
   }
   void Stop(Stage stage, bool /*graceful*/) override {
     if (stage == Stage::kServing) thread_.RequestStop();
@@ -36,7 +47,24 @@ class InitialVersion final : public Part {
     return !stop.stop_requested();
   }
 
-  void Run(const std::stop_token& stop) const {
+  [[nodiscard]] bool IsUnfinished() const {
+    return member_.database().cluster_version() < kSupportedClusterVersion;
+  }
+
+  void LogUnfinishedUpgrade(const std::stop_token& stop) const {
+    // A member that joins has yet to learn the version.
+    while (IsUnfinished() && (!member_.replica.has_leader() || !member_.AwaitReadBarrier(stop).ok())) {
+      SleepUnlessStopped(stop, std::chrono::milliseconds(500));
+      if (stop.stop_requested()) return;
+    }
+    if (!IsUnfinished()) return;
+    LogInfo(
+        "the upgrade is not finished, so the cluster can go back to an earlier release; "
+        "'cairnctl cluster finish-upgrade --dry-run' shows what finishing it changes",
+        {{"cluster_version", std::to_string(member_.database().cluster_version())}});
+  }
+
+  void Raise(const std::stop_token& stop) const {
     if (!Await(stop, [this] { return member_.replica.status().leader.has_value(); })) return;
     if (!member_.replica.status().is_leader()) return;
     Clock::time_point retry_at;
@@ -56,13 +84,13 @@ class InitialVersion final : public Part {
   }
 
   const PartContext& member_;
+  const bool is_new_;
   Thread thread_;
 };
 
 }  // namespace
 
 std::unique_ptr<Part> MakeInitialVersion(const PartContext& member) {
-  if (!member.FoundsCluster()) return std::make_unique<Part>();
   return std::make_unique<InitialVersion>(member);
 }
 

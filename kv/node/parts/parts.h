@@ -22,7 +22,7 @@ std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, Member
 absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, MemberChanges& member_changes);
 // With --root-password-file, keeps clients out until it has enabled authentication.
 absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
-// Raises a new cluster to the newest cluster version.
+// Raises a new cluster to the newest cluster version, or reports that an upgrade is not finished.
 std::unique_ptr<Part> MakeInitialVersion(const PartContext& member);
 // Recounts the usage of prefixes with a quota.
 std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);

@@ -154,8 +154,10 @@ class PrefixQuotaReports final : public Part {
   }
 
   void Describe(cairn::v1::MemberDetails& details) const override {
-    if (member_.database().quotas()->empty()) return;
     const Settings& settings = member_.settings;
+    if (settings.quota_metrics && !settings.listen_metrics_urls.empty() && !IsUpgradeFinished())
+      details.add_waiting_settings(cairn::v1::MemberDetails::QUOTA_METRICS);
+    if (member_.database().quotas()->empty()) return;
     details.set_keeps_all_history(
         std::holds_alternative<KeepAll>(settings.retention) ||
         (settings.retention_is_default && member_.database().WasConvertedFromEtcd().value_or(false)));
@@ -170,9 +172,12 @@ class PrefixQuotaReports final : public Part {
     out.Counter("cairn_prefix_quota_rejections_total",
                 "Writes that this member has rejected for a prefix quota.", rejections_);
     // Tenants reach the client port, and must not learn of each other if monitoring has a port of its own.
+    // Release 0.5.0 has the metrics on both ports, so Prometheus may scrape either until the upgrade is
+    // finished.
     const Settings& settings = member_.settings;
-    const bool named = settings.quota_metrics &&
-                       (out.port() == api::HttpPort::kMetrics || settings.listen_metrics_urls.empty());
+    const bool named =
+        settings.quota_metrics && (out.port() == api::HttpPort::kMetrics ||
+                                   settings.listen_metrics_urls.empty() || !IsUpgradeFinished());
     const PrefixQuotaTable none;
     AddMetricsByPrefix(named ? *table : none, out);
   }
@@ -184,6 +189,10 @@ class PrefixQuotaReports final : public Part {
     double used_ratio = 0;
   };
 
+  [[nodiscard]] bool IsUpgradeFinished() const {
+    return member_.database().cluster_version() >= kClusterVersionWithSizes;
+  }
+
   void NoteRejections(const PrefixQuota& quota, Time now) {
     const std::uint64_t count = quota.unreported_rejections.exchange(0);
     if (count == 0) return;
@@ -192,7 +201,10 @@ class PrefixQuotaReports final : public Part {
     if (!full_.insert_or_assign(quota.prefix, LastRejection{.time = now, .used_ratio = usage.UsedRatio()})
              .second)
       return;
-    LogWarning("a prefix's quota rejects writes: delete keys, or raise it with 'cairnctl quota set'",
+    LogWarning(IsUpgradeFinished()
+                   ? "a prefix's quota rejects writes: delete keys, or raise it with 'cairnctl quota set'"
+                   : "a prefix's quota rejects writes: raise it with 'cairnctl quota set', or delete keys "
+                     "and run 'cairnctl compaction --latest' as root",
                {{"prefix", PrefixText(quota.prefix)},
                 {"limit_bytes", std::to_string(usage.max_bytes)},
                 {"live_bytes", usage.live_bytes ? std::to_string(*usage.live_bytes) : "unknown"},

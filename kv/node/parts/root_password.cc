@@ -25,11 +25,16 @@ namespace {
 
 // Rejects clients until authentication is on, and turns it on. Any member does that, not only the leader: a
 // rolling restart waits for the first member that has the flag.
+//
+// Releases up to 0.5.0 ignore Bitnami's variables, so their clusters may have clients without a login. Such a
+// variable is therefore dormant until the upgrade is finished. A store that nobody has written to is taken
+// for a new cluster's, which must not be open while it waits for its last founder.
 class RootPassword final : public Part {
  public:
   struct Options {
     std::string password;
-    std::string_view setting;        // Where the password comes from, for messages.
+    std::string_view setting;  // Where the password comes from, for messages.
+    bool waits_for_upgrade = false;
     bool serves_if_blocked = false;  // While authentication cannot be enabled, as with a member down.
   };
 
@@ -49,13 +54,17 @@ class RootPassword final : public Part {
   }
   absl::Status Step(const Tick& /*tick*/) override {
     const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
-    if (!std::exchange(logged_disabled_, disabled) && disabled)
+    if (!std::exchange(logged_disabled_, disabled) && disabled && !IsDormant())
       LogWarning(
           fmt::format("{} will enable authentication again at this member's next start", options_.setting));
     return absl::OkStatus();
   }
   [[nodiscard]] bool IsReady() const override {
-    return was_enabled_ || stays_open_ || member_.database().auth()->enabled;
+    return was_enabled_ || stays_open_ || member_.database().auth()->enabled || IsDormant();
+  }
+  void Describe(cairn::v1::MemberDetails& details) const override {
+    if (IsDormant() && !member_.database().auth()->enabled)
+      details.add_waiting_settings(cairn::v1::MemberDetails::ROOT_PASSWORD_VARIABLE);
   }
   void Stop(Stage stage, bool /*graceful*/) override {
     if (stage == Stage::kServing) thread_.RequestStop();
@@ -64,15 +73,39 @@ class RootPassword final : public Part {
 
  private:
   static constexpr std::chrono::milliseconds kPoll{100};
+  static constexpr std::chrono::milliseconds kDormantPoll{500};
+
+  [[nodiscard]] bool IsDormant() const {
+    return options_.waits_for_upgrade && member_.database().cluster_version() < kClusterVersionWithSizes &&
+           member_.database().reader().current_revision() > kFirstRevision;
+  }
+
+  // Returns false if the member stops first.
+  bool AwaitFinishedUpgrade() {
+    // A member that joins has yet to learn the cluster's state.
+    while (!member_.replica.has_leader() || !member_.AwaitReadBarrier(stop_).ok()) {
+      SleepUnlessStopped(stop_, kPoll);
+      if (stop_.stop_requested()) return false;
+    }
+    if (!IsDormant() || member_.database().auth()->enabled) return true;
+    stays_open_ = true;
+    LogWarning(
+        fmt::format("{} has no effect until 'cairnctl cluster finish-upgrade --force'; the store is open to "
+                    "anybody. --root-password-file enables authentication at once",
+                    options_.setting));
+    while (IsDormant() && !stop_.stop_requested()) SleepUnlessStopped(stop_, kDormantPoll);
+    return !stop_.stop_requested();
+  }
 
   void Run(const std::stop_token& stop) {
     stop_ = stop;
+    if (options_.waits_for_upgrade && !AwaitFinishedUpgrade()) return;
     for (absl::Status logged; !stop.stop_requested(); SleepUnlessStopped(stop, kPoll)) {
       if (!member_.replica.has_leader()) continue;
       const absl::Status status = Enable();
       if (status.ok()) return Finish();
       if (member_.database().auth()->enabled || stop.stop_requested()) continue;
-      stays_open_ = options_.serves_if_blocked;
+      if (options_.serves_if_blocked) stays_open_ = true;
       if (std::exchange(logged, status) != status)
         LogWarning(stays_open_ ? "the store stays open to anybody until authentication is enabled"
                                : "serving no clients until authentication is enabled",
@@ -151,17 +184,18 @@ class RootPassword final : public Part {
   Thread thread_;
 };
 
-absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& member) {
+std::unique_ptr<Part> MakeFromVariables(const PartContext& member) {
   const bool is_new = member.storage.directory().is_new();
   const absl::StatusOr<std::optional<std::string>> password = RootPasswordFromVariables(member.settings);
-  if (is_new) CAIRN_RETURN_IF_ERROR(password.status());  // Otherwise the start has warned of it.
-  if (!password.ok() || !*password) return std::make_unique<Part>();
-  // Earlier releases served an open store despite the variable. Its clients must not lose the upgraded
-  // members.
+  if (!password.ok() || !*password) return std::make_unique<Part>();  // The start has warned of an error.
   const bool is_in_use = !is_new && member.database().reader().current_revision() > Revision{1};
-  return std::make_unique<RootPassword>(
-      member, RootPassword::Options{
-                  .password = **password, .setting = "ETCD_ROOT_PASSWORD", .serves_if_blocked = is_in_use});
+  // A cluster that this release has founded on etcd's data has had no upgrade, even if it has missed its
+  // raise.
+  const bool is_imported = is_in_use && member.database().WantsNewestVersion().value_or(false);
+  return std::make_unique<RootPassword>(member, RootPassword::Options{.password = **password,
+                                                                      .setting = "ETCD_ROOT_PASSWORD",
+                                                                      .waits_for_upgrade = !is_imported,
+                                                                      .serves_if_blocked = is_in_use});
 }
 
 }  // namespace

@@ -25,6 +25,7 @@
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
+#include "kv/node/node_auth.h"
 #include "kv/node/node_options.h"
 #include "kv/node/preflight/preflight.h"
 #include "kv/node/supervision/found_from_backup.h"
@@ -81,7 +82,7 @@ void OfferToFound(const Settings& settings, const Bootstrap& founding, Joiner::O
                founding.cluster.value()));
   if (const std::string& first = settings.initial_cluster.front().name; first != settings.name)
     options.restorer = first;
-  options.restores_without_deadline = options.restorer.empty() && !settings.found_before;
+  options.restores_without_deadline = options.restorer.empty() && NeedsDeadline(settings);
 }
 
 Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& former) {
@@ -337,6 +338,8 @@ absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const Resources& 
   }
   if (!outcome.admission) {
     CAIRN_ASSERT(!former.has_past(), "{} would found a cluster", settings.data_directory);
+    // A restore without a deadline is that of release 0.5.0, which ignored the variables.
+    if (!settings.restore || settings.found_before) CAIRN_RETURN_IF_ERROR(CheckAuthVariables(settings));
     LogInfo("founding a new cluster", {{"evidence", outcome.plan.evidence}});
     return Outcome{.founds = true};
   }

@@ -62,6 +62,11 @@ void RemoveSelfSignedFiles(const std::optional<tls::Policy>& policy) {
 
 }  // namespace
 
+bool NeedsDeadline(const Settings& settings) {
+  return !settings.restore->is_archive() &&
+         !recovery::CheckDeadline(settings, etcd::RecordedClusterVersion(settings.restore->source)).ok();
+}
+
 absl::Status FoundFromBackup(const Settings& settings, const Resources& resources) {
   CAIRN_ASSERT(settings.restore && !settings.joins && settings.initial_cluster.front().name == settings.name,
                "{} may not restore", settings.name);
@@ -81,6 +86,7 @@ absl::Status FoundFromBackup(const Settings& settings, const Resources& resource
   }
   LogInfo("restored the cluster's data", {{"source", settings.restore->source},
                                           {"revision", fmt::to_string(member->store.revision)},
+                                          {"cluster_version", fmt::to_string(member->store.cluster_version)},
                                           {"cluster", fmt::format("{:x}", member->identity.cluster)}});
   return absl::OkStatus();
 }

@@ -1,5 +1,7 @@
 #include "kv/recovery/archive/verify.h"
 
+#include <absl/strings/numbers.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -7,6 +9,8 @@
 #include "kv/recovery/archive/lost_manifests.h"
 #include "kv/recovery/archive/segment_reader.h"
 #include "kv/recovery/archive/target.h"
+#include "kv/store/schema/auth_rows.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
@@ -32,9 +36,8 @@ class Verifier {
     for (const pb::Base& base : span.bases()) {
       CAIRN_RETURN_IF_ERROR(CheckSegments(number, base.position().segment()));
       number = base.position().segment();
-      const absl::Status intact = inventory_ != nullptr
-                                      ? inventory_->CheckBase(manifest_, base)
-                                      : VerifyBase(objects_, manifest_.history(), base, progress_);
+      const absl::Status intact =
+          inventory_ != nullptr ? inventory_->CheckBase(manifest_, base) : CheckBase(base);
       CAIRN_RETURN_IF_ERROR(Note(intact));
       if (!intact.ok() || counter_) continue;
       counter_.emplace(base.position());
@@ -45,6 +48,13 @@ class Verifier {
     if (counter_) CAIRN_RETURN_IF_ERROR(Note(counter_->Reach(span.end())));
     EndInterval();
     return absl::OkStatus();
+  }
+
+  absl::Status CheckBase(const pb::Base& base) {
+    CAIRN_ASSIGN_OR_RETURN(const auto reader, OpenBase(objects_, manifest_.history(), base, progress_));
+    coverage_.cluster_version = reader->info().cluster_version;
+    coverage_.program = reader->info().program;
+    return reader->VerifyRemaining();
   }
 
   absl::Status CheckSegments(std::uint64_t number, std::uint64_t end) {
@@ -79,6 +89,9 @@ class Verifier {
     CAIRN_ASSIGN_OR_RETURN(const pb::Segment* segment, reader_.Read(number));
     if (!counter_) return absl::OkStatus();
     for (const pb::Record& record : segment->records()) {
+      if (ClusterVersion raised = 0;
+          record.row() == schema::kClusterVersionRow && absl::SimpleAtoi(record.value(), &raised))
+        coverage_.cluster_version = std::max(coverage_.cluster_version, raised);
       if (counter_->IsNew(record)) CAIRN_RETURN_IF_ERROR(counter_->Add(record));
     }
     return segment->has_end() ? counter_->Reach(segment->end()) : absl::OkStatus();

@@ -2,8 +2,10 @@
 
 #include <absl/status/statusor.h>
 
+#include <string>
 #include <vector>
 
+#include "kv/model/cluster_version.h"
 #include "kv/model/progress.h"
 #include "kv/recovery/archive/catalog.h"
 #include "kv/recovery/objects/object_store.h"
@@ -18,6 +20,9 @@ struct Coverage {
   };
   std::vector<Interval> intervals;     // Oldest first.
   std::vector<absl::Status> problems;  // Each names a missing or damaged object.
+  // Of the newest state. These two are set only if the contents are read.
+  ClusterVersion cluster_version = 0;  // 0: not recorded.
+  std::string program;                 // The release that made the newest base.
 
   // Whether the manifest's newest state can be restored.
   [[nodiscard]] bool ReachesEndOf(const pb::Manifest& manifest) const;

@@ -48,6 +48,7 @@ std::uint64_t DecodeBackupChecksum(std::string_view bytes) {
 std::string EncodeBackupHeader(const BackupInfo& info) {
   v1::BackupDescription description;
   description.set_program(info.program);
+  description.set_cluster_version(info.cluster_version);
   description.set_cluster_id(info.cluster_id);
   description.set_member_id(info.member_id);
   description.set_revision(info.revision.value());
@@ -109,7 +110,8 @@ absl::StatusOr<BackupInfo> DecodeBackupHeader(std::string_view head) {
                   .compacted = Revision{description.compacted_revision()},
                   .keys = description.keys(),
                   .image = {},
-                  .warning = description.warning()};
+                  .warning = description.warning(),
+                  .cluster_version = description.cluster_version()};
   CAIRN_ASSIGN_OR_RETURN(info.image, ImageManifest::Decode(description.image()));
   CAIRN_RETURN_IF_ERROR(CheckContent(info.image));
   return info;

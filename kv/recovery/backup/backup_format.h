@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/model/cluster_version.h"
 #include "kv/model/revision.h"
 #include "kv/store/directory/store_directory.h"
 
@@ -24,9 +25,10 @@ struct BackupInfo {
   std::uint64_t member_id = 0;
   Revision revision = kFirstRevision;
   Revision compacted = kNeverCompacted;
-  std::int64_t keys = 0;     // Live keys at `revision`.
-  ImageManifest image;       // The files that follow.
-  std::string warning = {};  // What the backup may lack, if no quorum confirmed the member's state.
+  std::int64_t keys = 0;               // Live keys at `revision`.
+  ImageManifest image;                 // The files that follow.
+  std::string warning = {};            // What the backup may lack, if no quorum confirmed the member's state.
+  ClusterVersion cluster_version = 0;  // 0: not recorded.
 };
 
 inline constexpr std::size_t kBackupPreludeBytes = 16;

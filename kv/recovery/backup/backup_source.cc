@@ -23,7 +23,8 @@ absl::StatusOr<std::unique_ptr<BackupSource>> BackupSource::Open(std::unique_ptr
                   .compacted = state.compacted,
                   .keys = state.state.live_keys,
                   .image = ManifestOf(*image, state.state.applied),
-                  .warning = origin.warning};
+                  .warning = origin.warning,
+                  .cluster_version = state.cluster_version};
   return std::unique_ptr<BackupSource>(new BackupSource(std::move(image), std::move(info), state.state));
 }
 

@@ -92,8 +92,10 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(options.members));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   CAIRN_RETURN_IF_ERROR(kv.FlushAll());
+  CAIRN_ASSIGN_OR_RETURN(const ClusterVersion version, schema::ReadClusterVersion(kv));
   CAIRN_RETURN_IF_ERROR(incoming->MakeCurrent());
-  return RestoredStore{.meta = SnapshotMetaOf(state, options.members), .revision = state.revision};
+  return RestoredStore{
+      .meta = SnapshotMetaOf(state, options.members), .revision = state.revision, .cluster_version = version};
 }
 
 namespace {
@@ -182,6 +184,15 @@ absl::Status InheritDirectoryOwner(const std::string& path) {
 
 }  // namespace
 
+// Without a deadline, a setting that is left in place serves the old backup again after the loss of all
+// disks. Release 0.5.0 needs none, so its scripts keep working with every backup that it can restore.
+absl::Status CheckDeadline(const Settings& settings, ClusterVersion of_backup) {
+  if (!settings.restore || settings.found_before || of_backup < kClusterVersionWithSizes)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "a backup of cluster version {} needs --found-before; set that to a time shortly ahead", of_backup));
+}
+
 absl::Status DiscardUnfinishedRestore(const Settings& settings) {
   const std::string& path = settings.data_directory;
   if (std::error_code error; !fs::exists(MarkerPath(path), error) || fs::exists(path + "/identity", error))
@@ -234,9 +245,11 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
                          BeginRestore(settings.log_directory, "--wal-dir", settings.data_directory));
   const std::string directory = data->path() + "/store";
   const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
-  if (!contents.ok()) {
+  absl::Status usable =
+      contents.ok() ? CheckDeadline(settings, contents->store.cluster_version) : contents.status();
+  if (!usable.ok()) {
     files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
-    return contents.status();
+    return usable;
   }
   const RestoredStore& store = contents->store;
   CAIRN_RETURN_IF_ERROR(CreateLogAt(log->path(), store.meta.last));

@@ -38,6 +38,7 @@ struct RestoreOptions {
 struct RestoredStore {
   raft::SnapshotMeta meta;  // The position at which the new cluster's log starts.
   Revision revision = kFirstRevision;
+  ClusterVersion cluster_version = 0;  // Of the backup; 0 if etcd made it.
 };
 
 struct RestoredContents {
@@ -75,6 +76,9 @@ using MakeStore = absl::FunctionRef<absl::StatusOr<RestoredContents>(const std::
                                                                      const RestoreOptions& options)>;
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
+
+// Fails if a member may not found a cluster from --restore-from, whose backup has this cluster version.
+absl::Status CheckDeadline(const Settings& settings, ClusterVersion of_backup);
 
 // Empties the directories of a restore that has failed or was interrupted, and leaves any others alone.
 absl::Status DiscardUnfinishedRestore(const Settings& settings);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -103,6 +104,7 @@ absl::StatusOr<ImageState> ReadImageState(StoreImage& image) {
   CAIRN_ASSIGN_OR_RETURN(state.members, schema::DecodeMembers(members_row->bytes()));
   CAIRN_ASSIGN_OR_RETURN(
       state.compacted, schema::ReadMeta(*kv, schema::kCompactedRow, schema::DecodeRevision, kNeverCompacted));
+  CAIRN_ASSIGN_OR_RETURN(state.cluster_version, schema::ReadClusterVersion(*kv));
   return state;
 }
 

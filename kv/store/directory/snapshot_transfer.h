@@ -5,6 +5,7 @@
 #include <memory>
 #include <string_view>
 
+#include "kv/model/cluster_version.h"
 #include "kv/store/directory/store_directory.h"
 #include "kv/store/generation.h"
 #include "kv/store/options.h"
@@ -18,6 +19,7 @@ struct ImageState {
   schema::StateRow state;
   Members members;
   Revision compacted = kNeverCompacted;
+  ClusterVersion cluster_version = kFirstClusterVersion;
 };
 absl::StatusOr<ImageState> ReadImageState(StoreImage& image);
 

@@ -31,21 +31,39 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
   return report.voter() ? "follower" : "learner";
 }
 
-// This is no finding, because an operator may keep the way back open for any time.
-std::string UnfinishedUpgradeText(const v1::DiagnoseResponse& cluster) {
+struct ClusterVersions {
   std::uint32_t current = 0;
-  std::uint32_t supported = UINT32_MAX;
-  for (const auto& report : cluster.members()) {
-    current = std::max(current, report.version().cluster_version());
-    supported = std::min(supported, report.version().supported_cluster_version());
+  std::uint32_t supported = UINT32_MAX;  // By all members.
+
+  explicit ClusterVersions(const v1::DiagnoseResponse& cluster) {
+    for (const auto& report : cluster.members()) {
+      current = std::max(current, report.version().cluster_version());
+      supported = std::min(supported, report.version().supported_cluster_version());
+    }
   }
   // Releases that support less lack the command's RPC.
-  if (current == 0 || current >= supported || supported < kv::kClusterVersionWithSizes) return "";
-  return fmt::format(
-      "\nThe cluster version is {}, and all members support {}. Once you will not go back to an earlier "
-      "release,\n"
-      "`cairnctl cluster finish-upgrade` turns on the newer formats.\n",
-      current, supported);
+  [[nodiscard]] bool CanFinishUpgrade() const {
+    return current > 0 && current < supported && supported >= kv::kClusterVersionWithSizes;
+  }
+};
+
+// This is no finding, because an operator may keep the way back open for any time.
+std::string UnfinishedUpgradeText(const v1::DiagnoseResponse& cluster) {
+  const ClusterVersions versions(cluster);
+  const bool is_open = std::ranges::any_of(cluster.members(), [](const auto& report) {
+    return std::ranges::count(report.details().waiting_settings(),
+                              v1::MemberDetails::ROOT_PASSWORD_VARIABLE) > 0;
+  });
+  std::string dormant = is_open ? "\nETCD_ROOT_PASSWORD has no effect until the upgrade is finished: the "
+                                  "store is open to anybody.\n"
+                                : "";
+  if (!versions.CanFinishUpgrade()) return dormant;
+  return dormant + fmt::format(
+                       "\nThe cluster version is {}, and all members support {}. Once you will not go back "
+                       "to an earlier "
+                       "release,\n"
+                       "`cairnctl cluster finish-upgrade` turns on the newer formats.\n",
+                       versions.current, versions.supported);
 }
 
 // Format the report of `cairnctl doctor`.
@@ -96,6 +114,10 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
          {"evidence", finding.evidence()},
          {"advice", finding.advice()},
          {"command", finding.command()}});
+  }
+  if (const ClusterVersions versions(cluster); versions.current > 0) {
+    json["cluster_version"] = versions.current;
+    json["upgrade_unfinished"] = versions.CanFinishUpgrade();
   }
   if (!cluster.quotas().empty()) json["quotas"] = QuotaJson(cluster.quotas());
   return DumpJson(json) + "\n";

@@ -9,6 +9,7 @@
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
+#include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/stamp.h"
 #include "kv/recovery/archive/catalog.h"
@@ -47,6 +48,11 @@ bool EndsInGap(const ArchiveReport::History& history) {
   return !history.coverage.ReachesEndOf(history.manifest);
 }
 
+std::optional<RestoreNeeds> NeedsOf(const ArchiveReport::History& history) {
+  if (history.coverage.program.empty()) return std::nullopt;
+  return RestoreNeeds::Of(history.coverage.cluster_version, history.coverage.program);
+}
+
 nlohmann::json ArchivedHistoryJson(const ArchiveReport::History& history, kv::WallTime now) {
   const auto set = [](nlohmann::json& object, const std::string& name,
                       const kv::recovery::archive::pb::Position& at) {
@@ -59,6 +65,10 @@ nlohmann::json ArchivedHistoryJson(const ArchiveReport::History& history, kv::Wa
                          {"bases", CountBases(history)},
                          {"spans", nlohmann::json::array()},
                          {"gaps", nlohmann::json::array()}};
+  if (const std::optional<RestoreNeeds> needs = NeedsOf(history)) {
+    json["cluster_version"] = needs->cluster_version;
+    json["oldest_release"] = needs->oldest_release;
+  }
   set(json, "last", kv::recovery::archive::EndOf(history.manifest));
   for (const auto& interval : history.coverage.intervals) {
     if (!json["gaps"].empty()) set(json["gaps"].back(), "before", interval.first);
@@ -83,6 +93,8 @@ std::string ArchiveText(const ArchiveReport& report) {
     if (EndsInGap(history)) text += "  gap           until the next base backup\n";
     text += fmt::format("  base backups  {}\n  lag           {}\n", CountBases(history),
                         absl::FormatDuration(absl::Ceil(ArchiveLag(history, report.now), absl::Seconds(1))));
+    if (const std::optional<RestoreNeeds> needs = NeedsOf(history))
+      text += fmt::format("  cluster version of the newest state: {}\n", needs->Text());
   }
   for (const absl::Status& problem : report.problems)
     text += fmt::format("Problem: {}\n", PrintableName(MessageOf(problem)));

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <filesystem>
 #include <system_error>
 
@@ -84,6 +85,19 @@ bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path)
   if (warning.empty()) return false;
   context.Err(fmt::format("Warning: {}\n", Printable(warning)));
   return true;
+}
+
+RestoreNeeds RestoreNeeds::Of(kv::ClusterVersion version, std::string_view program) {
+  constexpr std::array kFirstRelease = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"};
+  static_assert(kFirstRelease.size() == kv::kSupportedClusterVersion);
+  const bool is_known = version > 0 && version <= kFirstRelease.size();
+  return {.cluster_version = version,
+          .oldest_release = is_known ? kFirstRelease.at(version - 1) : Printable(program)};
+}
+
+std::string RestoreNeeds::Text() const {
+  return fmt::format("{}; release {} and later can restore it",
+                     cluster_version == 0 ? "not recorded" : std::to_string(cluster_version), oldest_release);
 }
 
 void WarnOfDroppedQuotas(CommandContext& context, const std::string& path) {

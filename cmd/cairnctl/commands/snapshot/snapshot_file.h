@@ -45,6 +45,16 @@ class SnapshotFileWriter {
 // Prints what the backup at `path` may lack, if its header says so. Returns whether it did.
 bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path);
 
+// Which releases can restore a backup.
+struct RestoreNeeds {
+  kv::ClusterVersion cluster_version = 0;  // 0: not recorded.
+  std::string oldest_release;
+
+  // Without a recorded version, only `program`, which made the backup, is known to restore it.
+  static RestoreNeeds Of(kv::ClusterVersion version, std::string_view program);
+  [[nodiscard]] std::string Text() const;
+};
+
 // Names the prefix quotas that a restore of `path` leaves out, if there are any.
 void WarnOfDroppedQuotas(CommandContext& context, const std::string& path);
 

@@ -20,6 +20,9 @@ constexpr Usage kSnapshotStatusUsage = {
         "with\n"
         "its checksums. The hash is that of the file: two backups of the same state need not have the same\n"
         "one. For a snapshot or data directory made by etcd, the figures are those of etcdctl 3.4 and 3.5.\n"
+        "For a backup of cairn, standard error or the JSON has its cluster version, and the oldest release "
+        "that\n"
+        "can restore it.\n"
         "Under the names etcdctl and etcdutl, figures and columns are those of etcdutl 3.6.",
     .examples = "cairnctl snapshot status backup.db -w table",
 };
@@ -53,6 +56,8 @@ absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const 
   } else if (const auto& label = source.label()) {
     status.keys = label->keys;
     status.bytes = source.input().size();
+    status.cluster_version = label->cluster_version;
+    status.oldest_release = "0.5.0";  // The first that keeps quotas in this format, whatever the version.
   }
   return status;
 }
@@ -65,10 +70,14 @@ absl::StatusOr<SnapshotStatus> ExamineSnapshot(CommandContext& context, const st
       const std::unique_ptr<kv::recovery::BackupReader> backup,
       kv::recovery::BackupReader::Open(std::move(input), kv::recovery::BackupDigest::kOptional));
   CAIRN_RETURN_IF_ERROR(backup->VerifyRemaining());
-  return SnapshotStatus{.hash = static_cast<std::uint32_t>(backup->checksum()),
-                        .revision = backup->info().revision.value(),
-                        .keys = backup->info().keys,
-                        .bytes = backup->size()};
+  return SnapshotStatus{
+      .hash = static_cast<std::uint32_t>(backup->checksum()),
+      .revision = backup->info().revision.value(),
+      .keys = backup->info().keys,
+      .bytes = backup->size(),
+      .cluster_version = backup->info().cluster_version,
+      .oldest_release =
+          RestoreNeeds::Of(backup->info().cluster_version, backup->info().program).oldest_release};
 }
 
 absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& arguments) {
@@ -76,6 +85,13 @@ absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& argumen
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const SnapshotStatus status, ExamineSnapshot(context, arguments[0]));
   MaybePrintSnapshotWarning(context, arguments[0]);
+  // Scripts count the columns of the other formats.
+  if (!status.oldest_release.empty() && !context.options().has_etcd_name() &&
+      !context.options().format.starts_with("json")) {
+    const RestoreNeeds needs{.cluster_version = status.cluster_version,
+                             .oldest_release = status.oldest_release};
+    context.Err(fmt::format("cluster version {}\n", needs.Text()));
+  }
   return context.Write(context.printer().Snapshot(status));
 }
 

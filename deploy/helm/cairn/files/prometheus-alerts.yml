@@ -144,7 +144,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some prefix of {{ $labels.job }} has used 80 % of its quota."
-          description: Find it with `cairnctl quota list`. Raise the quota, or delete keys.
+          description: Find it with `cairnctl quota list`. Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
       - alert: CairnTenantWritesRejected
@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A prefix quota of {{ $labels.job }} rejects writes."
-          description: The members' logs name the prefix. Raise the quota, or delete keys.
+          description: The members' logs name the prefix. Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
       # Needs --quota-metrics. Members of 0.5.0 do not report the ratio.
@@ -164,7 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The prefix {{ $labels.prefix }} has used 80 % of its quota."
-          description: Raise the quota, or delete keys.
+          description: Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
       - alert: CairnAlarm

@@ -38,7 +38,7 @@ interface Archive extends Integers<"first_time" | "first_revision" | "revision" 
 interface MemberReport {
   member: {ID: Int64; name?: string; clientURLs?: string[]};
   voter?: boolean;
-  version?: {server?: string; commit?: string};
+  version?: {server?: string; commit?: string; cluster_version?: number; supported_cluster_version?: number};
   status?: Integers<"leader" | "raftIndex" | "raftAppliedIndex" | "dbSize"> & {header: Header; errors?: string[]};
   details?: Integers<"quota_bytes" | "disk_free_bytes" | "watchers" | "keys"> & {
     links?: Integers<"to" | "match">[];
