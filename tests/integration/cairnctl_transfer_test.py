@@ -135,6 +135,11 @@ class CairnTest(EverydayTest):
         error = self.sh("cairnctl import --dry-run", code=1, stdin=lines_of(["own/3", "shown/1"]))
         self.assertRegex(error, "would stop at line 2.*permission denied")
 
+    def test_a_dry_run_foresees_an_alarm(self):
+        self.serve(2479, "--quota-backend-bytes 500000")
+        self.sh(f"cairnctl put large {SECOND}", code=1, stdin=b"v" * 1_000_000)
+        self.assertIn("space exceeded", self.sh(f"cairnctl import --dry-run {SECOND}", code=1, stdin=lines_of(["k"])))
+
     def test_an_interrupted_export_is_rejected(self):
         # With lines of 64 bytes, every full pipe would end at a line's end.
         self.load({b"%05d" % i: b"v" * 37 for i in range(20_000)})
@@ -182,6 +187,7 @@ class OnlyCairnTest(EverydayTest):
     def test_a_dry_run_foresees_a_full_quota(self):
         self.serve(flags="--quota-backend-bytes 1000000")
         self.assertIn("--quota-backend-bytes", self.sh("cairnctl import --dry-run 2>&1", stdin=lines_of(map(str, range(20_000)))))
+        self.assertEqual(self.sh("cairnctl alarm list"), "")
         wait_for(lambda: self.sh("cairnctl quota set a/ --bytes 10kB || true"), "the cluster version")
         self.sh("cairnctl import --dry-run", stdin=lines_of(f"a/{i}" for i in range(50)))
         many = lines_of(f"a/{i}" for i in range(1000))

@@ -40,10 +40,6 @@ pb::PutRequest PutOfRecord(const KeyRecord& record) {
 
 std::size_t HashOfKey(const KeyRecord& record) { return absl::Hash<std::string>()(record.key); }
 
-bool LacksPermissionOrSpace(const absl::Status& status) {
-  return absl::IsPermissionDenied(status) || status.message() == kv::errors::NoSpace().message();
-}
-
 }  // namespace
 
 ImportWriter::ImportWriter(CommandContext& context, Options options)
@@ -58,7 +54,10 @@ absl::Status ImportWriter::CheckSize(const KeyRecord& record) {
   put.set_key(record.key);
   put.set_value(record.value.substr(std::min(kTxnWrapperBytes, record.value.size())));
   absl::Status status = context_.client().kv().RepeatableTxn(probe, context_.call_options()).status();
-  if (LacksPermissionOrSpace(status)) return absl::OkStatus();  // The writes name the first such record.
+  const bool lacks_space = status.message() == kv::errors::NoSpace().message();
+  if (lacks_space && options_.dry_run != nullptr) foreseen_ = Annotate(status, "the import would stop");
+  if (lacks_space || absl::IsPermissionDenied(status))
+    return absl::OkStatus();  // The writes name the first such record.
   if (!ExceedsMemberLimits(status)) return status;
   return BadInput(fmt::format("{}: {} bytes exceed the server's --max-request-bytes. Nothing was written",
                               record.position.Text(), record.key.size() + record.value.size()));
@@ -317,16 +316,17 @@ absl::Status ImportWriter::Preview(Batch batch) {
   return absl::OkStatus();
 }
 
-// A server checks permissions and its alarms for both branches of a transaction, and one without comparisons
-// never takes its failure branch.
+// A server checks permissions for both branches of a transaction, and one without comparisons never takes its
+// failure branch. That branch has deletions, because puts would count for the quota, and could raise its
+// alarm.
 void ImportWriter::Probe(Batch batch) {
   if (!foreseen_.ok()) return;
   pb::TxnRequest probe;
   for (const Row& row : batch) {
-    if (!row.is_held) probe.add_failure()->mutable_request_put()->set_key(row.record.key);
+    if (!row.is_held) probe.add_failure()->mutable_request_delete_range()->set_key(row.record.key);
   }
   const absl::Status status = context_.client().kv().RepeatableTxn(probe, context_.call_options()).status();
-  if (!LacksPermissionOrSpace(status)) return;
+  if (!absl::IsPermissionDenied(status)) return;
   if (batch.size() > 1) {
     Probe(batch.first(batch.size() / 2));
     return Probe(batch.subspan(batch.size() / 2));
