@@ -28,6 +28,10 @@ class File {
   // fdatasync: the file's bytes, and as much metadata as reading them back needs.
   virtual absl::Status Sync() = 0;
 
+  // Waits for the previous write-back, and starts one of everything written since. Makes nothing durable, but
+  // leaves little for the next Sync().
+  virtual absl::Status StartWriteBack() { return absl::OkStatus(); }
+
   // Extends the file to at least `size`, reserving the space if the file system can. The new part reads as
   // zeroes but is not written. Not durable before Sync().
   virtual absl::Status Allocate(std::uint64_t size) = 0;

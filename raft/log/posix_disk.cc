@@ -56,6 +56,7 @@ class PosixFile final : public File {
   absl::Status WriteAt(std::uint64_t offset, std::span<const std::string_view> pieces) override;
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const override;
   absl::Status Sync() override;
+  absl::Status StartWriteBack() override;
   absl::Status Allocate(std::uint64_t size) override;
   absl::Status Truncate(std::uint64_t size) override;
   [[nodiscard]] absl::StatusOr<std::uint64_t> Size() const override;
@@ -127,6 +128,14 @@ absl::Status PosixFile::ReadAt(std::uint64_t offset, std::size_t length, std::st
 absl::Status PosixFile::Sync() {
   if (Retrying([&] { return ::fdatasync(fd_.get()); }) < 0) return SystemError(errno, "fdatasync", path_);
   return absl::OkStatus();
+}
+
+absl::Status PosixFile::StartWriteBack() {
+  constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
+  if (Retrying([&] { return ::sync_file_range(fd_.get(), 0, 0, kFlags); }) == 0) return absl::OkStatus();
+  // The kernel reports a failed write-back only once. Any other error means that a sandbox lacks this call.
+  if (errno != EIO && errno != ENOSPC && errno != EDQUOT) return Sync();
+  return SystemError(errno, "sync_file_range", path_);
 }
 
 absl::Status PosixFile::Allocate(std::uint64_t size) {

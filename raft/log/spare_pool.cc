@@ -108,8 +108,10 @@ absl::Status SparePool::PrepareOne() {
 absl::Status SparePool::Zero(std::uint64_t bytes) {
   const std::uint64_t end = std::min(unfinished_->zeroed + bytes, segment_bytes_);
   CAIRN_RETURN_IF_ERROR(WriteZeroes(*unfinished_->file, unfinished_->zeroed, end));
-  // Step by step, so that the first batch in the new segment does not pay for all of it.
-  CAIRN_RETURN_IF_ERROR(unfinished_->file->Sync());
+  // Step by step, so that the first batch in the new segment does not pay for all of it. A sync of each slice
+  // would make the log wait for the slice and for a commit of the file system's journal.
+  File& file = *unfinished_->file;
+  CAIRN_RETURN_IF_ERROR(end == segment_bytes_ ? file.Sync() : file.StartWriteBack());
   unfinished_->zeroed = end;
   if (unfinished_->zeroed == segment_bytes_) {
     ready_.push_back(std::move(unfinished_->name));

@@ -66,7 +66,7 @@ class SparePool {
   [[nodiscard]] bool HasSpaceForExtra() const { return disk_->FreeBytes().value_or(0) >= kFreeBytesForExtra; }
   std::string NewName();
   absl::StatusOr<std::unique_ptr<Unfinished>> Create();
-  // Zero-fills and syncs the next `bytes` of `unfinished_`, and moves it to `ready_` when complete.
+  // Zero-fills the next `bytes` of `unfinished_`. When it is complete, syncs it and moves it to `ready_`.
   absl::Status Zero(std::uint64_t bytes);
 
   Disk* disk_;

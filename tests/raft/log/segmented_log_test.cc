@@ -155,6 +155,17 @@ TEST(SegmentedLog, ASpareIsPreparedAheadInSmallSteps) {
   EXPECT_EQ(CountOf(disk, SimDisk::Kind::kAllocate), allocated);
 }
 
+// Each sync would also commit the file system's journal, while the log's writes wait.
+TEST(SegmentedLog, OnlyTheLastStepOfASpareSyncs) {
+  SimDisk disk;
+  const SegmentedLog::Opened opened = OpenLog(disk, {.segment_bytes = 3 << 20, .spare_segments = 1});
+  const std::size_t before = CountOf(disk, SimDisk::Kind::kSync);
+  for (const std::size_t syncs : {0U, 0U, 1U}) {
+    ASSERT_TRUE(opened.log->PrepareSpares().ok());
+    EXPECT_EQ(CountOf(disk, SimDisk::Kind::kSync) - before, syncs);
+  }
+}
+
 // Large batches fill a segment before the next one is zero-filled. On a busy disk the rest of that takes
 // seconds.
 TEST(SegmentedLog, NoWriteWaitsForZeroes) {
