@@ -40,7 +40,7 @@ cairn_library(cairn_store
           store/index/index_writer.cc store/index/key_index.cc store/index/key_table.cc
           store/prefix_quota/quota_ledger.cc store/prefix_quota/quota_rows.cc store/prefix_quota/recount.cc
           store/rocksdb/atomic_flush.cc store/rocksdb/compaction_backlog.cc store/rocksdb/merge_space.cc
-          store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc
+          store/rocksdb/paced_writes.cc store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc
           store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
           store/rocksdb/rocks_tables.cc
           store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc

@@ -82,7 +82,7 @@ class FamilyFiles {
   // REQUIRES: the column family's memtables are flushed.
   absl::StatusOr<rocksdb::IngestExternalFileArg> Close() {
     CAIRN_RETURN_IF_ERROR(EndFile());
-    if (MayHaveTables()) CAIRN_RETURN_IF_ERROR(ForceLevelZero());
+    if (kCanIngestAtLevelZero && MayHaveTables()) CAIRN_RETURN_IF_ERROR(ForceLevelZero());
     rocksdb::IngestExternalFileArg closed;
     closed.column_family = family_;
     closed.external_files = paths_;
@@ -99,8 +99,8 @@ class FamilyFiles {
     return !db_.GetIntProperty(family_, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes) || bytes > 0;
   }
 
-  // RocksDB chooses a file's level from two lists of tables, which differ while a compaction ends. It may
-  // then abort, or put the file below older rows. Files that overlap each other all go to level 0 instead.
+  // Files that overlap each other all go to level 0. That needs no IngestionGate, and reads no old table
+  // while readers wait.
   absl::Status ForceLevelZero() {
     CAIRN_RETURN_IF_ERROR(Put(first_row_.first, first_row_.second));
     return EndFile();
@@ -131,9 +131,9 @@ class FamilyFiles {
 
 class RocksBulkWrite final : public BulkWrite {
  public:
-  RocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
-                 std::size_t min_ingest_bytes)
-      : kv_(kv), db_(db), families_(families), min_ingest_bytes_(min_ingest_bytes) {}
+  RocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, IngestionGate& gate,
+                 std::span<rocksdb::ColumnFamilyHandle* const> families, std::size_t min_ingest_bytes)
+      : kv_(kv), db_(db), gate_(gate), families_(families), min_ingest_bytes_(min_ingest_bytes) {}
 
   absl::Status Put(Family family, std::string_view key, std::string_view value) override {
     if (!files_.empty()) return PutInFile(family, key, value);
@@ -176,11 +176,12 @@ class RocksBulkWrite final : public BulkWrite {
     // Without a live snapshot, files of new keys get sequence number 0 and would appear in a snapshot taken
     // during the ingestion. ForceLevelZero() needs it too.
     const rocksdb::ManagedSnapshot keeps_order(&db_);
-    return ToStatus(TableKeeper::Ingest(db_, closed), "ingesting tables");
+    return ToStatus(gate_.Guard([&] { return TableKeeper::Ingest(db_, closed); }), "ingesting tables");
   }
 
   OrderedKv& kv_;
   rocksdb::DB& db_;
+  IngestionGate& gate_;
   const std::span<rocksdb::ColumnFamilyHandle* const> families_;
   const std::size_t min_ingest_bytes_;
   std::vector<Row> buffered_;  // Rows held until `min_ingest_bytes_` is reached.
@@ -190,14 +191,54 @@ class RocksBulkWrite final : public BulkWrite {
 
 }  // namespace
 
+rocksdb::Status IngestionGate::Guard(absl::FunctionRef<rocksdb::Status()> ingest) {
+  {
+    const absl::MutexLock lock(&mu_, absl::Condition(&open_));
+    open_ = false;
+    const auto is_empty = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return inside_.empty(); };
+    mu_.Await(absl::Condition(&is_empty));
+  }
+  rocksdb::Status status = ingest();
+  const absl::MutexLock lock(&mu_);
+  CAIRN_ASSERT(inside_.empty(), "{} compactions entered during an ingestion", inside_.size());
+  open_ = true;
+  return status;
+}
+
+void IngestionGate::Enter(int job) {
+  mu_.Await(absl::Condition(&open_));
+  inside_.insert(job);
+}
+
+void IngestionGate::OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) {
+  const absl::MutexLock lock(&mu_);
+  Enter(info.job_id);
+}
+
+void IngestionGate::OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo& info) {
+  const absl::MutexLock lock(&mu_);
+  if (inside_.erase(info.job_id) > 0) merging_.insert(info.job_id);
+}
+
+void IngestionGate::OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo& info) {
+  const absl::MutexLock lock(&mu_);
+  if (merging_.erase(info.job_id) > 0) Enter(info.job_id);
+}
+
+void IngestionGate::OnCompactionCompleted(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) {
+  const absl::MutexLock lock(&mu_);
+  inside_.erase(info.job_id);
+  merging_.erase(info.job_id);
+}
+
 std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below) {
   return rocksdb::NewCompositeEnv(std::make_shared<TableKeeper>(below));
 }
 
-std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
+std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, IngestionGate& gate,
                                               std::span<rocksdb::ColumnFamilyHandle* const> families,
                                               std::size_t min_ingest_bytes) {
-  return std::make_unique<RocksBulkWrite>(kv, db, families, min_ingest_bytes);
+  return std::make_unique<RocksBulkWrite>(kv, db, gate, families, min_ingest_bytes);
 }
 
 absl::Status RemoveBulkFiles(const std::string& directory) {

@@ -44,17 +44,6 @@ constexpr std::size_t kMultiGetBytes = 256 << 10;
 rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
-// The properties are read in the order in which rows move, so that a concurrent flush hides none.
-bool IsEmptyFamily(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
-  using Properties = rocksdb::DB::Properties;
-  const auto is_zero = [&](const std::string& property) {
-    std::uint64_t value = 0;
-    return db.GetIntProperty(family, property, &value) && value == 0;
-  };
-  return is_zero(Properties::kNumEntriesActiveMemTable) && is_zero(Properties::kNumEntriesImmMemTables) &&
-         is_zero(Properties::kLiveSstFilesSize);
-}
-
 // A function of its own, so that tests/tsan.supp can name exactly this call.
 void ReturnSnapshotToRocksDb(rocksdb::DB& db, const rocksdb::Snapshot* snapshot) {
   db.ReleaseSnapshot(snapshot);
@@ -259,11 +248,7 @@ class RocksKv final : public OrderedKv {
   }
 
   std::unique_ptr<BulkWrite> NewBulkWrite() override {
-    // An import, whose rows need not fit in memory, always finds these families empty.
-    const bool may_ingest = kCanIngestAtLevelZero || (IsEmptyFamily(*db_, Handle(Family::kIndex)) &&
-                                                      IsEmptyFamily(*db_, Handle(Family::kVersions)));
-    return MakeRocksBulkWrite(*this, *db_, families_,
-                              may_ingest ? ingest_bytes_ : std::numeric_limits<std::size_t>::max());
+    return MakeRocksBulkWrite(*this, *db_, *hooks_.ingestion, families_, ingest_bytes_);
   }
 
   TableFiles& files() override { return *files_; }

@@ -11,12 +11,13 @@
 #include <array>
 #include <atomic>
 #include <cstdarg>
+#include <cstdint>
 #include <cstdio>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "kv/store/rocksdb/rocks_bulk_write.h"
+#include "kv/store/rocksdb/paced_writes.h"
 #include "kv/store/rocksdb/rocks_errors.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/files.h"
@@ -124,6 +125,11 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.target_file_size_base = options.merge_bytes / 4;
   // Writes only slow down while merges lack space. Stopping them would also stop the deletions that free it.
   result.level0_stop_writes_trigger = 1 << 20;
+  result.hard_pending_compaction_bytes_limit = 0;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
+  // Otherwise each bottommost table is rewritten once, only to zero its sequence numbers.
+  result.bottommost_file_compaction_delay = UINT32_MAX;
+#endif
   if (family == Family::kRevisions) {
     // Keys are written in order, so files do not overlap and descend by trivial moves.
     result.write_buffer_size = options.memtable_bytes;
@@ -166,7 +172,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     result.compaction_filter_factory = hooks.filters;
     result.periodic_compaction_seconds = 0;  // A filter would turn them on.
   }
-  if (family == Family::kIndex || family == Family::kVersions) {
+  if (kCanIngestAtLevelZero && (family == Family::kIndex || family == Family::kVersions)) {
     // Each ingestion adds a second file of one row.
     result.level0_file_num_compaction_trigger *= 2;
     result.level0_slowdown_writes_trigger *= 2;
@@ -178,8 +184,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
 
 rocksdb::Env& RocksEnv() {
   static rocksdb::Env* const kEnv =
-      NewEnvForBulkWrites(
-          WithSpaceChecks(std::make_shared<AnnouncingFileSystem>(rocksdb::FileSystem::Default())))
+      NewEnvForBulkWrites(WithSpaceChecks(WithPacedWrites(
+                              std::make_shared<AnnouncingFileSystem>(rocksdb::FileSystem::Default()))))
           .release();
   rocksdb::Env* const injected = env_for_tests.load();
   return injected != nullptr ? *injected : *kEnv;
@@ -195,15 +201,15 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   result.atomic_flush = true;
   result.listeners = {hooks.gate, hooks.backlog, hooks.space};
   result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
+  if (!kCanIngestAtLevelZero) result.listeners.push_back(hooks.ingestion);
   result.max_bgerror_resume_count = 0;
   result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
   result.max_background_jobs = std::max(options.background_jobs, 1);
-  // cairn never ingests behind. The option stops RocksDB 7 from rewriting each bottommost file to zero its
-  // sequence numbers whenever a snapshot is released. In later versions it has further effects.
+  // cairn never ingests behind. In RocksDB 7 the option stands in for bottommost_file_compaction_delay. In
+  // later versions it has further effects.
   result.allow_ingest_behind = ROCKSDB_MAJOR == 7;
   result.max_open_files = 512;
   result.avoid_unnecessary_blocking_io = true;  // Otherwise a poller might have to delete a file.
-  result.bytes_per_sync = 1 << 20;              // Avoids one long sync at the end of a large file.
   // Preallocation reserves a memtable's size per file, and freeing the excess delays the Raft log's syncs.
   result.allow_fallocate = false;
   result.info_log = MakeRocksLog(options.on_warning);

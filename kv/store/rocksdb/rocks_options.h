@@ -14,6 +14,7 @@
 #include "kv/store/rocksdb/atomic_flush.h"
 #include "kv/store/rocksdb/compaction_backlog.h"
 #include "kv/store/rocksdb/merge_space.h"
+#include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_tables.h"
 
 namespace cairn::kv {
@@ -21,6 +22,7 @@ namespace cairn::kv {
 // The callbacks registered with one RocksDB instance.
 struct RocksHooks {
   std::shared_ptr<FlushGate> gate = std::make_shared<FlushGate>();
+  std::shared_ptr<IngestionGate> ingestion = std::make_shared<IngestionGate>();
   std::shared_ptr<CompactionBacklog> backlog = std::make_shared<CompactionBacklog>();
   std::shared_ptr<MergeSpace> space = std::make_shared<MergeSpace>();
   std::shared_ptr<TableFilters> filters = std::make_shared<TableFilters>();

@@ -1,5 +1,6 @@
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 
+#include <absl/synchronization/notification.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <rocksdb/version.h>
@@ -95,12 +96,12 @@ TEST_F(RocksBulk, AFewRowsCauseNoFile) {
   EXPECT_TRUE(kv_->Tables().empty());
 }
 
-TEST_F(RocksBulk, IngestsBesideOlderRowsOnlyIfItCanForceLevelZero) {
+TEST_F(RocksBulk, IngestsBesideOlderRows) {
   ASSERT_TRUE(BeginBulk(*kv_, kManyRows, "old")->Finish().ok());
 
   const std::unique_ptr<BulkWrite> bulk = BeginBulk(*kv_, kManyRows, "new");
 
-  EXPECT_EQ(!BulkFiles().empty(), kCanIngestAtLevelZero);
+  EXPECT_FALSE(BulkFiles().empty());
   ASSERT_TRUE(bulk->Finish().ok());
   EXPECT_EQ(ValuesIn(*kv_, Family::kIndex).count("new"), kManyRows);
 }
@@ -252,7 +253,8 @@ class RocksIngestion : public testing::Test {
   absl::Status IngestRow(std::string_view key) {
     const std::array families = {db_->DefaultColumnFamily()};
     MemoryKv kv;
-    const std::unique_ptr<BulkWrite> bulk = MakeRocksBulkWrite(kv, *db_, families, 0);
+    IngestionGate gate;
+    const std::unique_ptr<BulkWrite> bulk = MakeRocksBulkWrite(kv, *db_, gate, families, 0);
     EXPECT_TRUE(bulk->Put(Family::kRevisions, key, "value").ok());
     return bulk->Finish();
   }
@@ -308,6 +310,69 @@ TEST_F(RocksIngestion, ReadsNoOldTableWhileReadersWait) {
 
   EXPECT_TRUE(disk_->linked);
   EXPECT_EQ(disk_->reads_of_old_tables, 0);
+}
+
+// One compaction, reported as RocksDB does it.
+class IngestionGateTest : public testing::Test {
+ protected:
+  IngestionGateTest() { job_.job_id = part_.job_id = 7; }
+
+  void Ingest() {
+    EXPECT_TRUE(gate_.Guard([this] { return ingested_.Notify(), rocksdb::Status::OK(); }).ok());
+  }
+
+  // A wait that is too short can only let the test pass.
+  static bool Happens(const absl::Notification& event) {
+    return event.WaitForNotificationWithTimeout(absl::Milliseconds(50));
+  }
+
+  void ExpectThatAnIngestionWaitsForTheCompletion() {
+    const std::jthread ingester([this] { Ingest(); });
+    EXPECT_FALSE(Happens(ingested_));
+    gate_.OnCompactionCompleted(nullptr, job_);
+    ingested_.WaitForNotification();
+  }
+
+  IngestionGate gate_;
+  rocksdb::CompactionJobInfo job_;
+  rocksdb::SubcompactionJobInfo part_;
+  absl::Notification ingested_;
+};
+
+TEST_F(IngestionGateTest, AnIngestionWaitsForATrivialMove) {
+  gate_.OnCompactionBegin(nullptr, job_);
+  ExpectThatAnIngestionWaitsForTheCompletion();
+}
+
+TEST_F(IngestionGateTest, AnIngestionWaitsForTheEndOfAMerge) {
+  gate_.OnCompactionBegin(nullptr, job_);
+  gate_.OnSubcompactionBegin(part_);
+  gate_.OnSubcompactionCompleted(part_);
+  ExpectThatAnIngestionWaitsForTheCompletion();
+}
+
+TEST_F(IngestionGateTest, AMergeRunsBesideAnIngestionButEndsAfterIt) {
+  gate_.OnCompactionBegin(nullptr, job_);
+  gate_.OnSubcompactionBegin(part_);
+  absl::Notification ended;
+  std::jthread merger;
+  const auto ingest = [&] {
+    merger = std::jthread([&] {
+      gate_.OnSubcompactionCompleted(part_);
+      ended.Notify();
+    });
+    EXPECT_FALSE(Happens(ended));
+    return rocksdb::Status::OK();
+  };
+  EXPECT_TRUE(gate_.Guard(ingest).ok());
+  ended.WaitForNotification();
+}
+
+TEST_F(IngestionGateTest, CompactFilesLeavesItOpen) {
+  gate_.OnSubcompactionBegin(part_);
+  gate_.OnSubcompactionCompleted(part_);
+  Ingest();
+  EXPECT_TRUE(ingested_.HasBeenNotified());
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -28,6 +29,30 @@ TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
     std::string tables;
     return db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &tables) && tables == "0";
   }));
+}
+
+// RocksDB would rewrite it, only to zero its sequence numbers.
+TEST(RocksOptions, TheEndOfASnapshotSchedulesNoRewriteOfABottommostTable) {
+  const TempDirectory directory;
+  const RocksHooks hooks;
+  const StoreOptions without_compactions{.background_jobs = 0};
+  const rocksdb::Options options(
+      RocksDbOptions(without_compactions, hooks),
+      FamilyOptions(Family::kIndex, without_compactions, hooks, rocksdb::NewLRUCache(1 << 20)));
+  OpenedDb opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
+  ASSERT_TRUE(db->Put({}, "key", "value").ok());
+  ASSERT_TRUE(db->Delete({}, "other key").ok());
+  ASSERT_TRUE(db->Delete({}, "third key").ok());
+  ASSERT_TRUE(db->Flush({}).ok());
+  ASSERT_TRUE(db->Put({}, "key", "later").ok());
+
+  db->ReleaseSnapshot(db->GetSnapshot());
+
+  std::uint64_t pending = 1;
+  ASSERT_TRUE(db->GetIntProperty(rocksdb::DB::Properties::kCompactionPending, &pending));
+  EXPECT_EQ(pending, 0U);
 }
 
 }  // namespace
