@@ -133,8 +133,8 @@ absl::Status PosixFile::Sync() {
 absl::Status PosixFile::StartWriteBack() {
   constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
   if (Retrying([&] { return ::sync_file_range(fd_.get(), 0, 0, kFlags); }) == 0) return absl::OkStatus();
-  // The kernel reports a failed write-back only once. Any other error means that a sandbox lacks this call.
-  if (errno != EIO && errno != ENOSPC && errno != EDQUOT) return Sync();
+  // Only if a sandbox lacks the call: the kernel reports a failed write-back once, so a sync would succeed.
+  if (errno == ENOSYS || errno == EPERM || errno == EINVAL || errno == EOPNOTSUPP) return Sync();
   return SystemError(errno, "sync_file_range", path_);
 }
 

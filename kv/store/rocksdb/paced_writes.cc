@@ -1,60 +1,49 @@
 #include "kv/store/rocksdb/paced_writes.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <atomic>
-#include <cstdint>
-#include <mutex>
 #include <string>
 #include <utility>
+
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
 
-// Longer than one flush or merge waits on a usual network disk.
-constexpr std::chrono::seconds kExcessPerDoubling{1};
-constexpr int kDoublings = 5;
-static_assert(PieceSize::kSmallest << kDoublings == PieceSize::kLargest);
+constexpr std::uint64_t kPieceBytesPerMicrosecond = 200;
+constexpr std::uint64_t kPieceAlignment = 64 << 10;  // Whole pages, so that none is written twice.
 
-// The one write-back that may be in progress. Thread-safe.
-class WriteBackTurn {
- public:
-  [[nodiscard]] std::size_t piece_bytes() const { return piece_bytes_.load(std::memory_order_relaxed); }
+// What the files of one file system share. Thread-safe.
+struct Pace {
+  const WriteBack write_back;
+  std::atomic<std::uint64_t> last_piece_bytes{kLargestPieceBytes};
 
-  // With strict_bytes_per_sync, RangeSync() waits for the earlier write-back and then starts its own. The
-  // second call therefore waits for the first.
-  rocksdb::IOStatus WriteBack(rocksdb::FSWritableFile& file, std::uint64_t bytes,
-                              const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) {
-    const std::lock_guard lock(mutex_);
-    const PieceSize::Clock::time_point began = PieceSize::Clock::now();
-    rocksdb::IOStatus status = file.RangeSync(0, bytes, options, debug);
-    if (status.ok()) status = file.RangeSync(0, bytes, options, debug);
-    size_.Waited(began, PieceSize::Clock::now());
-    piece_bytes_.store(size_.bytes(), std::memory_order_relaxed);
-    return status;
+  // A measurement is too long if it waited in the disk's queue, which is when pieces must stay small. So the
+  // size at most doubles from one file to the next.
+  std::uint64_t PieceBytes(std::chrono::microseconds latency) {
+    const std::uint64_t wanted = static_cast<std::uint64_t>(latency.count()) * kPieceBytesPerMicrosecond;
+    const std::uint64_t most = std::min(2 * last_piece_bytes, kLargestPieceBytes);
+    return last_piece_bytes = std::clamp(wanted - wanted % kPieceAlignment, kSmallestPieceBytes, most);
   }
-
- private:
-  std::mutex mutex_;
-  PieceSize size_;
-  std::atomic<std::size_t> piece_bytes_{PieceSize::kSmallest};  // So that a small write waits for no piece.
 };
 
 class PacedFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  PacedFile(std::unique_ptr<rocksdb::FSWritableFile> file, WriteBackTurn& turn)
-      : FSWritableFileOwnerWrapper(std::move(file)), turn_(turn) {}
+  PacedFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, Pace& pace)
+      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), pace_(pace) {}
 
-  // Pieces end at multiples of their size, so that no page is written twice.
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status;
     for (rocksdb::Slice rest = data; status.ok() && !rest.empty();) {
-      const std::size_t piece = turn_.piece_bytes();
-      const std::size_t bytes = std::min<std::size_t>(rest.size(), piece - size_ % piece);
+      const std::size_t bytes = std::min<std::uint64_t>(rest.size(), piece_end_ - size_);
       status = target()->Append({rest.data(), bytes}, options, debug);
       rest.remove_prefix(bytes);
       size_ += bytes;
-      if (status.ok() && size_ % piece == 0) status = turn_.WriteBack(*target(), size_, options, debug);
+      if (status.ok() && size_ == piece_end_)
+        EndPiece(options.rate_limiter_priority == rocksdb::Env::IO_USER);
     }
     return status;
   }
@@ -65,43 +54,56 @@ class PacedFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
-  WriteBackTurn& turn_;
+  // The kernel reports a failed write-back once to each open descriptor. With one of its own, this takes no
+  // error from RocksDB's final sync, and can ignore them all.
+  void EndPiece(bool writes_are_stalled) {
+    const bool is_first = size_ == kSmallestPieceBytes;
+    if (is_first) file_ = UniqueFd(::open(path_.c_str(), O_RDONLY | O_CLOEXEC));
+    const std::chrono::microseconds time = pace_.write_back(file_.get(), size_, is_first);
+    if (is_first) piece_bytes_ = pace_.PieceBytes(time);
+    piece_end_ += writes_are_stalled ? kLargestPieceBytes : piece_bytes_;
+  }
+
+  const std::string path_;
+  Pace& pace_;
+  UniqueFd file_;
   std::uint64_t size_ = 0;
+  std::uint64_t piece_end_ = kSmallestPieceBytes;
+  std::uint64_t piece_bytes_ = 0;  // Known after the first piece.
 };
 
 class PacedFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  PacedFileSystem(const std::shared_ptr<rocksdb::FileSystem>& below, WriteBack write_back)
+      : FileSystemWrapper(below), pace_{.write_back = std::move(write_back)} {}
 
   [[nodiscard]] const char* Name() const override { return "PacedFileSystem"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    rocksdb::FileOptions strict = options;
-    strict.strict_bytes_per_sync = true;
-    rocksdb::IOStatus status = target()->NewWritableFile(path, strict, file, debug);
-    if (status.ok()) *file = std::make_unique<PacedFile>(std::move(*file), turn_);
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok()) *file = std::make_unique<PacedFile>(std::move(*file), path, pace_);
     return status;
   }
 
  private:
-  WriteBackTurn turn_;
+  Pace pace_;
 };
 
 }  // namespace
 
-std::size_t PieceSize::bytes() const { return kSmallest << (excess_ / kExcessPerDoubling); }
-
-void PieceSize::Waited(Clock::time_point from, Clock::time_point until) {
-  constexpr Clock::duration kNone{0};
-  excess_ = std::max(excess_ - (from - last_) / 2, kNone);
-  excess_ = std::min<Clock::duration>(excess_ + (until - from) / 2, kDoublings * kExcessPerDoubling);
-  last_ = until;
+std::chrono::microseconds SyncFileRange(int file, std::uint64_t bytes, bool await) {
+  const auto began = std::chrono::steady_clock::now();
+  const unsigned flags =
+      SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | (await ? SYNC_FILE_RANGE_WAIT_AFTER : 0U);
+  ::sync_file_range(file, 0, static_cast<off_t>(bytes), flags);
+  return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now() - began);
 }
 
-std::shared_ptr<rocksdb::FileSystem> WithPacedWrites(const std::shared_ptr<rocksdb::FileSystem>& below) {
-  return std::make_shared<PacedFileSystem>(below);
+std::shared_ptr<rocksdb::FileSystem> WithPacedWrites(const std::shared_ptr<rocksdb::FileSystem>& below,
+                                                     WriteBack write_back) {
+  return std::make_shared<PacedFileSystem>(below, std::move(write_back));
 }
 
 }  // namespace cairn::kv

@@ -1,38 +1,31 @@
 // Keeps RocksDB's flushes and merges from filling the disk's queue, where the Raft log's syncs would wait
 // behind them. A network disk admits few requests and bytes a second, so a table that is written at once
-// delays the log by hundreds of milliseconds.
+// delays the log by tens or hundreds of milliseconds.
 #pragma once
 
 #include <rocksdb/file_system.h>
 
 #include <chrono>
-#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace cairn::kv {
 
-// Decides how many bytes are written back at a time.
+inline constexpr std::uint64_t kSmallestPieceBytes = 256 << 10;  // What network disks count as one request.
+inline constexpr std::uint64_t kLargestPieceBytes = 8 << 20;
+
+// Waits for the file's earlier write-back, and starts that of its first `bytes`. With `await`, also waits for
+// that. Returns the time that it took.
+using WriteBack = std::function<std::chrono::microseconds(int file, std::uint64_t bytes, bool await)>;
+std::chrono::microseconds SyncFileRange(int file, std::uint64_t bytes, bool await);
+
+// Each file of the result reaches the disk in pieces while it is written, one piece at a time.
 //
-// One small piece at a time adapts to any disk without a setting, but on one with high latency it uses a
-// fraction of the bandwidth. So the pieces grow while the writers wait for more than half of the time, and
-// shrink again when they wait less. The store thus keeps up with any load that the disk can take.
-class PieceSize {
- public:
-  using Clock = std::chrono::steady_clock;
-  static constexpr std::size_t kSmallest = 256 << 10;  // What network disks count as one request.
-  static constexpr std::size_t kLargest = 8 << 20;
-
-  [[nodiscard]] std::size_t bytes() const;
-  // REQUIRES: the waits do not overlap, and come in order.
-  void Waited(Clock::time_point from, Clock::time_point until);
-
- private:
-  Clock::duration excess_{0};  // By how much the recent waits exceed half of the time.
-  Clock::time_point last_;
-};
-
-// Files of the result reach the disk in pieces while they are written, and all of them together one piece at
-// a time.
-std::shared_ptr<rocksdb::FileSystem> WithPacedWrites(const std::shared_ptr<rocksdb::FileSystem>& below);
+// A fixed size would use only a fraction of a disk with high latency. So a file's first piece measures the
+// latency, and the others have what 200 MB/s transfer in that time. On a disk of 100 MB/s, a piece then
+// delays a sync by two latencies at most. A table that stalled writes are waiting for has the largest pieces.
+std::shared_ptr<rocksdb::FileSystem> WithPacedWrites(const std::shared_ptr<rocksdb::FileSystem>& below,
+                                                     WriteBack write_back = SyncFileRange);
 
 }  // namespace cairn::kv

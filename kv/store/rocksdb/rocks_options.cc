@@ -125,7 +125,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.target_file_size_base = options.merge_bytes / 4;
   // Writes only slow down while merges lack space. Stopping them would also stop the deletions that free it.
   result.level0_stop_writes_trigger = 1 << 20;
-  result.hard_pending_compaction_bytes_limit = 0;
+  // A stopped write would hold up an ingestion, for which compactions wait at the IngestionGate.
+  if (!kCanIngestAtLevelZero) result.hard_pending_compaction_bytes_limit = 0;
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
   // Otherwise each bottommost table is rewritten once, only to zero its sequence numbers.
   result.bottommost_file_compaction_delay = UINT32_MAX;
