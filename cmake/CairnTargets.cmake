@@ -113,15 +113,6 @@ function(cairn_binary name)
   cairn_sanitized_(${name})
 endfunction()
 
-# cairn_bench(NAME SOURCES ... [DEPS ...]): Google Benchmark; built by the target cairn_benchmarks, run by hand.
-function(cairn_bench name)
-  cmake_parse_arguments(ARG "" "PCH" "SOURCES;DEPS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
-  cairn_common_(${name} "${ARG_PCH}")
-  target_link_libraries(${name} PRIVATE ${ARG_DEPS} benchmark::benchmark benchmark::benchmark_main)
-  cairn_sanitized_(${name})
-endfunction()
-
 # cairn_fuzzer(NAME SOURCES ... [DEPS ...]): libFuzzer; exists only when configured with CAIRN_FUZZERS=ON and clang.
 function(cairn_fuzzer name)
   if(NOT CAIRN_FUZZERS)

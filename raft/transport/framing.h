@@ -29,7 +29,7 @@ inline constexpr std::size_t kFramePrefixBytes = 24;
 // Larger headers are rejected before parsing.
 inline constexpr std::size_t kMaxHeaderBytes = 128 << 20;
 
-// Smaller payloads are copied, which is cheaper than a separate slice (tests/bench/transport_codec_bench.cc).
+// Smaller payloads are copied, which is cheaper than a separate slice.
 // Larger ones are referenced.
 inline constexpr std::size_t kReferencedPayloadBytes = 1024;
 

@@ -1,15 +1,8 @@
-cairn_bench(watch_fanout_bench
-  SOURCES watch_fanout_bench.cc ${CMAKE_SOURCE_DIR}/tests/kv/watch/fake_store.cc
-  DEPS cairn_apply cairn_kv_model cairn_proto_etcd
-  PCH grpc)
-cairn_bench(log_append_bench SOURCES log_append_bench.cc DEPS cairn_log)
-cairn_bench(transport_codec_bench
-  SOURCES transport_codec_bench.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc
-  DEPS cairn_transport
-  PCH grpc)
-# Loads that a Python client could not make; the scripts of the same folder start them.
-cairn_binary(lease_grants SOURCES lease_grants.cc DEPS cairn_bench_parts PCH grpc)
-cairn_binary(open_store SOURCES open_store.cc DEPS cairn_apply cairn_store PCH grpc)
+# For steady_load.py. Nothing else needs libfuse.
+find_library(CAIRN_FUSE fuse3)
+if(CAIRN_FUSE)
+  cairn_binary(network_disk SOURCES network_disk.cc DEPS cairn_base absl::strings ${CAIRN_FUSE})
+endif()
 
 # ./dev bench --micro
 cairn_binary(cairn_micro_bench

@@ -1,4 +1,4 @@
-"""Measures a live takeover from etcd and the conversion of etcd's data directory (docs/reference/benchmarking.md)."""
+"""Measures a live takeover from etcd and the conversion of etcd's data directory; a part of publish.py."""
 
 import argparse
 import concurrent.futures
@@ -152,12 +152,10 @@ def measure_cutover(cairn):
     report("migrate cutover", f"{seconds:.1f} s, {peak_memory(cairn)}")
 
 
-def measure_takeover(options, gigabytes, leases):
-    print(f"Live takeover of {gigabytes:g} GB and {leases} leases", flush=True)
+def measure_takeover(options, gigabytes):
+    print(f"Live takeover of {gigabytes:g} GB", flush=True)
     with (filled_etcd(gigabytes, options.etcd_members) as etcd,
           new_cluster(BIN / "cairnd", 3, replace_etcd.follow_flags(etcd)) as cairn):
-        if leases:
-            migration.run(BIN / "lease_grants", etcd.endpoints, leases, 2 * TIMEOUT, 1)
         with writes("puts to etcd", etcd, options.rate):
             report("load", f"{timed(start, cairn):.1f} s, {peak_memory(cairn)}")
             seconds = timed(wait_for, lambda: 0 <= replace_etcd.status(cairn)["lag_ms"] < 100, "cairn to catch up", TIMEOUT)
@@ -180,7 +178,6 @@ def measure_swap(gigabytes):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("--live-gb", type=float, nargs="*", default=[2], help="database size of each live takeover")
-    parser.add_argument("--leases", type=int, nargs="*", default=[100_000], help="lease count of each further live takeover")
     parser.add_argument("--swap-gb", type=float, nargs="*", default=[0.5, 5], help="database size of each conversion")
     parser.add_argument("--rate", type=int, default=2000, help="puts per second to etcd while cairn loads and follows")
     parser.add_argument("--forwarded-rate", type=int, default=500, help="puts per second to cairn during the cut-over")
@@ -191,9 +188,7 @@ def main():
         parser.error("etcd was not found: install it, or set ETCD_BIN to its directory")
     print(migration.run(migration.ETCD, "--version").stdout.splitlines()[0])
     for gigabytes in options.live_gb:
-        measure_takeover(options, gigabytes, 0)
-    for leases in options.leases:
-        measure_takeover(options, 0, leases)
+        measure_takeover(options, gigabytes)
     for gigabytes in options.swap_gb:
         measure_swap(gigabytes)
 

@@ -19,6 +19,7 @@ import time
 from publish_pages import Results, write_pages
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+HELPERS = ("cairnctl", "cairn-bench", "network_disk", "make_etcd_snapshot")
 # Unlike --quick, these keep the full warm-up, without which a flood would begin after the load that it is to disturb.
 NO_TRIALS = dict.fromkeys(("rounds", "kubernetes_rounds", "node_lease_seconds", "low_rate_rounds", "secure_rounds",
                            "neighbor_rounds", "expiring_leases", "session_turns", "many_keys", "most_keys", "failovers"), 0)
@@ -45,21 +46,34 @@ def plan(folder: pathlib.Path, etcds: dict[str, pathlib.Path]) -> list[Part]:
     def script(name: str, seconds: int, file: str, *arguments: str) -> Part:
         return Part(name, seconds, [sys.executable, "-B", str(ROOT / "tests/bench" / file), *arguments])
 
+    def steady(name: str, seconds: int, servers: int, setup: str, load: str) -> Part:
+        """Of cairn, the newer etcd and the older one, the first so many `servers`."""
+        named = [f"cairn={cairnd}", f"etcd={etcds['new']}", f"etcd-old={etcds['old']}"][:servers]
+        return script(name, seconds, "steady_load.py", f"--programs={programs}", *setup.split(), *named, "--", *load.split())
+
+    lean = "--lean --channels=3 --clients=8192"
     return [
-        compare("sustained", 1220, "--quick", sustained_put_seconds=600),
-        *(compare(f"short-{etcd}", 150, "--quick", etcd=etcd, rounds=2) for etcd in etcds),
-        *(compare(f"tls-{etcd}", 80, etcd=etcd, duration=1.5, kubernetes_rounds=2, low_rate_rounds=3) for etcd in etcds),
-        compare("go-client", 130, etcdctl=etcds["new"].with_name("etcdctl")),
-        compare("many-keys", 160, many_keys=1_000_000),
-        compare("neighbors", 85, neighbor_rounds=1),
-        compare("features", 80, secure_rounds=3, session_turns=6, expiring_leases=100_000),
-        compare("failover", 25, failovers=11),
+        compare("sustained", 620, "--quick", sustained_put_seconds=300),
+        *(steady(disk, 620, 2, f"--disk={disk} --parts=5", f"{lean} --rate=5000 --duration=60") for disk in ("gp3", "p10")),
+        steady("gp3-large", 260, 2, "--disk=gp3 --parts=5", f"{lean} --rate=500 --value-size=10000 --duration=24"),
+        steady("low-latency", 330, 3, "--rounds=3", f"{lean} --max-p99=10 --duration=4"),
+        steady("many-watchers", 340, 3, "--rounds=5", "--watchers=10000 --channels=8 --rate=10 --duration=20"),
+        steady("frequent-events", 80, 3, "--rounds=5", "--watchers=100 --channels=8 --rate=500 --duration=4"),
+        steady("threads", 35, 1, "--parts=5", "--lean --channels=3 --clients=1024 --duration=6"),
+        compare("failover", 120, failovers=15),
+        *(compare(f"short-{etcd}", 300, "--quick", etcd=etcd, rounds=5) for etcd in etcds),
+        *(compare(f"tls-{etcd}", 110, etcd=etcd, duration=1.5, kubernetes_rounds=3, low_rate_rounds=5) for etcd in etcds),
+        compare("many-keys", 120, duration=4, many_keys=1_000_000),
+        compare("neighbors", 170, duration=10, neighbor_rounds=1),  # 1,000 puts beside each flood.
+        compare("features", 80, secure_rounds=5, session_turns=6, expiring_leases=100_000),
         compare("node-leases", 245, sustained_lease_seconds=108, kubernetes_nodes=30_000),
         script("quotas", 140, "quotas.py", str(programs), "--rounds=3", "--seconds=14", "--keys=200000"),
         *(script(trial, seconds, "recovery.py", f"--cairnd={cairnd}", "--megabytes=500", trial)
           for trial, seconds in (("wiped", 25), ("hung", 15), ("starved", 10), ("idle", 50))),
         script("removal", 70, "compaction_cost.py", "--value-size=256", "--skewed", "--keys=1000000", "--revisions=600000",
                "--rounds=2", cairnd),
+        script("migration", 120, "migration_cost.py", "--live-gb=0.5", "--swap-gb=2", "--seconds=15"),
+        script("restore", 60, "archive_cost.py", f"--bin={programs}", "--scale=0.5"),
         compare("large-store", 900, "--quick", large_store_mb=20_000),  # Last, because it alone needs no quiet machine.
     ]
 
@@ -143,7 +157,8 @@ def main() -> None:
         parser.error(f"there is no part {unknown[0]}; the parts are {', '.join(parts)}")
     if not options.render:
         prepare(folder, describe(options.cairn, etcds),
-                {"cairnd": options.cairn, "cairn-bench": ROOT / "build/release/bin/cairn-bench"})
+                {"cairnd": options.cairn} | {name: ROOT / "build/release/bin" / name for name in HELPERS})
+        os.environ.update(CAIRN_BIN=str(folder / "bin"), ETCD_BIN=str(options.etcd.parent))  # For migration_cost.py.
         for name in options.only or Results(folder).not_passed(parts):
             measure(parts[name], folder)
     results = Results(folder)

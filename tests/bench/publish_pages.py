@@ -19,7 +19,9 @@ MISSING = "not measured"
 THREE, ONE = "three nodes", "one node"
 SERVERS = ("cairn", "etcd")
 RATE = "per_second"
-UNITS = {"memory_mb": " MB", "peak_memory_mib": " MiB"}
+NO_DIFFERENCE = "no difference shown"
+STEADY = "Puts"  # The one load of steady_load.py.
+UNITS = {"bytes_per_put": " bytes", "memory_mb": " MB", "peak_memory_mib": " MiB"}
 
 
 def number(value: float) -> str:
@@ -41,8 +43,21 @@ def ratios(ours: Sequence[float], theirs: Sequence[float]) -> list[float]:
     return [a / b for a, b in zip(ours, theirs)]
 
 
+def ratio_text(median: float, lowest: float, highest: float) -> str:
+    text = NO_DIFFERENCE if lowest <= 1 <= highest else number(median)
+    return f"{text} ({number(lowest)}–{number(highest)})"
+
+
 def with_range(values: Sequence[float]) -> str:
-    return figure(values, "") + (f" ({number(min(values))}–{number(max(values))})" if len(values) > 1 else "")
+    """Of the ratios of several rounds."""
+    return ratio_text(statistics.median(values), min(values), max(values)) if len(values) > 1 else figure(values, "")
+
+
+def pooled(rounds: Sequence[dict[str, Any]], metric: str) -> list[float]:
+    """A percentile of all rounds' requests together, if they recorded enough for that. The rounds are of equal size."""
+    share = {"p50_ms": 0.5, "p99_ms": 0.99}.get(metric)
+    micros = sorted(value for each in rounds for value in each.get("permilles_us", []))
+    return [micros[round(share * len(micros)) - 1] / 1000] if share and micros else []
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -61,7 +76,7 @@ class Results:
     def not_passed(self, names: Iterable[str]) -> list[str]:
         return [name for name in names if name not in self.parts or self.parts[name]["failures"]]
 
-    def rounds(self, part: str, load: str, server: str = "cairn", members: str = THREE) -> list[dict[str, float]]:
+    def rounds(self, part: str, load: str, server: str = "cairn", members: str = THREE) -> list[dict[str, Any]]:
         return list(self.parts.get(part, {}).get("report", {}).get("rounds", {}).get(load, {}).get(f"{server}, {members}", []))
 
     def values(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> list[float]:
@@ -72,20 +87,24 @@ class Results:
     def cell(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> str:
         """The figure, and what would make it misleading: a failed request has no latency, and a queue has no steady one."""
         rounds = self.rounds(part, load, server, members)
-        text = figure(self.values(part, load, metric, server, members), metric)
+        text = figure(pooled(rounds, metric) or self.values(part, load, metric, server, members), metric)
         if errors := sum(each["errors"] for each in rounds):
             text += f" ({errors:,} failed)"
         return text if all(each["reached_rate"] for each in rounds) else f"{text} (fell behind)"
 
     def flag(self, part: str, name: str) -> str:
         """The number with which the part ran."""
-        found = re.search(rf" --{name}=(\d+)", " ".join(self.parts.get(part, {}).get("command", [])))
-        return f"{int(found[1]):,}" if found else "some"
+        found = re.search(rf" --{name}=([\d.]+)", " ".join(self.parts.get(part, {}).get("command", [])))
+        return f"{float(found[1]):,.10g}" if found else "some"
+
+    def numbers(self, part: str, pattern: str) -> list[float]:
+        """Those that a script printed in place of each # of the pattern."""
+        found = re.search(pattern.replace("#", r"(\d+(?:\.\d+)?)"), self.parts.get(part, {}).get("text", ""))
+        return [float(each) for each in found.groups()] if found else []
 
     def printed(self, part: str, pattern: str, template: str) -> str:
-        """Fills the template with the numbers that a script printed in place of each # of the pattern."""
-        found = re.search(pattern.replace("#", r"(\d+(?:\.\d+)?)"), self.parts.get(part, {}).get("text", ""))
-        return template.format(*(number(float(each)) for each in found.groups())) if found else MISSING
+        numbers = self.numbers(part, pattern)
+        return template.format(*map(number, numbers)) if numbers else MISSING
 
 
 @dataclasses.dataclass(frozen=True)
@@ -103,20 +122,32 @@ class Comparison:
 
     def __init__(self, results: Results, row: Row) -> None:
         etcd_load = row.etcd_load or row.load
-        runs = {part: ratios(results.values(part, row.load, row.metric, "cairn", row.members),
-                             results.values(part, etcd_load, row.metric, "etcd", row.members))
-                for part in (row.part, f"{row.part}-old", f"{row.part}-new")}
+        runs = {(part, etcd): ratios(results.values(part, row.load, row.metric, "cairn", row.members),
+                                     results.values(part, etcd_load, row.metric, etcd, row.members))
+                for part in (row.part, f"{row.part}-old", f"{row.part}-new") for etcd in ("etcd", "etcd-old")}
         sign = 1 if row.metric == RATE else -1
-        part = min((part for part in runs if runs[part]), key=lambda part: sign * statistics.median(runs[part]), default=row.part)
+        part, etcd = min((run for run in runs if runs[run]), key=lambda run: sign * statistics.median(runs[run]),
+                         default=(row.part, "etcd"))
         self.ours = results.cell(part, row.load, row.metric, "cairn", row.members)
-        self.theirs = results.cell(part, etcd_load, row.metric, "etcd", row.members)
-        self.version = results.setup["etcd-old" if part.endswith("-old") else "etcd-new"]
-        self.ratios = runs[part]
+        self.theirs = results.cell(part, etcd_load, row.metric, etcd, row.members)
+        self.version = results.setup["etcd-old" if part.endswith("-old") or etcd == "etcd-old" else "etcd-new"]
+        self.ratios = runs[part, etcd]
+        self.cells = row.label, self.ours, self.theirs, self.version, with_range(self.ratios)
 
     def __str__(self) -> str:
+        if with_range(self.ratios).startswith(NO_DIFFERENCE):
+            return f"not shown to differ from that of etcd {self.version}"
         return f"{figure(self.ratios, '')} times that of etcd {self.version}" if self.ratios else MISSING
 
 
+SUSTAINED = Row("Puts per second, sustained for five minutes with compaction", "sustained",
+                "Sustained puts with compaction, each tenth")
+LOW_LATENCY = Row("Highest rate of puts with a p99 latency under 10 ms", "low-latency", STEADY)
+MANY_WATCHERS = Row("p99 watch latency, 10,000 watchers at 10 puts/s", "many-watchers", STEADY, "p99_ms")
+KILLED = Row("Failover: from killing the leader to the next acknowledged write, median", "failover",
+             "First write after the leader was killed", "p50_ms")
+FROZEN = Row("The same with a leader that is frozen by SIGSTOP", "failover", "First write after the leader was frozen", "p50_ms")
+ON_GP3 = Row("p99 latency of 5,000 puts/s on a modelled network disk", "gp3", STEADY, "p99_ms")
 PEAK_PUTS = Row("Puts per second, lean client, 1,024 in flight", "short", "Puts, 1,024 in flight")
 PEAK_GETS = Row("Linearizable gets per second, lean client, 1,024 in flight", "short", "Linearizable gets, 1,024 in flight")
 PUTS = Row("Puts per second", "short", "Puts, 256 clients")
@@ -131,6 +162,7 @@ RESTART = Row("Restart of that member, to the first linearizable read", "many-ke
 BESIDE_SMALL = Row("p99 latency of 50 puts/s beside [another client's](../operating/sizing.md#fairness) 8,000 small puts",
                    "neighbors", "50 puts a second beside 8,000 small puts", "p99_ms")
 BESIDE_LARGE = Row("The same beside 512 puts of 200 KB", "neighbors", "50 puts a second beside 512 puts of 200 KB", "p99_ms")
+HEADLINE = (SUSTAINED, LOW_LATENCY, MANY_WATCHERS, KILLED, FROZEN, ON_GP3)
 COMPARED = (
     PEAK_PUTS, PEAK_GETS, PUTS,
     Row("Linearizable gets per second", "short", "Linearizable gets, 256 clients"),
@@ -141,23 +173,38 @@ COMPARED = (
     Row("Ranges of 1,000 keys per second, 16 clients", "short", "Ranges of 1,000 keys, 16 clients"),
     MIX, LOW_RATE,
     Row("Median put latency, one client", "short", "Puts, one client", "p50_ms"),
-    Row("p99 watch latency, 10,000 watchers at 5 puts/s", "short", "Events of 10,000 watchers, 5 puts a second", "p99_ms"),
-    Row("p99 watch latency, 100 watchers at 500 puts/s", "short", "Events of 100 watchers, 500 puts a second", "p99_ms"),
-    Row("Puts per second by etcd's Go client, 1,000 clients, 1 KiB values", "go-client", "etcdctl check perf"),
+    dataclasses.replace(MANY_WATCHERS, label="Median watch latency, 10,000 watchers at 10 puts/s", metric="p50_ms"),
+    Row("p99 watch latency, 100 watchers at 500 puts/s", "frequent-events", STEADY, "p99_ms"),
     MEMORY, RESTART,
     Row("Then the first page of 500 out of 500,000 keys", "many-keys", "First page of a list after that restart", "p50_ms", ONE),
     BESIDE_SMALL, BESIDE_LARGE,
     Row("The same beside 256 ranges of 10,000 keys", "neighbors", "50 puts a second beside 256 ranges of 10,000 keys", "p99_ms"),
 )
-FIRST_MINUTE = Row("Puts per second in the first minute", "sustained", "Sustained puts with compaction, first tenth")
-LAST_MINUTE = Row("In the last minute", "sustained", "Sustained puts with compaction, last tenth")
-KILLED = "First write after the leader was killed"
+# The threads of which a member has one, however many cores it has.
+SINGLE_THREADS = {"cairn-apply": "The applier", "cairn-log": "The log's writer", "rocksdb:high": "RocksDB's flushes",
+                  "cairn-store": "The store's worker", "cairn-replica": "The replica", "cairn-peers": "Dialled peer streams",
+                  "cairn-peer-port": "Accepted peer streams"}
 
 
-def compared_rows(results: Results) -> Iterator[Sequence[str]]:
-    for row in COMPARED:
-        compared = Comparison(results, row)
-        yield row.label, compared.ours, compared.theirs, compared.version, with_range(compared.ratios)
+def compared_table(results: Results, rows: Iterable[Row]) -> str:
+    header = "Measure", *SERVERS, "Version", "cairn ÷ etcd (range of rounds)"
+    return table(header, (Comparison(results, row).cells for row in rows))
+
+
+def disk_rows(results: Results) -> Iterator[Sequence[str]]:
+    for part, load in (("gp3", "gp3, 5,000 puts/s"), ("p10", "P10, 5,000 puts/s"), ("gp3-large", "gp3, 500 puts/s of 10 kB")):
+        for name, metric in (("Median latency", "p50_ms"), ("p99 latency", "p99_ms"), ("Written for each put", "bytes_per_put")):
+            compared = Comparison(results, Row(name, part, STEADY, metric))
+            yield load if metric == "p50_ms" else "", name, compared.ours, compared.theirs, with_range(compared.ratios)
+
+
+def thread_rows(results: Results) -> Iterator[Sequence[str]]:
+    for thread, label in SINGLE_THREADS.items():
+        micros = [each["leader_threads_us"].get(thread, 0) for each in results.rounds("threads", STEADY)]
+        if not any(micros):
+            yield label, MISSING, MISSING
+        else:
+            yield label, f"{number(statistics.mean(micros))} µs", number(round(1e6 / statistics.mean(micros), -4))
 
 
 def own_rows(results: Results) -> Iterator[Sequence[str]]:
@@ -168,7 +215,6 @@ def own_rows(results: Results) -> Iterator[Sequence[str]]:
         rates = results.values(part, load, RATE)
         return f"{results.cell(part, load, 'p99_ms')} at {figure(rates, RATE)}/s" if rates else MISSING
 
-    yield "p99 put latency at half of the lean client's peak rate", paced("short-new", "Puts at half of cairn’s highest rate")
     yield "p99 put latency with a million keys", paced("many-keys", "Puts at a quarter of the highest rate")
     yield ("The same in the first seconds of a compaction, a backup and a learner's catch-up",
            paced("many-keys", "Those puts beside a compaction, a backup and a learner"))
@@ -178,22 +224,16 @@ def own_rows(results: Results) -> Iterator[Sequence[str]]:
            throughput("Puts in sessions, 256 clients", "Puts without sessions, in turns with those"))
     yield (f"Expiry of {results.flag('features', 'expiring-leases')} leases whose deadlines are in one second",
            results.cell("features", "Expiry of many leases", "p50_ms"))
-    for label, load in (("killed", KILLED), ("frozen with SIGSTOP", "First write after the leader was frozen")):
-        yield (f"Leader {label}, to the next acknowledged write: median and slowest of {results.flag('failover', 'failovers')}",
-               " and ".join(results.cell("failover", load, metric) for metric in ("p50_ms", "max_ms")))
+    yield (f"The slowest of {results.flag('failover', 'failovers')} failovers, with a killed and with a frozen leader",
+           " and ".join(results.cell(row.part, row.load, "max_ms") for row in (KILLED, FROZEN)))
     yield "CPU of the lean client ÷ that of the members, for puts", results.cell("short-new", PEAK_PUTS.load, "client_cpu_share")
 
 
-def last_to_first(results: Results, server: str) -> str:
-    return figure(ratios(*(results.values(row.part, row.load, RATE, server) for row in (LAST_MINUTE, FIRST_MINUTE))), "")
-
-
 def sustained_rows(results: Results) -> Iterator[Sequence[str]]:
-    for row in (FIRST_MINUTE, LAST_MINUTE):
-        yield row.label, *(results.cell(row.part, row.load, RATE, server) for server in SERVERS)
-    minutes = (results.values("sustained", "Sustained puts with compaction, each tenth", RATE, server) for server in SERVERS)
-    yield "In the slowest minute", *(number(min(rates)) if len(rates) == 10 else MISSING for rates in minutes)
-    yield "Last minute ÷ first", *(last_to_first(results, server) for server in SERVERS)
+    tenths = [results.values(SUSTAINED.part, SUSTAINED.load, RATE, server) for server in SERVERS]
+    yield "Puts per second in the first 30 s", *(figure(rates[:1], RATE) for rates in tenths)
+    yield "In the last 30 s", *(figure(rates[9:], RATE) for rates in tenths)
+    yield "In the slowest 30 s", *(figure(sorted(rates)[:1], RATE) for rates in tenths)
     leases = (f"Lease updates per second by {results.flag('node-leases', 'kubernetes-nodes')} Kubernetes nodes, "
               f"for {results.flag('node-leases', 'sustained-lease-seconds')} s")
     for label, metric in ((leases, RATE), ("Their median latency", "p50_ms"), ("Their p99 latency", "p99_ms")):
@@ -213,8 +253,8 @@ def removal_rows(results: Results) -> Iterator[Sequence[str]]:
 
 
 def quota_rows(results: Results) -> Iterator[Sequence[str]]:
-    yield ("Put throughput with 1,000 quotas ÷ without",
-           results.printed("quotas", r"1,000 quotas: .* ratio # \(# to #\)", "{} ({}–{})"))
+    ratio = results.numbers("quotas", r"1,000 quotas: .* ratio # \(# to #\)")
+    yield "Put throughput with 1,000 quotas ÷ without", ratio_text(*ratio) if ratio else MISSING
     yield (f"Counting {results.flag('quotas', 'keys')} keys for a new quota, and another client's slowest put meanwhile",
            results.printed("quotas", "with history: counted in # s, slowest put # ms", "{} s and {} ms"))
 
@@ -230,20 +270,25 @@ def recovery_rows(results: Results) -> Iterator[Sequence[str]]:
            results.printed("idle", 'wake-ups/s": #, "log writes/s": #', "{} wake-ups and {} log writes a second"))
 
 
-def headline_rows(results: Results) -> Iterator[Sequence[str]]:
-    def of(row: Row) -> Comparison:
-        return Comparison(results, row)
+def migration_rows(results: Results) -> Iterator[Sequence[str]]:
+    def of(pattern: str, template: str = "{} s, {} MiB") -> str:
+        return results.printed("migration", pattern, template)
 
-    yield "Put throughput, 1,024 in flight", str(of(PEAK_PUTS))
-    yield ("The same in the tenth minute, with compaction",
-           f"{of(LAST_MINUTE)}, and {last_to_first(results, 'cairn')} of the first minute's")
-    yield "Linearizable get throughput, 1,024 in flight", str(of(PEAK_GETS))
-    yield "Throughput of the Kubernetes mix, with TLS", str(of(MIX))
-    yield "Server CPU for 200 puts a second, with TLS", str(of(LOW_RATE))
-    yield ("A quiet client's p99 latency beside another's flood",
-           f"{of(BESIDE_SMALL).ours} beside small puts; {of(BESIDE_LARGE).ours} beside large ones")
-    yield "Failover after the leader is killed, median", results.cell("failover", KILLED, "p50_ms")
-    yield "Memory and restart time, one member with a million keys", f"{of(MEMORY).ours}, {of(RESTART).ours}"
+    yield f"Swap of one member with {results.flag('migration', 'swap-gb')} GB, until it serves", of("conversion +# s, peak RSS #")
+    yield (f"Live takeover of {results.flag('migration', 'live-gb')} GB: the load, until three members serve",
+           of("load +# s, peak RSS #"))
+    yield "Their lag at 2,000 writes/s: median and p99", of("lag +p50 # ms, p99 # ms", "{} ms and {} ms")
+    yield "`migrate cutover` at 500 writes/s, with the comparison", of("migrate cutover +# s, peak RSS #")
+    yield "The slowest put at the takeover", of("Put at takeover .* max # ms", "{} ms")
+
+
+def restore_rows(results: Results) -> Iterator[Sequence[str]]:
+    for command in ("diff", "undo"):
+        yield (f"`{command}` of 100,000 changed keys",
+               results.printed("restore", command + " of .*: # s, peak RSS #", "{} s, {} MiB"))
+    yield ("Restore from an encrypted archive",
+           results.printed("restore", "restore of # GB and # changes: # s, peak RSS #",
+                           "{2} s, {3} MiB for {0} GB and {1} changes"))
 
 
 def regions(results: Results) -> dict[str, str]:
@@ -253,10 +298,15 @@ def regions(results: Results) -> dict[str, str]:
         "machine": f"{setup['cores']} cores ({setup['cpu']}) under {setup['system']}",
         "etcd-old": setup["etcd-old"],
         "etcd-new": setup["etcd-new"],
-        "puts": str(Comparison(results, PUTS)),
+        "puts": str(Comparison(results, SUSTAINED)),
         "memory": str(Comparison(results, MEMORY)),
-        "headline": table(plain, headline_rows(results)),
-        "compared": table(("Measure", *SERVERS, "Version", "cairn ÷ etcd (range of rounds)"), compared_rows(results)),
+        "headline": compared_table(results, HEADLINE),
+        "compared": compared_table(results, COMPARED),
+        "disks": table(("Disk and load", "Measure", "cairn", f"etcd {setup['etcd-new']}", "cairn ÷ etcd (range of fifths)"),
+                       disk_rows(results)),
+        "threads": table(("Thread", "CPU for each put", "Puts per second that fill one core"), thread_rows(results)),
+        "migration": table(("Operation", "Time, and peak memory of a member"), migration_rows(results)),
+        "restore": table(("Operation", "Time, and peak memory of `cairnctl`"), restore_rows(results)),
         "own": table(plain, own_rows(results)),
         "sustained": table(("Measure", "cairn", f"etcd {setup['etcd-new']}"), sustained_rows(results)),
         "large-store": table(plain, large_store_rows(results)),

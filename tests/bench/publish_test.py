@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 from publish import ROOT, Part, measure, prepare, save
-from publish_pages import LOW_RATE, PAGES, PUTS, REGION, Results, write_pages
+from publish_pages import LOW_RATE, MANY_WATCHERS, PAGES, PUTS, REGION, SUSTAINED, Results, write_pages
 
 SETUP = {"cairnd": "cairnd 9.9 (commit abc)", "sha256": "1", "build": "the default build", "cpu": "Z80", "cores": "2",
          "system": "Debian", "etcd-old": "3.4.1", "etcd-new": "3.5.1"}
@@ -42,7 +42,24 @@ class Publish(unittest.TestCase):
         pages = self.render()
         self.assertIn("| Puts per second | 8,000 | 4,000 | 3.4.1 | 2.0 (1.5–3.0) |", pages)
         self.assertIn("| 2.0 ms | 4.0 ms | 3.5.1 | 0.50 |", pages)
-        self.assertIn("| 0.50 times that of etcd 3.5.1 |", pages)
+
+    def test_a_range_that_includes_one_shows_no_difference(self):
+        self.record("short-new", PUTS, [9000, 3000, 8000], [4000, 4000, 4000])
+        self.record("sustained", SUSTAINED, [9000, 3000, 8000], [4000, 4000, 4000])
+        pages = self.render()
+        self.assertIn("| Puts per second | 8,000 | 4,000 | 3.5.1 | no difference shown (0.75–2.2) |", pages)
+        self.assertIn("not shown to differ from that of etcd 3.5.1", pages)
+
+    def test_a_percentile_is_that_of_all_rounds_together(self):
+        def run(*millis):
+            micros = [1000 * each for each in millis for _ in range(1000 // len(millis))]
+            return {"p50_ms": micros[499] / 1000, "p99_ms": micros[989] / 1000, "permilles_us": micros, "errors": 0,
+                    "reached_rate": True}
+
+        rounds = {"cairn, three nodes": [run(2), run(2), run(2, 30)], "etcd, three nodes": [run(90)] * 3,
+                  "etcd-old, three nodes": [run(60)] * 3}
+        save(self.folder / f"{MANY_WATCHERS.part}.json", {"report": {"rounds": {MANY_WATCHERS.load: rounds}}})
+        self.assertIn(f"| {MANY_WATCHERS.label} | 30 ms | 60 ms | 3.4.1 | 0.03 (0.03–0.50) |", self.render())
 
     def test_errors_and_overload_are_shown(self):
         self.record("tls-new", LOW_RATE, [2000], [4000], errors=7, reached_rate=False)

@@ -78,6 +78,10 @@ Json JsonReport(const Measurement& measurement) {
         Micros(static_cast<double>(latencies.Percentile(percentile.quantile)));
   }
   json["max_us"] = Micros(static_cast<double>(latencies.max()));
+  // With these, a script can compute the percentiles of several runs together.
+  Json& permilles = json["permilles_us"];
+  for (int permille = 1; permille <= 1000; ++permille)
+    permilles.push_back(Micros(static_cast<double>(latencies.Percentile(permille / 1000.0))));
   json["client_cpu_us_per_op"] = measurement.CpuPerOperation(measurement.cpu_seconds);
   json["client_peak_bytes"] = measurement.peak_bytes;
   json["client_busiest_thread"] = measurement.busiest_thread;

@@ -1,7 +1,9 @@
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/prober.h"
 #include "raft/base/status.h"
@@ -12,8 +14,10 @@ namespace {
 constexpr std::chrono::seconds kFailoverTimeout{30};
 constexpr std::chrono::milliseconds kSettle{200};  // Lets a restarted member reconnect to all peers.
 
-absl::Status MeasureFailovers(jepsen::TortureCluster& cluster, ComparedLoad load, jepsen::LeaderFault fault,
+absl::Status MeasureFailovers(jepsen::TortureCluster& cluster, BenchTarget target, jepsen::LeaderFault fault,
                               const TrialContext& context) {
+  const ComparedLoad load =
+      fault == jepsen::LeaderFault::kKill ? ComparedLoad::kLeaderKilled : ComparedLoad::kLeaderFrozen;
   ProgressLine progress{std::string(NameOf(load))};
   const Clock::time_point began = Clock::now();
   std::vector<Clock::duration> times;
@@ -25,19 +29,24 @@ absl::Status MeasureFailovers(jepsen::TortureCluster& cluster, ComparedLoad load
                            jepsen::TimeFailover(cluster, leader, fault, kFailoverTimeout));
     progress.Show(Clock::now() - began, failover, /*failed=*/0);
   }
-  context.comparison.measurements[{BenchTarget::kCairn, load}].push_back(MeasurementOf(times));
+  context.comparison.measurements[{target, load}].push_back(MeasurementOf(times));
   return absl::OkStatus();
+}
+
+absl::Status MeasureBothFaults(BenchTarget target, const std::string& server, const TrialContext& context) {
+  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::TortureCluster> cluster,
+                         StartCluster(server, 3, context.options, data.path()));
+  CAIRN_RETURN_IF_ERROR(MeasureFailovers(*cluster, target, jepsen::LeaderFault::kKill, context));
+  return MeasureFailovers(*cluster, target, jepsen::LeaderFault::kPause, context);
 }
 
 }  // namespace
 
 absl::Status RunFailoverTrial(const TrialContext& context) {
   if (context.options.failovers == 0) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::TortureCluster> cluster,
-                         StartCluster(context.options.cairn, 3, context.options, context.directory));
-  CAIRN_RETURN_IF_ERROR(
-      MeasureFailovers(*cluster, ComparedLoad::kLeaderKilled, jepsen::LeaderFault::kKill, context));
-  return MeasureFailovers(*cluster, ComparedLoad::kLeaderFrozen, jepsen::LeaderFault::kPause, context);
+  CAIRN_RETURN_IF_ERROR(MeasureBothFaults(BenchTarget::kCairn, context.options.cairn, context));
+  return MeasureBothFaults(BenchTarget::kEtcd, context.options.etcd, context);
 }
 
 }  // namespace cairn::bench

@@ -51,7 +51,7 @@ absl::Status RunLeaseExpiryTrial(const TrialContext& context);
 absl::Status RunRestartTrial(const TrialContext& context);
 // Compares puts into a store of `most_keys` with puts into a small one.
 absl::Status RunGrowthTrial(const TrialContext& context);
-// Measures failover time by repeatedly killing and freezing the leader.
+// Measures failover time by repeatedly killing and freezing the leader, for cairn and etcd.
 absl::Status RunFailoverTrial(const TrialContext& context);
 // Compares puts with and without a concurrent compaction, backup and learner catch-up.
 absl::Status RunMaintenanceTrial(const TrialContext& context);

@@ -41,6 +41,9 @@ TEST(JsonReport, HasEachPercentile) {
   expect("p99.9_us", 9990);
   expect("p99.99_us", 9999);
   EXPECT_EQ(json.at("max_us"), 10'000);
+  EXPECT_EQ(json.at("permilles_us").size(), 1000U);
+  EXPECT_EQ(json.at("permilles_us").at(499), json.at("p50_us"));
+  EXPECT_EQ(json.at("permilles_us").at(989), json.at("p99_us"));
 }
 
 TEST(JsonReport, HasRatesUsageAndTheSeries) {
