@@ -201,8 +201,8 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   result.create_missing_column_families = true;
   result.atomic_flush = true;
   result.listeners = {hooks.gate, hooks.backlog, hooks.space};
-  result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
   if (!kCanIngestAtLevelZero) result.listeners.push_back(hooks.ingestion);
+  result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
   result.max_bgerror_resume_count = 0;
   result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
   result.max_background_jobs = std::max(options.background_jobs, 1);
