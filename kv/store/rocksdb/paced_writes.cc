@@ -12,7 +12,7 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::uint64_t kPieceBytesPerMicrosecond = 200;
+constexpr std::uint64_t kPieceBytesPerMicrosecond = 125;
 constexpr std::uint64_t kPieceAlignment = 64 << 10;  // Whole pages, so that none is written twice.
 
 // What the files of one file system share. Thread-safe.

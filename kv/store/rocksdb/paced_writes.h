@@ -23,8 +23,8 @@ std::chrono::microseconds SyncFileRange(int file, std::uint64_t bytes, bool awai
 // Each file of the result reaches the disk in pieces while it is written, one piece at a time.
 //
 // A fixed size would use only a fraction of a disk with high latency. So a file's first piece measures the
-// latency, and the others have what 200 MB/s transfer in that time. On a disk of 100 MB/s, a piece then
-// delays a sync by two latencies at most. A table that stalled writes are waiting for has the largest pieces.
+// latency, and the others have what 125 MB/s transfer in that time. On a disk of that bandwidth, a piece then
+// delays a sync by about one latency. A table that stalled writes are waiting for has the largest pieces.
 std::shared_ptr<rocksdb::FileSystem> WithPacedWrites(const std::shared_ptr<rocksdb::FileSystem>& below,
                                                      WriteBack write_back = SyncFileRange);
 

@@ -52,7 +52,7 @@ TEST_F(PacedWrites, EachPieceIsWrittenBackBeforeTheNextIsWritten) {
 }
 
 TEST_F(PacedWrites, TheFirstFileOnADiskWithHighLatencyHasLargePieces) {
-  EXPECT_EQ(WriteFile(5000, /*latency_ms=*/10), Kibibytes({256, 2176, 4096}));
+  EXPECT_EQ(WriteFile(3000, /*latency_ms=*/10), Kibibytes({256, 1472, 2688}));
 }
 
 TEST_F(PacedWrites, OneSlowMeasurementOnlyDoublesThePieces) {
