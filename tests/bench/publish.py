@@ -118,9 +118,15 @@ def prepare(folder: pathlib.Path, setup: dict[str, str], programs: dict[str, pat
             shutil.copy(program, folder / "bin" / name)
 
 
+def stolen_seconds() -> float:
+    """The time for which the hypervisor has run something else on a core, on average."""
+    ticks = int(pathlib.Path("/proc/stat").read_text(encoding="ascii").split()[8])
+    return ticks / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1)
+
+
 def measure(part: Part, folder: pathlib.Path) -> None:
     print(f"\n== {time.strftime('%T')} {part.name}, about {part.seconds} s", flush=True)
-    began = time.monotonic()
+    began, stolen = time.monotonic(), stolen_seconds()
     with subprocess.Popen(part.command, stdout=subprocess.PIPE, encoding="utf-8") as process:
         try:
             output = process.communicate()[0]
@@ -131,11 +137,13 @@ def measure(part: Part, folder: pathlib.Path) -> None:
     failures = [text for text in report.get("failed_trials", []) if not text.startswith("the end of the maintenance")]
     if process.returncode != 0:
         failures.append(f"exit code {process.returncode}")
-    save(folder / f"{part.name}.json", {"command": part.command, "seconds": time.monotonic() - began, "failures": failures,
+    seconds = time.monotonic() - began
+    steal = 100 * (stolen_seconds() - stolen) / seconds
+    save(folder / f"{part.name}.json", {"command": part.command, "seconds": seconds, "steal": steal, "failures": failures,
                                         "report": report, "text": "" if report else output})
     lines = [f"{goal['label']}: {goal['ratio_text']}" for goal in report["goals"]] if report else output.splitlines()
     print(*lines, *(f"Warning: {text}" for text in report.get("warnings", [])), *(f"FAILED: {text}" for text in failures),
-          sep="\n", flush=True)
+          f"Steal time: {steal:.1f} %", sep="\n", flush=True)
 
 
 def main() -> None:

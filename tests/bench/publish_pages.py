@@ -293,9 +293,11 @@ def restore_rows(results: Results) -> Iterator[Sequence[str]]:
 
 def regions(results: Results) -> dict[str, str]:
     setup, plain = results.setup, ("Measure", "Result")
+    steal = [part.get("steal", 0) for part in results.parts.values()] or [0]
     return {
         "build": f"{setup['build']} of {setup['cairnd']}",
         "machine": f"{setup['cores']} cores ({setup['cpu']}) under {setup['system']}",
+        "steal": f"{statistics.median(steal):.1f} % in the median part, and {max(steal):.1f} % in the worst",
         "etcd-old": setup["etcd-old"],
         "etcd-new": setup["etcd-new"],
         "puts": str(Comparison(results, SUSTAINED)),

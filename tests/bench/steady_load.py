@@ -10,8 +10,10 @@ import argparse
 import collections
 import contextlib
 import json
+import math
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -59,7 +61,11 @@ def seconds_by_thread(cluster, node):
 
 def put(options, cluster, *arguments):
     run = subprocess.run([options.programs / "cairn-bench", "put", "--json", f"--endpoints={cluster.endpoints}", "--key-size=32",
-                          "--timeout=60", *arguments], stdout=subprocess.PIPE, text=True, check=False)
+                          "--timeout=60", *arguments], capture_output=True, text=True, check=False)
+    print(run.stderr, end="", file=sys.stderr)
+    if lowest := re.search(r"no rate down to (\d+)/s", run.stderr):  # That rate is the upper bound, marked as not reached.
+        unlimited = [each for each in arguments if not each.startswith(("--rate", "--max-p99"))]
+        return put(options, cluster, *unlimited, f"--rate={lowest[1]}") | {"rate": math.inf}
     if not run.stdout:  # Failed requests are part of the result.
         sys.exit(f"the load failed on {cluster.binary}")
     return json.loads(run.stdout)
