@@ -1,4 +1,4 @@
-"""The commands in README.md, run as they stand there, against a cluster of the test's own."""
+"""The commands in README.md and in the tour, run as they stand there, against a cluster of the test's own."""
 
 import os
 import pathlib
@@ -15,7 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 def commands():
     """Every line of every sh block, without its remark."""
-    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    text = "".join((ROOT / page).read_text(encoding="utf-8") for page in ("README.md", "docs/getting-started/tour.md"))
     for block in re.findall(r"```sh\n(.*?)```", text, re.DOTALL):
         for line in block.splitlines():
             line = re.sub(r"\s{2,}#.*$", "", line).strip()
@@ -58,7 +58,8 @@ class ReadmeTest(unittest.TestCase):
 
         self.assertEqual(outputs_of("--rev"), ["greeting\nhello\n"], "the store as it was")
         self.assertRegex(*outputs_of("txn"), "^SUCCESS")
-        self.assertIn("-  greeting", outputs_of("cairnctl ls")[0])
+        self.assertIn("-  /packages/bash", outputs_of("cairnctl ls")[0])
+        self.assertIn("-  greeting", outputs_of("cairnctl ls")[1])
         self.assertIn('"count":"1"', *outputs_of("curl"))
         before, after = (set(re.findall(r"\b[0-9a-f]{12,16}\b", output)) for output in outputs_of("--self-managed"))
         self.assertEqual((len(after), len(after - before)), (3, 1), "one member has a new ID")
