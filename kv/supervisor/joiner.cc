@@ -218,6 +218,14 @@ absl::StatusOr<Joiner::Plan> Joiner::PlanJoin(const ProbeRound& cluster, Space s
           : "enlarge the disk"));
 }
 
+// Decides what an empty process does. The first rule that applies wins, since a wrong founding serves an
+// empty or old store as current, and a needless wait costs only time:
+//
+// 1. If its own cluster has a leader, it joins, and never founds.
+// 2. If a member with data has called since the round began, the round says nothing about it. It asks again.
+// 3. A restore without a deadline is rejected wherever it would found the cluster.
+// 4. If CheckMayFound() allows it, it founds, unless another member restores the data.
+// 5. Otherwise it waits. The remaining cases only choose the reason that tells the operator most.
 absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono::milliseconds waited,
                                             Space space) const {
   const auto has_leader = [](const auto& each) { return !each.second->leader_urls().empty(); };

@@ -75,6 +75,10 @@ std::string DescribeChoices(const EtcdMemberList& cluster, const Comparison& res
   return JoinText(choices, " or ");
 }
 
+// Decides whether a takeover may copy this etcd. cairn copies from whichever member an endpoint leads to, and
+// etcd is stopped afterwards. If its members differ, chance would thus choose the data that survives, or mix
+// that of two. So the operator must name a member, and every endpoint must lead only to members with that
+// data. A majority is not enough to go on, because it may be the part that is wrong.
 absl::Status CheckFollowable(const EtcdMemberList& cluster, const Comparison& result,
                              std::string_view trusted) {
   if (trusted.empty()) {

@@ -89,6 +89,10 @@ absl::StatusOr<EtcdRequest> EtcdRequest::Decode(std::string_view entry) {
   return request;
 }
 
+// A bad record ends the log only where a crash can explain it: in a segment for which the caller allows that,
+// and if the record is cut off or has a sector that was never written. etcd acknowledged no such record. Any
+// other damage may be in an acknowledged write, and stopping there would drop that and all later ones without
+// a word.
 absl::Status WalReader::Read(recovery::BackupBytesInput& segment, TornEnd torn_end, Visit visit) {
   std::string bytes;
   walpb::Record record;
@@ -176,6 +180,9 @@ absl::Status WalCheck::AddEntry(std::string_view bytes) {
   return request.ok() ? absl::OkStatus() : absl::DataLossError("the request is malformed");
 }
 
+// Decides whether etcd's database alone holds every acknowledged write. etcd commits its database only at
+// intervals, and after a crash replays the rest from its log. A restore reads only the database, so each
+// later entry must be shown to have no effect that the database lacks.
 absl::Status WalCheck::Finish() const {
   if (snapshot_index_ > applied_.index) return Unapplied(snapshot_index_);
   if (std::max(last_index_, snapshot_index_) < applied_.index) {

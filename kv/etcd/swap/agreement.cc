@@ -46,6 +46,14 @@ bool MayAccept(const State& own, const v1::StoreOrigin& origin) {
   return BallotOf(origin) >= PromisedBy(own) && BallotOf(origin) > BallotOf(own.origin());
 }
 
+// Decides the next step of the Paxos that chooses one converted store (ADR 29). Members that started on
+// different stores would differ from the first entry on, so a member commits only what a quorum has accepted
+// under one ballot. Every later proposer then meets that store, and must propose it again.
+//
+// A member promises the highest ballot before it copies a store, so that it never accepts below a promise
+// that another has relied on. It begins a ballot only if the highest one cannot succeed among those present,
+// and if it is the best proposer. Otherwise members would keep outbidding each other, and each attempt
+// converts the whole database.
 Agreement::Action Agreement::Next(const State& own, std::vector<State> present) {
   present.push_back(own);
   const Ballot accepted = BallotOf(own.origin());

@@ -56,6 +56,13 @@ std::string NameOfMember(const State& own, std::uint64_t member) {
   return fmt::format("{:x}", member);
 }
 
+// Decides whose data survives the swap. etcd's members can differ without knowing it, so the most complete
+// log does not prove that the proposer's database is right. All members copy the store that is taken, which
+// hides any other for good.
+//
+// The operator's --trust-etcd-member therefore comes first, because only a person can know that a minority is
+// right. Next is a digest that a quorum has. Without either, the members wait, unless no voter can have other
+// data: a wait leaves etcd's files usable, and a wrong choice would serve wrong data as current.
 DataComparison::Verdict DataComparison::Decide(const State& own, std::vector<State> present) {
   CAIRN_ASSERT(BallotOf(own.origin()) == Ballot(), "an accepted store must be proposed unchanged");
   CAIRN_ASSERT(HasSummaryFor(own, own), "no summary at index {}", own.origin().last_index());

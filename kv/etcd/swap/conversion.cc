@@ -64,6 +64,9 @@ absl::StatusOr<EtcdFiles> InspectMember(const Settings& settings, const Layout& 
   return etcd;
 }
 
+// A crash can come between any two steps, and the next start repeats this function. So each step leaves a
+// file that shows it: the accepted store, then the chosen one, and last the identity, which makes the
+// directory a member's. etcd's files are only read, so they remain the way back.
 absl::Status ConvertLocked(const Settings& settings, const SwapEnvironment& environment, const Layout& layout,
                            const LockedDirectory& data) {
   CAIRN_ASSIGN_OR_RETURN(EtcdFiles etcd, InspectMember(settings, layout));

@@ -163,6 +163,10 @@ absl::Status Layout::CheckEtcdFilesUnchanged() const {
                         : fmt::format("move {0}/member and {0}/{1} away", data_, kEtcdGuardFile)));
 }
 
+// Ends etcd's use of the directory. If etcd ran again, it would serve data without cairn's writes, and
+// acknowledge writes that cairn never sees. The guard file stops the etcd program. An embedded etcd ignores
+// it, so the fingerprint of the database is recorded first and compared at each start. A difference stops
+// cairnd, because neither side's data is then known to be complete.
 absl::Status Layout::TakeOver() const {
   if (IsTakenOver()) {
     CAIRN_RETURN_IF_ERROR(CheckEtcdFilesUnchanged());

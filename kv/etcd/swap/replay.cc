@@ -110,6 +110,11 @@ absl::StatusOr<bool> ReleasePermits(const EtcdRequest& request, std::uint64_t au
 
 }  // namespace
 
+// Decides whether etcd applied a logged request. Its log also holds the requests that it rejected when it
+// applied them, and no entry records the outcome. Applying such a request would revive a write whose client
+// was told that it failed, and skipping another would lose an acknowledged one. Releases differ in their
+// checks, so the request is judged by the strictest and by the most lenient one that may have written the
+// files. If they disagree, only the operator can tell.
 absl::StatusOr<bool> EtcdPermits(const EtcdRequest& request, const AccessRules& rules, KvDatabase& database) {
   CAIRN_ASSIGN_OR_RETURN(const bool by_all,
                          ReleasePermits(request, rules.auth_revision, rules.checks.most, database));
@@ -370,6 +375,9 @@ absl::Status Replay::CheckPeersRejectedToo(pb::TxnRequest txn) {
                   kLetEtcdApply));
 }
 
+// Applies one request through cairn's state machine, as root, because EtcdPermits() has judged the sender. A
+// rejection is the right outcome only if etcd rejects the request too. After any other, etcd has acknowledged
+// a write that this store lacks, so the conversion stops.
 absl::Status Replay::RunAsRoot(CommandKind kind, std::string_view body) {
   Payload command = EncodeCommand(kind, body);
   if (database_.auth()->enabled) command = EncodeAsUser({.user = std::string(auth::kRoot)}, command.bytes());

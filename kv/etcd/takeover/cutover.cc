@@ -110,6 +110,10 @@ absl::StatusOr<auth::State> Cutover::CompareWithSnapshot(const FollowState& stat
   return auth_.CopyPasswords(snapshot, state.version);
 }
 
+// Makes cairn the authority. No write may be lost between the two clusters, so etcd's last revision is read
+// only after the fence stands, and the fence is checked again after cairn has that revision, the leases and
+// the users. Up to the last line, a failure leaves etcd the authority. The phase that it enters is
+// replicated, so a later leader cannot undo a takeover that clients have seen.
 absl::Status Cutover::Fence(FollowState state) {
   const absl::Time began = MonotonicNow();
   LogStep("fencing etcd with a CORRUPT alarm", "fence", state);

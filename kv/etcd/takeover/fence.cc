@@ -44,6 +44,9 @@ absl::Status CheckFenced(Source& source, Revision final_revision) {
   return absl::FailedPreconditionError("etcd accepts writes after it was fenced: was its alarm disarmed?");
 }
 
+// Each attempt raises its alarm under a member ID of its own. So a late call for a cancelled attempt cannot
+// lift the fence of the one that runs, which would let both clusters accept writes. Nor does it disarm an
+// alarm that etcd has raised itself.
 absl::Status RemoveCancelledFences(Source& source, const FollowState& state) {
   CAIRN_ASSERT(!HasTakenOver(state.phase), "both clusters would accept writes, attempt={}", state.attempt);
   const bool running = state.phase > FollowPhase::kFollowing && state.phase != FollowPhase::kUnfencing;
