@@ -1,10 +1,8 @@
 """Runs one stage, and tells passed, failed and skipped apart."""
 
-import contextlib
 import os
 import pathlib
 import re
-import signal
 import subprocess
 import threading
 import time
@@ -42,18 +40,11 @@ def read_report(path: pathlib.Path, result: Result) -> list[str]:
     return failed
 
 
-def signal_group(process: subprocess.Popen[bytes], number: int) -> None:
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(process.pid, number)
-
-
-def execute(command: list[str], environment: dict[str, str], log: pathlib.Path, timeout: float | None) -> int | None:
-    """Returns the exit code, or None after the timeout. The output goes to the log and to ours."""
-    # Only a process group can be ended whole, but sudo cannot ask for a password from one.
-    group = None if timeout is None else 0
+def execute(command: list[str], environment: dict[str, str], log: pathlib.Path) -> int:
+    """Returns the exit code. The output goes to the log and to ours."""
     with log.open("wb") as file:
         process = subprocess.Popen(command, cwd=ROOT, env=os.environ | environment, stdin=subprocess.DEVNULL, stdout=file,
-                                   stderr=subprocess.STDOUT, process_group=group)
+                                   stderr=subprocess.STDOUT)
     ended = threading.Event()
 
     # A pipe would stay open, and the stage unfinished, for as long as a process that it left behind.
@@ -67,12 +58,8 @@ def execute(command: list[str], environment: dict[str, str], log: pathlib.Path, 
     echoing = threading.Thread(target=echo)
     echoing.start()
     try:
-        return process.wait(timeout)
-    except subprocess.TimeoutExpired:
-        return None
+        return process.wait()
     finally:
-        if timeout is not None:
-            signal_group(process, signal.SIGKILL)
         process.wait()
         ended.set()
         echoing.join()
@@ -83,22 +70,18 @@ def describe_commit() -> str:
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout.strip()
 
 
-def run(stage: Stage, directory: pathlib.Path, timeout: float | None = None) -> Result:
+def run(stage: Stage, directory: pathlib.Path) -> Result:
     print(f"\n### {stage.name}", flush=True)
     directory.mkdir(parents=True, exist_ok=True)
     log, report = directory / f"{stage.name}.log", directory / f"{stage.name}.xml"
     report.unlink(missing_ok=True)
     result, began = Result("failed", commit=describe_commit()), time.monotonic()
     code = execute([str(ROOT / ".ci/with"), *stage.needs, "--", "bash", "-ec", stage.run],
-                   {"CAIRN_TEST_REPORT": str(report)}, log, timeout)
+                   {"CAIRN_TEST_REPORT": str(report)}, log)
     result.seconds = round(time.monotonic() - began)
     output = log.read_text(encoding="utf-8", errors="replace")
-    failed = read_report(report, result) if code is not None and report.exists() else []
-    if code is None:  # ctest writes its report only at its end, and the time limit must not hide a failure.
-        failed = re.findall(r"Test +#\d+: (\S+) \.*(?:\*\*\*(?:Failed|Timeout)|.*\*\*\*Exception)", output)
-    if code is None and not failed:
-        result.verdict, result.reason = "not run", "stopped at the time limit of the run"
-    elif code == SKIPPED:
+    failed = read_report(report, result) if report.exists() else []
+    if code == SKIPPED:
         result.verdict, result.reason = "skipped", skip_reason(output)
     elif code != 0 or failed:
         result.reason = f"{', '.join(failed[:5]) or last_line(output)}; see {os.path.relpath(log, ROOT)}"

@@ -42,9 +42,9 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The checks compare with the last commit that passed, and build the releases.
+          fetch-depth: 0  # The lint compares with the last commit that passed, and the checks build the releases.
           persist-credentials: false
-      # That commit's hash, the checks that are due, the released programs, and ccache's objects.
+      # That commit's hash, the released programs, and ccache's objects.
       - uses: actions/cache@v4
         with:
           path: ${{ env.XDG_CACHE_HOME }}
@@ -71,11 +71,11 @@ jobs:
         with:
           path: build/full
           key: full-${{ github.run_id }}-${{ matrix.shard }}-${{ github.run_attempt }}
-      - if: failure() || (env.FULL == 'true' && !cancelled())
+      - if: env.FULL == 'true' && !cancelled()
         uses: actions/upload-artifact@v4
         with:
           name: stages-${{ matrix.shard }}
-          path: build/${{ env.FULL == 'true' && 'full' || 'turn' }}
+          path: build/full
           if-no-files-found: ignore
           overwrite: true
 

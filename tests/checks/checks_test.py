@@ -1,4 +1,4 @@
-"""The scripts in .ci/checks: `./dev test --full`, and CI's turn at the checks outside the default set."""
+"""The scripts in .ci/checks: `./dev test --full` and `./dev test --release`."""
 
 import contextlib
 import fnmatch
@@ -16,8 +16,6 @@ import full
 import results
 import runner
 import stages
-import take_turn
-from results import Result
 from stages import ROOT, Stage
 
 
@@ -54,6 +52,14 @@ class FullTest(StagesCase):
                                                   r"absent +skipped .* needs root\nlast +passed .*\n\n"
                                                   r"Stages: 2 passed, 1 failed, 1 skipped, 0 not run")
         self.assertTrue(self.printed.getvalue().endswith("\n0 passed, 1 failed, 0 skipped\n"))
+
+    def test_a_skipped_stage_or_test_fails_only_the_release_check(self):
+        report = '<r><testcase name="a" status="run"/><testcase name="b"><skipped message="SKIP_"/></testcase></r>'
+        self.stages.append(self.stage("partly", f"echo '{report}' > $CAIRN_TEST_REPORT"))
+        for name, code in (("first", 0), ("absent", 1), ("partly", 1)):
+            self.assertEqual(self.full(name), 0)
+            self.assertEqual(full.main([name], self.stages, self.directory / "results", release=True), code)
+            self.assertEqual(full.main([name, "--resume"], self.stages, self.directory / "results", release=True), code)
 
     def test_runs_stages_by_name(self):
         self.assertEqual(self.full("last", "fi*"), 0)
@@ -132,21 +138,6 @@ class RunnerTest(StagesCase):
         result = runner.run(self.stage("s", "true", needs=["nothing"]), self.directory)
         self.assertEqual((result.verdict, self.ran()), ("failed", []))
 
-    def test_the_time_limit_ends_all_processes_of_a_stage(self):
-        result = runner.run(self.stage("s", "exec flock lock sleep 600"), self.directory, timeout=1)
-        self.assertEqual((result.verdict, result.reason), ("not run", "stopped at the time limit of the run"))
-        subprocess.run(["flock", "--timeout=30", self.directory / "lock", "true"], check=True)
-
-    def test_the_time_limit_hides_no_failure(self):
-        execute = runner.execute
-
-        def stopped(*arguments):
-            execute(*arguments)
-
-        with unittest.mock.patch.object(runner, "execute", stopped):
-            result = self.ctest(good="true", off="false", skip='sh -c "exit 77"', bad="false", killed='sh -c "kill -9 $$"')
-        self.assertEqual((result.verdict, result.reason.partition(";")[0]), ("failed", "bad, killed"))
-
     def test_the_busy_processes_end_with_their_command(self):
         lock = self.directory / "lock"
         done = subprocess.run(["flock", lock, ROOT / ".ci/beside-busy", "sh", "-c", "pgrep -c -P $PPID; exit 3"],
@@ -159,62 +150,6 @@ class RunnerTest(StagesCase):
         self.addCleanup((self.directory / "fifo").write_text, "")
         self.assertEqual(runner.run(self.stage("s", "cat fifo & echo said"), self.directory).verdict, "passed")
         self.assertIn("said\n", self.printed.getvalue())
-
-
-class TurnTest(StagesCase):
-    POOL = [Stage(f"s{i}", "", 60, touches=[f"kv/{i}/"], ci=True) for i in range(18)] + [Stage("flaky", "", 60, touches=["kv/"])]
-
-    def chosen(self, changed, commit):
-        return [stage.name for stage in take_turn.choose(self.POOL, changed, commit, take_turn.Turns())]
-
-    def test_touched_stages_come_first_and_then_a_share(self):
-        chosen = self.chosen(["kv/3/a.cc", "kv/12/b/c.h", "kv/4/README.md", "docs/kv/5/x"], "a")
-        self.assertEqual((set(chosen[:2]), len(chosen)), ({"s3", "s12"}, 5))
-
-    def test_the_commit_chooses_the_share_and_every_reliable_stage_gets_a_turn(self):
-        self.assertEqual(self.chosen([], "a"), self.chosen([], "a"))
-        self.assertEqual({name for commit in range(60) for name in self.chosen([], str(commit))}, {f"s{i}" for i in range(18)})
-
-    def turn(self, pool, changed, minutes_left, verdict="passed"):
-        """The stages that start in one run of CI, in which each takes its usual time."""
-        now, started = (45 - minutes_left) * 60, []
-
-        def run(stage, timeout):
-            nonlocal now
-            if timeout is not None:
-                self.assertEqual(now + timeout, 50 * 60)
-                self.assertLessEqual(now + stage.seconds, 45 * 60)
-            started.append(stage)
-            now += stage.seconds
-            return Result(verdict)
-
-        turns = take_turn.Turns.load(self.directory / "turns.json")
-        chosen = take_turn.choose(pool, changed, "a", turns)
-        turns.record(chosen, take_turn.run_in_time(chosen, changed, lambda: now, run)[1])
-        turns.save(self.directory / "turns.json")
-        return started
-
-    def test_untouched_stages_take_turns(self):
-        self.assertCountEqual([stage for _ in range(6) for stage in self.turn(self.POOL, [], 45)], self.POOL[:18])
-
-    def test_what_does_not_fit_is_carried_over(self):
-        first = self.turn(self.POOL, [f"kv/{i}/a.cc" for i in range(18)], 5)
-        self.assertCountEqual(first + self.turn(self.POOL, [], 13), self.POOL[:18])
-
-    def test_what_fails_or_is_stopped_stays_due(self):
-        for verdict in ("failed", "not run"):
-            self.turn(self.POOL, [f"kv/{i}/a.cc" for i in range(18)], 45, verdict)
-            self.assertEqual(len(self.turn(self.POOL, [], 45)), 18)
-
-    def test_short_tests_run_three_at_a_time_before_the_long_ones(self):
-        short = [Stage(f"t{i}", "", 60, touches=["kv/"], ci=True, short=True) for i in range(30)]
-        *batches, last = self.turn(self.POOL + short, ["kv/3/a.cc"], 11)
-        self.assertCountEqual(re.findall(r"t\d+", "".join(batch.run for batch in batches)), [test.name for test in short])
-        self.assertEqual((len(batches), last.name), (1, "s3"))
-
-    def test_touched_short_tests_run_even_if_the_time_is_up(self):
-        short = [Stage(f"t{i}", "", 60, touches=[f"kv/{i}/"], ci=True, short=True) for i in range(5)]
-        self.assertEqual([stage.name for stage in self.turn(self.POOL + short, ["kv/3/a.cc"], -10)], ["t3"])
 
 
 class TableTest(unittest.TestCase):
@@ -231,8 +166,7 @@ class TableTest(unittest.TestCase):
         return {test["name"] for test in self.tests for each in test["properties"]
                 if each["name"] == "LABELS" and label in each["value"]}
 
-    def test_every_test_outside_the_default_set_has_its_line_in_stages_toml(self):
-        self.assertEqual(self.labelled("short"), set(stages.TABLE["short_tests"]))
+    def test_every_long_test_has_its_line_in_stages_toml(self):
         self.assertEqual(self.labelled("long"), {*stages.TABLE["long_tests"], "integration.upgrade"})
 
     def test_every_test_file_is_run_or_compiled(self):
@@ -244,8 +178,10 @@ class TableTest(unittest.TestCase):
         files = [str(path.relative_to(ROOT)) for path in ROOT.glob("tests/**/*_test.*") if path.suffix in (".cc", ".py", ".sh")]
         self.assertEqual([file for file in files if file not in text], [], "no CMakeLists.txt lists these")
 
-    def test_a_helper_touches_the_tests_that_import_it_through_another(self):
-        self.assertIn("tests/integration/ctl.py", stages.test_sources("integration.migration"))
+    def test_the_release_check_names_stages_and_upgrades_from_the_last_release(self):
+        names = [stage.name for stage in stages.load()]
+        self.assertLessEqual(set(stages.TABLE["release"]), set(names))
+        self.assertIn([name for name in names if name.startswith("upgrade-from-release-")][-1], stages.TABLE["release"])
 
     def test_each_shard_fits_the_weekly_workflow_at_half_speed_after_a_first_build(self):
         workflow = (ROOT / ".github/workflows/ci.yml").read_text()
@@ -254,14 +190,9 @@ class TableTest(unittest.TestCase):
         for shard in stages.shards(stages.load(), count):
             self.assertLess(3600 + 2 * sum(stage.seconds for stage in shard), 60 * minutes)
 
-    @unittest.skipUnless((ROOT / ".git").exists(), "the sources are not a Git repository")
-    def test_every_path_and_need_exists(self):
-        files = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
+    def test_every_need_exists(self):
         cases = " | ".join(re.findall(r"^    (\w[\w.|*\[\] -]*)\)", (ROOT / ".ci/with").read_text(), re.MULTILINE)).split(" | ")
-        paths, all_stages = files.split("\n"), stages.short_tests() + stages.load()
-        for prefix, name in {prefix: stage.name for stage in all_stages for prefix in stage.touches}.items():
-            self.assertTrue(prefix in paths or fnmatch.filter(paths, f"{prefix}*"), f"{name}: {prefix}")
-        for stage in all_stages:
+        for stage in stages.load():
             for need in stage.needs:
                 self.assertTrue(any(fnmatch.fnmatch(need, case) for case in cases), f"{stage.name}: {need}")
 

@@ -1,7 +1,7 @@
 # Real processes; each file is one test. They start their own clusters on free ports and mostly wait, so they run concurrently.
 # A test that is skipped is the result of its whole file (suite.py), so those that may be have files of their own.
 # SERIAL: runs alone, because it uses the default ports or runs the build.
-# DEFAULT: part of `./dev test`. Any other test needs a line in .ci/checks/stages.toml, by which CI and `./dev test --full` run it.
+# DEFAULT: part of `./dev test`. CI also runs the short tests. A long test needs a line in .ci/checks/stages.toml.
 # LONG: runs alone, as a stage of its own. A test that is neither DEFAULT nor LONG is a short test.
 function(cairn_integration_test name)
   cmake_parse_arguments(ARG "DEFAULT;LONG;SERIAL" "TIMEOUT" "" ${ARGN})
