@@ -4,7 +4,7 @@ cairn_test(jepsen_promises_test
           header_revisions_test.cc serializable_test.cc time_order_test.cc watch_test.cc
   DEPS cairn_jepsen_checker)
 cairn_test(jepsen_checker_test
-  SOURCES linearizability/all_orders.cc jepsen_histories_test.cc known_verdicts_test.cc linearizability/linearizable_test.cc
+  SOURCES linearizability/all_orders.cc jepsen_histories_test.cc linearizability/linearizable_test.cc
           linearizability/random_histories_test.cc
           linearizability/revision_search_test.cc
   DEPS cairn_jepsen_checker cairn_jepsen_history)

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/fsuid.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -315,10 +316,15 @@ TEST_F(DataDirectoryTest, RejectedWhenItCannotBeMadeOrUsed) {
   wanted.path = root_ + "/file/node";
   EXPECT_THAT(Rejection(wanted), HasSubstr("cannot make"));
 
-  if (geteuid() == 0) GTEST_SKIP() << "nothing is forbidden to root";
   fs::create_directories(Path());
   fs::permissions(Path(), fs::perms::none);
-  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("must belong to the user that runs cairnd"));
+  fs::permissions(root_, fs::perms::others_exec, fs::perm_options::add);
+  constexpr uid_t kNobody = 65534;
+  const auto own =
+      static_cast<uid_t>(setfsuid(kNobody));  // Has an effect only for root, who may open anything.
+  const std::string rejection = Rejection(DefaultOptions());
+  setfsuid(own);
+  EXPECT_THAT(rejection, HasSubstr("must belong to the user that runs cairnd"));
   fs::permissions(Path(), fs::perms::owner_all);
 }
 
