@@ -9,11 +9,6 @@
 
 namespace cairn::kv::node {
 
-void EtcdLogLines::OnNotice(raft::NodeId self, std::string_view text) {
-  if (text.find(fmt::format("member {:x} belongs to cluster ", self.value())) != std::string_view::npos)
-    rejected_by_other_cluster_ = true;
-}
-
 void EtcdLogLines::Step(Status status, const raft::TransportStats& transport,
                         std::chrono::steady_clock::time_point now) {
   std::erase_if(connected_, [&](raft::NodeId id) {

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <optional>
 #include <set>
-#include <string_view>
 
 #include "raft/transport/transport.h"
 
@@ -18,8 +17,7 @@ class EtcdLogLines {
     bool split_history = false;
   };
 
-  // Receives the transport's notices. Thread-safe.
-  void OnNotice(raft::NodeId self, std::string_view text);
+  void OnRejectedByOtherCluster() { rejected_by_other_cluster_ = true; }  // Thread-safe.
   void Step(Status status, const raft::TransportStats& transport, std::chrono::steady_clock::time_point now);
 
  private:

@@ -285,11 +285,11 @@ void RunningNode::MakeTransport() {
   hooks.admits_run = context_->admits_run;
   hooks.was_removed = [this](raft::NodeId member) { return database().members()->WasRemoved(member); };
   hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
-  hooks.notice = [this](raft::TransportHooks::Severity severity, std::string_view message) {
-    etcd_log_lines_.OnNotice(storage_.identity().member, message);
+  using Topic = raft::TransportHooks::Topic;
+  hooks.notice = [this](raft::TransportHooks::Severity severity, Topic topic, std::string_view message) {
+    if (topic == Topic::kRejectedByOtherCluster) etcd_log_lines_.OnRejectedByOtherCluster();
     // A successor listens at its predecessor's URL before it has replaced that member.
-    if (settings_.self_managed && message.find(" looks for member ") != std::string_view::npos)
-      return LogDebug(message);
+    if (settings_.self_managed && topic == Topic::kOtherMemberAtUrl) return LogDebug(message);
     severity == raft::TransportHooks::Severity::kWarning ? LogWarning(message) : LogInfo(message);
   };
   transport_ = std::make_unique<raft::Transport>(std::move(options), std::move(hooks));

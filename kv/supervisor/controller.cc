@@ -26,7 +26,8 @@ std::array<std::string, 2> HostKeysOf(const MemberInfo& member) {
 
 Time JoinBackoff::Host::NextAttempt() const {
   const int doublings = std::min(attempts - kFreeAttempts, 10);
-  const auto delay = std::min(Timing::kRound * (doublings < 0 ? 0 : 2 << doublings), Timing::kMaxJoinDelay);
+  const auto delay =
+      std::min(Timing::kFirstJoinDelay * (doublings < 0 ? 0 : 1 << doublings), Timing::kMaxJoinDelay);
   return std::max(last + delay, paid_until - (kBurst - 1) * Timing::kMaxJoinDelay);
 }
 
@@ -157,7 +158,7 @@ absl::Status CheckNotRetired(const Members& members, const Applicant& applicant,
 
 void MembershipController::Observe(const ClusterView& view, MemberFitness fitness, Time now) {
   // A leader that was paused cannot tell who was silent meanwhile.
-  if (view.raft.term != term_ || !view.raft.is_leader() || now - now_ > Timing::kRound) {
+  if (view.raft.term != term_ || !view.raft.is_leader() || now - now_ > Timing::kLeaderPause) {
     heard_.clear();
     responded_.clear();
   }
@@ -171,7 +172,7 @@ void MembershipController::Observe(const ClusterView& view, MemberFitness fitnes
   if (shrinks) may_grow_at_ = now + Timing::kGrowthPause;
   std::erase_if(heard_, [&](const auto& each) { return view.members.WasRemoved(each.first); });
   std::erase_if(responded_, [&](raft::NodeId id) { return !heard_.contains(id); });
-  std::erase_if(waiting_, [&](const auto& each) { return now - each.second > Timing::kCall; });
+  std::erase_if(waiting_, [&](const auto& each) { return now - each.second > Timing::kCurrent; });
   for (const MemberInfo& member : view.members.members) {
     heard_.try_emplace(member.id, now);
     if (IsActive(view, member.id)) heard_[member.id] = now;

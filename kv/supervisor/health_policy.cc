@@ -46,7 +46,7 @@ void ProgressMonitor::Add(Sample sample) {
 void ProgressMonitor::AddCpuWindow(const Sample& sample) {
   const std::chrono::duration<double> length = sample.time - window_start_.time;
   const auto wakeups = static_cast<std::int64_t>(sample.timer_wakeups - window_start_.timer_wakeups);
-  if (length < Timing::kRound || wakeups == 0) return;
+  if (length < Timing::kCpuWindow || wakeups == 0) return;
   // Timers show quotas and pauses. Beside busy processes, the scheduler favours a thread that mostly sleeps.
   microseconds delay = (sample.timer_delay - window_start_.timer_delay) / wakeups;
   if (const std::int64_t slices = sample.time_slices - window_start_.time_slices; slices > 0)
@@ -199,7 +199,7 @@ bool HealthPolicy::CollectReports(const Step& step) {
     round_ = {.began = step.now()};
   }
   step.CallAllPeers(round_->began);
-  if (!step.HasAllResults(round_->began) && step.now() - round_->began < Timing::kCall / 2) return false;
+  if (!step.HasAllResults(round_->began) && step.now() - round_->began < Timing::kHealthReports) return false;
   round_->is_in_flight = false;
   const raft::Index applied = step.facts.raft.applied;
   const auto is_ahead = [&](const auto& peer) {

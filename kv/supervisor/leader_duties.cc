@@ -79,7 +79,7 @@ std::string LeaderDuties::DeclareFirstSize(const Step& step) {
         "member {:x} has not responded with --self-managed and the same --initial-cluster-token", peer->id);
   }
   if (step.now() >= next_attempt_) {
-    next_attempt_ = step.now() + Timing::kProbe;
+    next_attempt_ = step.now() + Timing::kRetry;
     step.acts.declares_size = static_cast<std::uint32_t>(step.options.founders.size());
   }
   return "";
@@ -91,7 +91,7 @@ std::string LeaderDuties::DeclareFirstSize(const Step& step) {
 std::vector<raft::NodeId> LeaderDuties::Confirm(const Step& step) {
   const raft::GroupStatus& status = step.facts.raft;
   if (confirmation_ &&
-      (confirmation_->term != status.term || step.now() - confirmation_->began > Timing::kCall))
+      (confirmation_->term != status.term || step.now() - confirmation_->began > Timing::kCurrent))
     confirmation_.reset();
   if (!confirmation_) {
     confirmation_ = {.term = status.term, .index = Next(status.last), .began = step.now()};
@@ -104,7 +104,7 @@ std::vector<raft::NodeId> LeaderDuties::Confirm(const Step& step) {
     step.acts.changes_members = change_in_flight_ = true;
   } else {
     confirmation_.reset();
-    next_attempt_ = step.now() + Timing::kProbe;
+    next_attempt_ = step.now() + Timing::kRetry;
   }
   return std::move(action.successors);
 }

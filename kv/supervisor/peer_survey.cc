@@ -217,7 +217,7 @@ void PeerSurvey::LogFindings(const Step& step) {
                              !raft::AtLeastAsUpToDate(step.last_entry(), known.committed);
   if (!lacks_entries) lacks_entries_since_ = step.now();
   // A member that lags during an ordinary election causes no warning.
-  const bool is_stuck = step.now() - lacks_entries_since_ >= Timing::kCall;
+  const bool is_stuck = step.now() - lacks_entries_since_ >= Timing::kStuck;
   if (is_stuck && group.last == raft::Index{}) {
     findings.insert(fmt::format(
         "this member will not found a cluster, because {} has had data. It waits for that cluster's leader; "

@@ -51,7 +51,7 @@ bool HasForeignToken(const Situation& situation, const RunCheck::Process& proces
 
 // The last entries of all other voters; nullopt unless each has just reported.
 std::optional<std::vector<raft::EntryId>> LastEntriesOfVoters(const Situation& situation) {
-  const Time since = situation.now() - Timing::kCall;
+  const Time since = situation.now() - Timing::kCurrent;
   std::vector<raft::EntryId> entries;
   for (const MemberInfo* voter : situation.Peers()) {
     if (!situation.members().config.IsVoter(voter->id)) continue;
@@ -98,7 +98,7 @@ Verdict RunCheck::Judge(const Situation& situation, const Process& process) {
 
 void RunCheck::NoteRival(const Situation& situation, raft::NodeId member, raft::RunId run) {
   const v1::PeerReport* const at_url =
-      situation.view.ResponseOf(*situation.members().Find(member), situation.now() - Timing::kCall);
+      situation.view.ResponseOf(*situation.members().Find(member), situation.now() - Timing::kCurrent);
   if (at_url == nullptr || at_url->run() == run.value()) return;
   for (Claim& claim : claims_)
     claim.has_met_rival |= claim.process.member == member && claim.process.run.value() == at_url->run();
@@ -115,7 +115,7 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
   const Process& process = claim.process;
   const MemberInfo* const member = situation.members().Find(process.member);
   if (member == nullptr || HasItsStream(situation, process)) return {.kind = Verdict::Kind::kAdmitted};
-  const Time recently = std::max(claim.first, situation.now() - Timing::kCall);
+  const Time recently = std::max(claim.first, situation.now() - Timing::kCurrent);
   const Time::duration waited = situation.now() - claim.first;
   const Timing& timing = situation.options.timing;
 
@@ -192,7 +192,7 @@ Verdict RunCheck::VerdictOnOlderLog(const Situation& situation, const Claim& cla
 void RunCheck::Run(const Step& step, raft::LineageTracker& lineage) {
   std::erase_if(claims_, [&](const Claim& each) {
     return step.members().Find(each.process.member) == nullptr || HasItsStream(step, each.process) ||
-           step.now() - each.last > Timing::kCall;
+           step.now() - each.last > Timing::kCurrent;
   });
   for (const auto& [id, stream] : step.facts.streams) peers_[id].admitted = stream.run;
   for (const raft::FollowerStatus& follower : step.facts.raft.followers)
@@ -215,7 +215,7 @@ void RunCheck::Investigate(const Step& step, Claim& claim) const {
   if (verdict != Verdict::Kind::kRejected || !status.leader || status.last != claim.process.last ||
       step.now() < claim.next_entry)
     return;
-  claim.next_entry = step.now() + Timing::kRound;
+  claim.next_entry = step.now() + Timing::kEntryForClaim;
   step.acts.appends_entry = true;
 }
 

@@ -64,7 +64,7 @@ void Strangers::Note(const Sighting& sighting, Time now) {
     found = known_.insert(known_.end(), {.stranger = {}, .run = sighting.run, .first = now, .last = now});
   }
   // Another cluster that calls only now and then merely has a dead member at this address.
-  const bool has_paused = sighting.kind != Stranger::COPY && now - found->last > Timing::kCall;
+  const bool has_paused = sighting.kind != Stranger::COPY && now - found->last > Timing::kCurrent;
   if (std::exchange(found->run, sighting.run) != sighting.run || has_paused) found->first = now;
   found->stranger = std::move(stranger);
   found->last = now;
@@ -83,7 +83,7 @@ void Strangers::NoteOverlaps(const Step& step) {
     const bool has_advanced = std::exchange(each.match, follower->match) < follower->match;
     if (stream->second.run == each.run) {
       if (each.ran_beside == each.run) admitted_copies_[member] = each.run;
-    } else if (each.is_reported || (has_advanced && step.now() - each.first > 2 * Timing::kTick)) {
+    } else if (each.is_reported || (has_advanced && step.now() - each.first > Timing::kOverlap)) {
       each.ran_beside = each.run;
     }
   }

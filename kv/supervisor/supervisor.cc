@@ -47,7 +47,7 @@ std::string DescribeOtherAddress(const Situation& situation) {
 // Peers of a release before 0.6.0 give no verdict, and rely on a copy to find the evidence itself. Empty if
 // there is none.
 std::string JudgeForEarlierReleases(const Step& step) {
-  const Time recently = step.now() - Timing::kCall;
+  const Time recently = step.now() - Timing::kCurrent;
   const MemberInfo* const own = step.members().Find(step.self());
   if (own == nullptr || own->incarnation != step.options.incarnation) return "";
   for (const MemberInfo* peer : step.Peers()) {
@@ -195,7 +195,7 @@ void Supervisor::RespondToPeer(const Situation& situation, const v1::PeerReport&
 
 void Supervisor::OnLossReported(Time now) {
   if (now < losses_.next) return;
-  losses_.next = now + Timing::kProbe;
+  losses_.next = now + Timing::kLossReportGap;
   if (++losses_.count < kLossReports) return;
   Enter(
       Stopped{.kind = Stopped::Kind::kIdentityLost,
@@ -240,7 +240,7 @@ State Supervisor::NextState(const Step& step) const {
 
 std::string Supervisor::FindRejection(const Step& step) const {
   for (const MemberInfo* peer : step.Peers()) {
-    const v1::PeerReport* const report = view_.ResponseOf(*peer, step.now() - Timing::kCall);
+    const v1::PeerReport* const report = view_.ResponseOf(*peer, step.now() - Timing::kCurrent);
     if (report != nullptr && !report->caller_rejection().empty() && !report->is_rejected() &&
         !runs_.Rejects(step, *report))
       return report->caller_rejection();
@@ -273,7 +273,7 @@ Acts Supervisor::RunStep(const Facts& facts, std::optional<Sample> sample) {
 // A member without a leader begins to serve local reads after some seconds. A copy would serve its old data
 // for as long as it runs, so it sends its clients away before that.
 void Supervisor::RunRejected(const Step& step, const Rejected& rejected) {
-  if (step.now() - rejected.since >= Timing::kCall - Timing::kTick) {
+  if (step.now() - rejected.since >= Timing::kRejectedServing) {
     step.acts.level = Degradation::Level::kStalled;
     step.acts.degradation =
         "the other members do not admit this process: " + EscapeUnprintable(rejected.evidence);
@@ -379,7 +379,7 @@ void Supervisor::ProbeAbsentMembers(const Step& step) {
   for (const MemberInfo* peer : step.Peers()) {
     if (!facts.streams.contains(peer->id) || duties_.controller().ShouldRejoin(facts.cluster(), peer->id))
       step.Call(*peer, since);
-    if (losses_.announced && facts.now - *losses_.announced < Timing::kCall)
+    if (losses_.announced && facts.now - *losses_.announced < Timing::kLossAnnouncement)
       step.Call(*peer, std::min(since, *losses_.announced));
   }
 }
@@ -481,7 +481,7 @@ void Supervisor::Describe(const Facts& facts, cairn::v1::MemberDetails& details)
     const MemberInfo* const peer = facts.members->Find(id);
     link.set_waits_to_join(peer != nullptr && !link.stream() &&
                            std::ranges::any_of(peer->peer_urls, [&](const std::string& url) {
-                             return WaitsToJoin(view_.ResponseAt(url, facts.now - Timing::kCall));
+                             return WaitsToJoin(view_.ResponseAt(url, facts.now - Timing::kCurrent));
                            }));
   }
 }

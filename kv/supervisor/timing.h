@@ -15,15 +15,28 @@ struct Timing {
 
   // --- Calls and steps ---
 
-  static constexpr Duration kPoll{50};       // Between two looks at what holds an election or a change.
-  static constexpr Duration kTick{250};      // Between two samples, and so at most between two steps.
-  static constexpr Duration kProbe{500};     // Between the calls that look for a waiting process.
-  static constexpr Duration kRound{1000};    // Between rounds of calls to all peers, and the wait for one.
-  static constexpr Duration kCall{3000};     // A call's timeout, and how long a response says what is now.
-  static constexpr Duration kRefresh{5000};  // Between calls that nothing waits for.
-  static constexpr Duration kGrace{5000};    // What ends sooner was a routine start, and is not reported.
-  static constexpr Duration kRecord{
-      60'000};  // Between records of what peers have acknowledged, or of a wait.
+  static constexpr Duration kPoll{50};        // Between two looks at what holds an election or a change.
+  static constexpr Duration kTick{250};       // Between two samples, and so at most between two steps.
+  static constexpr Duration kProbe{500};      // Between the calls that look for a waiting process.
+  static constexpr Duration kRound{1000};     // Between rounds of calls to all peers, and the wait for one.
+  static constexpr Duration kCall{3000};      // A call's timeout.
+  static constexpr Duration kCurrent{3000};   // How long a response or a call says what is now.
+  static constexpr Duration kRefresh{5000};   // Between calls that nothing waits for.
+  static constexpr Duration kGrace{5000};     // What ends sooner was a routine start, and is not reported.
+  static constexpr Duration kRecord{60'000};  // Between records of what peers have acknowledged.
+  static constexpr Duration kRepeatWarning{60'000};  // Between two warnings of the same wait.
+  static constexpr Duration kDiskFacts{2000};        // Between readings of the join secret and of sizes.
+  static constexpr Duration kRetry{500};             // Before a leader tries a change again.
+
+  // --- Copies and lost data ---
+
+  static constexpr Duration kLossReportGap{500};      // Closer reports of this member's loss count as one.
+  static constexpr Duration kLossAnnouncement{3000};  // How long it calls back a leader that reports one.
+  static constexpr Duration kStuck{3000};             // Until a member that lacks entries warns.
+  static constexpr Duration kOverlap{500};         // Two processes that are seen for longer run side by side.
+  static constexpr Duration kEntryForClaim{1000};  // Between the entries that make a waiting copy older.
+  // Until a rejected process sends its clients away. It must do so before it would serve local reads.
+  static constexpr Duration kRejectedServing{2750};
   static constexpr Duration kSplitMemory{30'000};
 
   // --- Founding and joining ---
@@ -37,11 +50,15 @@ struct Timing {
   static constexpr Duration kSilenceAtOtherUrl{10'000};
   static constexpr Duration kLearnerSilence{60'000};  // Until a learner loses its place.
   static constexpr Duration kGrowthPause{60'000};  // After a shrink, for those that have left to be stopped.
+  static constexpr Duration kLeaderPause{1000};    // After a longer one, a leader forgets who was silent.
+  static constexpr Duration kFirstJoinDelay{2000};
   static constexpr Duration kMaxJoinDelay{600'000};
   static constexpr Duration kBackoffMemory{3'600'000};  // A delay doubles if its cause recurs sooner.
 
   // --- Health ---
 
+  static constexpr Duration kCpuWindow{1000};
+  static constexpr Duration kHealthReports{1500};  // The wait for the peers' reports.
   static constexpr Duration kStall{2500};
   static constexpr Duration kFlushStall{60'000};  // While the flush blocks no write.
   static constexpr Duration kStarvedDelay{5};     // By which a starved member's threads run late.
@@ -53,6 +70,7 @@ struct Timing {
   static constexpr Duration kStarvationMoves{7000};
   static constexpr Duration kOverloadMemory{60'000};
 
+  static_assert(kCurrent >= kCall, "the slowest response must still count");
   static_assert(kFoundingWait >= 4 * kProbe, "a founder must be reached even if some probes fail");
 
   // The pause before a process that has waited for so long asks again.

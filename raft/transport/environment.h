@@ -17,8 +17,9 @@ struct Environment {
   ReplicaEvents* events = nullptr;  // Null before Start().
 
   using Severity = TransportHooks::Severity;
-  void Log(Severity severity, std::string_view text) const {
-    if (hooks.notice) hooks.notice(severity, text);
+  using Topic = TransportHooks::Topic;
+  void Log(Severity severity, std::string_view text, Topic topic = Topic::kOther) const {
+    if (hooks.notice) hooks.notice(severity, topic, text);
   }
 };
 

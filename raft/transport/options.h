@@ -109,7 +109,13 @@ struct TransportHooks {
   // Logs an event for the operator, such as a rejection or a lost connection. Repeats are suppressed. May be
   // empty. Any thread; must not block.
   enum class Severity : std::uint8_t { kInfo, kWarning };
-  std::function<void(Severity severity, std::string_view text)> notice;
+  // The rejections to which an owner reacts.
+  enum class Topic : std::uint8_t {
+    kOther,
+    kOtherMemberAtUrl,        // A dial reached another member than the one that it was meant for.
+    kRejectedByOtherCluster,  // This member has dialled one of another cluster.
+  };
+  std::function<void(Severity severity, Topic topic, std::string_view text)> notice;
 };
 
 }  // namespace cairn::raft

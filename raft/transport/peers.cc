@@ -43,6 +43,15 @@ Environment::Severity SeverityOfRejection(std::string_view reason, NodeId self) 
   return is_usual ? Environment::Severity::kInfo : Environment::Severity::kWarning;
 }
 
+// The peer protocol carries a rejection only as the text of CheckHello(), so those words must stay.
+Environment::Topic TopicOfRejection(std::string_view reason, NodeId self) {
+  const auto has = [&](std::string_view words) { return reason.find(words) != std::string_view::npos; };
+  if (has(" looks for member ")) return Environment::Topic::kOtherMemberAtUrl;
+  return has(fmt::format("member {:x} belongs to cluster ", self))
+             ? Environment::Topic::kRejectedByOtherCluster
+             : Environment::Topic::kOther;
+}
+
 }  // namespace
 
 std::vector<std::string> Peers::TargetsOf(const PeerPort::Peer& peer) const {
@@ -192,14 +201,16 @@ void Peers::ReportRejectedStream(const std::string& reason) {
     if (logged_rejections_.size() >= kMaxLoggedRejections) logged_rejections_.clear();
     if (!logged_rejections_.insert(reason).second) return;
   }
-  environment_.Log(SeverityOfRejection(reason, environment_.self.self), "rejected a stream: " + reason);
+  environment_.Log(SeverityOfRejection(reason, environment_.self.self), "rejected a stream: " + reason,
+                   TopicOfRejection(reason, environment_.self.self));
 }
 
-void Peers::LogOnce(NodeId id, Environment::Severity severity, const std::string& text) {
+void Peers::LogOnce(NodeId id, Environment::Severity severity, const std::string& text,
+                    Environment::Topic topic) {
   std::string& last = last_logged_[id];
   if (last == text) return;
   last = text;
-  environment_.Log(severity, text);
+  environment_.Log(severity, text, topic);
 }
 
 void Peers::OnAccepted(const std::shared_ptr<Exchange>& exchange) {
@@ -258,7 +269,7 @@ void Peers::LogStreamEnd(const Exchange& exchange, bool broken) {
   if (exchange.rejected()) {
     if (!exchange.dialled()) return;  // Already logged by OnRejected().
     return LogOnce(exchange.peer(), SeverityOfRejection(exchange.reason(), environment_.self.self),
-                   exchange.reason());
+                   exchange.reason(), TopicOfRejection(exchange.reason(), environment_.self.self));
   }
   if (broken) {
     const NodeId id = exchange.link()->id();

@@ -90,7 +90,8 @@ class Peers final : public ExchangeHost {
   void Reconcile() ABSL_LOCKS_EXCLUDED(mu_);
   void ProbePeer(const std::shared_ptr<PeerLink>& link, std::chrono::milliseconds retry_delay);
   // Logs a message about a member, unless it repeats the last one since the member was connected.
-  void LogOnce(NodeId id, Environment::Severity severity, const std::string& text);
+  void LogOnce(NodeId id, Environment::Severity severity, const std::string& text,
+               Environment::Topic topic = Environment::Topic::kOther);
   void LogStreamEnd(const Exchange& exchange, bool broken);
   [[nodiscard]] bool IsStillAdmitted(const Exchange& exchange) const ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<std::string> TargetsOf(const PeerPort::Peer& peer) const;

@@ -281,7 +281,7 @@ absl::StatusOr<AdmittedMember> WaitingMember::EnrollAt(const std::string& url, r
 void WaitingMember::Report(const std::string& reason, std::chrono::milliseconds waited) {
   std::erase_if(logged_, [&](const auto& each) { return each.second <= waited; });
   const bool is_usual = waited < Timing::kGrace;
-  if (logged_.emplace(reason, is_usual ? Timing::kGrace : waited + Timing::kRecord).second)
+  if (logged_.emplace(reason, is_usual ? Timing::kGrace : waited + Timing::kRepeatWarning).second)
     (is_usual ? LogInfo : LogWarning)("waiting to join the cluster", {{"reason", reason}});
   const absl::MutexLock lock(&mu_);
   reason_ = reason;

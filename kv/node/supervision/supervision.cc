@@ -283,7 +283,7 @@ absl::Status Supervision::Step(const Tick& tick) {
   member_.jobs.Enter("recording the lineage");
   RecordLineageIfChanged(/*with_commit_index=*/!member_.replica.has_leader());
   if (tick.now >= next_disk_facts_) {
-    next_disk_facts_ = tick.now + 2 * Timing::kRound;
+    next_disk_facts_ = tick.now + Timing::kDiskFacts;
     member_.jobs.Enter("reading the join secret and the former member's size");
     ReadDiskFacts();
   }

@@ -54,7 +54,8 @@ TransportHooks Recorder::hooks() {
             return absl::OkStatus();
           },
           .notice =
-              [this](TransportHooks::Severity /*severity*/, std::string_view sentence) {
+              [this](TransportHooks::Severity /*severity*/, TransportHooks::Topic /*topic*/,
+                     std::string_view sentence) {
                 absl::MutexLock lock(&mu_);
                 seen_.notices.emplace_back(sentence);
               }};
