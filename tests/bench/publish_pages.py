@@ -60,6 +60,17 @@ def pooled(rounds: Sequence[dict[str, Any]], metric: str) -> list[float]:
     return [micros[round(share * len(micros)) - 1] / 1000] if share and micros else []
 
 
+def values_of(rounds: Sequence[dict[str, Any]], metric: str) -> list[float]:
+    """One for each round. cairn-bench reports 0 for what it could not measure."""
+    values = [each[metric] for each in rounds]
+    return values if all(values) else []
+
+
+def counted_rounds(rounds: Sequence[dict[str, Any]], of_etcd: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Those in which etcd kept the rate, if there are any. A ratio to an overloaded server depends only on the run's length."""
+    return [each for each, etcd in zip(rounds, of_etcd) if etcd["reached_rate"]] or list(rounds)
+
+
 def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     first, *rest = (f"| {' | '.join(cells)} |" for cells in (header, *rows))
     return "\n".join(("\n", first, "|---" * len(header) + "|", *rest, "\n"))
@@ -80,17 +91,18 @@ class Results:
         return list(self.parts.get(part, {}).get("report", {}).get("rounds", {}).get(load, {}).get(f"{server}, {members}", []))
 
     def values(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> list[float]:
-        """One for each round. cairn-bench reports 0 for what it could not measure."""
-        values = [each[metric] for each in self.rounds(part, load, server, members)]
-        return values if all(values) else []
+        return values_of(self.rounds(part, load, server, members), metric)
 
     def cell(self, part: str, load: str, metric: str, server: str = "cairn", members: str = THREE) -> str:
         """The figure, and what would make it misleading: a failed request has no latency, and a queue has no steady one."""
         rounds = self.rounds(part, load, server, members)
-        text = figure(pooled(rounds, metric) or self.values(part, load, metric, server, members), metric)
-        if errors := sum(each["errors"] for each in rounds):
+        counted = rounds if server == "cairn" else counted_rounds(rounds, rounds)
+        text = figure(pooled(counted, metric) or values_of(counted, metric), metric)
+        if errors := sum(each["errors"] for each in counted):
             text += f" ({errors:,} failed)"
-        return text if all(each["reached_rate"] for each in rounds) else f"{text} (fell behind)"
+        if behind := sum(not each["reached_rate"] for each in rounds):
+            text += " (fell behind)" if behind == len(rounds) else f" (fell behind in {behind} of {len(rounds)})"
+        return text
 
     def flag(self, part: str, name: str) -> str:
         """The number with which the part ran."""
@@ -122,8 +134,12 @@ class Comparison:
 
     def __init__(self, results: Results, row: Row) -> None:
         etcd_load = row.etcd_load or row.load
-        runs = {(part, etcd): ratios(results.values(part, row.load, row.metric, "cairn", row.members),
-                                     results.values(part, etcd_load, row.metric, etcd, row.members))
+
+        def ratios_of(part: str, etcd: str) -> list[float]:
+            both = results.rounds(part, row.load, "cairn", row.members), results.rounds(part, etcd_load, etcd, row.members)
+            return ratios(*(values_of(counted_rounds(rounds, both[1]), row.metric) for rounds in both))
+
+        runs = {(part, etcd): ratios_of(part, etcd)
                 for part in (row.part, f"{row.part}-old", f"{row.part}-new") for etcd in ("etcd", "etcd-old")}
         sign = 1 if row.metric == RATE else -1
         part, etcd = min((run for run in runs if runs[run]), key=lambda run: sign * statistics.median(runs[run]),
@@ -142,12 +158,12 @@ class Comparison:
 
 SUSTAINED = Row("Puts per second, sustained for five minutes with compaction", "sustained",
                 "Sustained puts with compaction, each tenth")
-LOW_LATENCY = Row("Highest rate of puts with a p99 latency under 10 ms", "low-latency", STEADY)
+LOW_LATENCY = Row("Highest rate of puts with a p99 latency under 10 ms, on a modelled network disk", "gp3-low-latency", STEADY)
 MANY_WATCHERS = Row("p99 watch latency, 10,000 watchers at 10 puts/s", "many-watchers", STEADY, "p99_ms")
 KILLED = Row("Failover: from killing the leader to the next acknowledged write, median", "failover",
              "First write after the leader was killed", "p50_ms")
 FROZEN = Row("The same with a leader that is frozen by SIGSTOP", "failover", "First write after the leader was frozen", "p50_ms")
-ON_GP3 = Row("p99 latency of 5,000 puts/s on a modelled network disk", "gp3", STEADY, "p99_ms")
+ON_GP3 = Row("p99 latency of 5,000 puts/s on that disk", "gp3", STEADY, "p99_ms")
 PEAK_PUTS = Row("Puts per second, lean client, 1,024 in flight", "short", "Puts, 1,024 in flight")
 PEAK_GETS = Row("Linearizable gets per second, lean client, 1,024 in flight", "short", "Linearizable gets, 1,024 in flight")
 PUTS = Row("Puts per second", "short", "Puts, 256 clients")
@@ -162,7 +178,7 @@ RESTART = Row("Restart of that member, to the first linearizable read", "many-ke
 BESIDE_SMALL = Row("p99 latency of 50 puts/s beside [another client's](../operating/sizing.md#fairness) 8,000 small puts",
                    "neighbors", "50 puts a second beside 8,000 small puts", "p99_ms")
 BESIDE_LARGE = Row("The same beside 512 puts of 200 KB", "neighbors", "50 puts a second beside 512 puts of 200 KB", "p99_ms")
-HEADLINE = (SUSTAINED, LOW_LATENCY, MANY_WATCHERS, KILLED, FROZEN, ON_GP3)
+HEADLINE = (SUSTAINED, LOW_LATENCY, ON_GP3, MANY_WATCHERS, KILLED, FROZEN)
 COMPARED = (
     PEAK_PUTS, PEAK_GETS, PUTS,
     Row("Linearizable gets per second", "short", "Linearizable gets, 256 clients"),
@@ -172,6 +188,7 @@ COMPARED = (
     Row("Transactions of one put per second, 100 clients", "short", "Transactions of one put, 100 clients"),
     Row("Ranges of 1,000 keys per second, 16 clients", "short", "Ranges of 1,000 keys, 16 clients"),
     MIX, LOW_RATE,
+    Row("Highest rate of puts with a p99 latency under 10 ms, on the shared disk", "low-latency", STEADY),
     Row("Median put latency, one client", "short", "Puts, one client", "p50_ms"),
     dataclasses.replace(MANY_WATCHERS, label="Median watch latency, 10,000 watchers at 10 puts/s", metric="p50_ms"),
     Row("p99 watch latency, 100 watchers at 500 puts/s", "frequent-events", STEADY, "p99_ms"),
@@ -181,9 +198,10 @@ COMPARED = (
     Row("The same beside 256 ranges of 10,000 keys", "neighbors", "50 puts a second beside 256 ranges of 10,000 keys", "p99_ms"),
 )
 # The threads of which a member has one, however many cores it has.
-SINGLE_THREADS = {"cairn-apply": "The applier", "cairn-log": "The log's writer", "rocksdb:high": "RocksDB's flushes",
-                  "cairn-store": "The store's worker", "cairn-replica": "The replica", "cairn-peers": "Dialled peer streams",
-                  "cairn-peer-port": "Accepted peer streams"}
+# Which of the two threads for peers has a stream depends on the members' IDs, so one of them may have all.
+SINGLE_THREADS = {"The applier": ["cairn-apply"], "Peer streams": ["cairn-peers", "cairn-peer-port"],
+                  "The log's writer": ["cairn-log"], "RocksDB's flushes": ["rocksdb:high"], "The store's worker": ["cairn-store"],
+                  "The replica": ["cairn-replica"]}
 
 
 def compared_table(results: Results, rows: Iterable[Row]) -> str:
@@ -199,8 +217,8 @@ def disk_rows(results: Results) -> Iterator[Sequence[str]]:
 
 
 def thread_rows(results: Results) -> Iterator[Sequence[str]]:
-    for thread, label in SINGLE_THREADS.items():
-        micros = [each["leader_threads_us"].get(thread, 0) for each in results.rounds("threads", STEADY)]
+    for label, names in SINGLE_THREADS.items():
+        micros = [sum(each["leader_threads_us"].get(name, 0) for name in names) for each in results.rounds("threads", STEADY)]
         if not any(micros):
             yield label, MISSING, MISSING
         else:

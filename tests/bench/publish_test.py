@@ -65,6 +65,16 @@ class Publish(unittest.TestCase):
         self.record("tls-new", LOW_RATE, [2000], [4000], errors=7, reached_rate=False)
         self.assertIn("| 2.0 ms (7 failed) (fell behind) |", self.render())
 
+    def test_a_round_in_which_etcd_fell_behind_counts_for_no_ratio(self):
+        def run(rate, reached=True):
+            return {"per_second": rate, "errors": 0, "reached_rate": reached}
+
+        rounds = {"cairn, three nodes": [run(900), run(100, False), run(800)],
+                  "etcd, three nodes": [run(300), run(200), run(0, False)]}
+        save(self.folder / "short-new.json", {"report": {"rounds": {PUTS.load: rounds}}})
+        self.assertIn("| 800 (fell behind in 1 of 3) | 250 (fell behind in 1 of 3) | 3.5.1 | no difference shown (0.50–3.0) |",
+                      self.render())
+
     def test_no_earlier_figure_stays_and_the_prose_does(self):
         before = self.pages()
         self.assertFalse(write_pages(self.root, Results(self.folder)))
