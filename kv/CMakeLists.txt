@@ -53,8 +53,8 @@ cairn_library(cairn_store
   PCH grpc)
 
 cairn_library(cairn_apply
-  SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/range_index.cc watch/response.cc watch/stream.cc
-          watch/watcher.cc
+  SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/quiet_ranges.cc watch/range_index.cc watch/response.cc
+          watch/stream.cc watch/watcher.cc
           apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_keys.cc apply/command_table.cc
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
@@ -103,7 +103,8 @@ cairn_library(cairn_node
           node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
           node/node_tls.cc
           node/parts/archive.cc node/parts/backups.cc node/parts/initial_version.cc node/parts/jobs.cc node/parts/part.cc
-          node/parts/prefix_quotas.cc node/parts/repair.cc node/parts/root_password.cc node/parts/takeover.cc node/parts/tracing.cc
+          node/parts/prefix_quotas.cc node/parts/quiet_range_exchange.cc node/parts/repair.cc node/parts/root_password.cc
+          node/parts/takeover.cc node/parts/tracing.cc
           node/resources/memory_budgets.cc
           node/supervision/await_admission.cc node/supervision/enrollment_service.cc node/supervision/found_from_backup.cc
           node/supervision/progress_sampler.cc node/supervision/report_exchange.cc node/supervision/supervision.cc

@@ -43,6 +43,7 @@
 #include "kv/telemetry/log/log.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "kv/watch/hub.h"
+#include "kv/watch/quiet_ranges.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
@@ -137,6 +138,7 @@ class RunningNode final : public Node {
   Lessor lessor_{[this] { return database().leases(); }};
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<MemberChanges> member_changes_;
+  QuietRanges quiet_ranges_;
   std::unique_ptr<Hub> hub_;
   std::optional<PartContext> context_;
   std::vector<std::unique_ptr<Part>> parts_;  // Constant while a port is open.
@@ -214,6 +216,7 @@ void RunningNode::MakeReplica(raft::RestoredState restored) {
           .choose_successor = [this] { return context_->choose_successor(); }});
   HubOptions watch_options = WatchOptionsOf(settings_, resources_);
   watch_options.files = &storage_.response_memory().files();
+  watch_options.quiet_ranges = &quiet_ranges_;
   hub_ = Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
@@ -238,6 +241,7 @@ absl::Status RunningNode::MakeParts() {
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakePrefixQuotaRecount(context));
   parts_.push_back(MakePrefixQuotaReports(context));
+  parts_.push_back(MakeQuietRangeExchange(context, quiet_ranges_));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));
   return absl::OkStatus();
@@ -331,7 +335,10 @@ ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
   api.metrics = {.lease_counts = &store->lease_counts(),
                  .replica = &replica_->metrics(),
                  .transport = [this] { return transport_->stats(); },
-                 .tls_sources = [this] { return std::vector{tls_.client(), tls_.peer()}; }};
+                 .tls_sources =
+                     [this] {
+                       return std::vector{tls_.client(), tls_.peer()};
+                     }};
   api.follow = {.phase = [this] { return context_->phase(); }, .state = [store] { return store->follow(); }};
   for (const auto& part : parts_) part->Extend(api);
   return api;

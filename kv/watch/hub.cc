@@ -10,6 +10,7 @@
 
 #include "kv/store/record_arena.h"
 #include "kv/watch/hub_state.h"
+#include "kv/watch/quiet_ranges.h"
 #include "kv/watch/stream.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
@@ -89,9 +90,21 @@ class RingHub final : public Hub {
     Call(wakes);
   }
 
-  void OnCompacted(Revision /*compacted*/) override {
-    // A lagging watcher detects the compaction when it reads the history. Its events may still be in the
-    // ring, and then it is not affected.
+  // A lagging watcher detects the compaction when it reads the history. Its events may still be in the ring,
+  // and then it is not affected. A client that gets progress notifications resumes from those.
+  void OnCompacted(Revision compacted) override {
+    QuietRanges* const quiet = state_.options.quiet_ranges;
+    if (quiet == nullptr) return;
+    quiet->DropBefore(compacted);
+    absl::MutexLock lock(&state_.mu);
+    const Revision last = state_.ring.last();
+    state_.index.ForEach([&](const RangeGroup& group) {
+      for (const WatcherState& watcher : group.waiting) {
+        if (watcher.progress_notify || watcher.quiet_from >= compacted) continue;
+        quiet->Add({.range = group.range, .puts = watcher.puts, .deletions = watcher.deletions},
+                   watcher.quiet_from, last);
+      }
+    });
   }
 
   void OnStateReplaced(Revision current, Revision /*compacted*/) override {

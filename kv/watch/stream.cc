@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/watch/hub_state.h"
+#include "kv/watch/quiet_ranges.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
@@ -49,6 +50,24 @@ void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, WatcherState&
     if (filter == etcdserverpb::WatchCreateRequest::NOPUT) watcher.puts = false;
     if (filter == etcdserverpb::WatchCreateRequest::NODELETE) watcher.deletions = false;
   }
+}
+
+// The first revision that a watch from `start` has to read; nullopt if it may have missed an event.
+std::optional<Revision> FirstToRead(const HubOptions& options, const QuietRanges::Selection& selection,
+                                    Revision start, Revision compacted, Revision current) {
+  if (start >= compacted) return start;
+  if (options.quiet_ranges == nullptr) return std::nullopt;
+  const std::optional<Revision> quiet = options.quiet_ranges->QuietThrough(selection, start);
+  if (!quiet || *quiet < Previous(compacted)) return std::nullopt;
+  return std::max(compacted, Next(std::min(*quiet, current)));
+}
+
+// A watch without a start begins after `now`, but etcd's Go client resumes it at `now`. So its quiet span
+// includes that revision if the ring shows that it left the range alone.
+Revision QuietFromCreation(const EventRing& ring, const KeyRange& range, Revision now) {
+  const auto touches = [&range](const Event& event) { return range.Contains(event.key); };
+  if (now == kFirstRevision) return now;
+  return ring.Contains(now) && std::ranges::none_of(ring.At(now)->events(), touches) ? now : Next(now);
 }
 
 }  // namespace
@@ -146,24 +165,29 @@ void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range
                       Revision start) {
   WatcherState& watcher = *owned;
   const Revision compacted = hub_.reader.compacted_revision();
-  const bool too_old = start.value() != 0 && start < compacted;
+  const std::optional<Revision> first =
+      start.value() == 0
+          ? start
+          : FirstToRead(hub_.options, {.range = range, .puts = watcher.puts, .deletions = watcher.deletions},
+                        start, compacted, readable);
   Revision now;
   {
     absl::MutexLock lock(&hub_.mu);
     now = std::max(readable, hub_.ring.last());
     watchers_.Insert(std::move(owned));
-    if (!too_old) {
+    if (first) {
       if (start > now) watcher.future_start = start;
       // Clients resume every watch from a progress response, which would move this one before its start.
       if (start > Next(now)) progress_.Drop();
       watcher.group = &hub_.index.FindOrCreate(range, hub_.ring.last());
       ++watcher.group->watcher_count;
       watcher.resumes_from = start.value() == 0 ? now : start;
-      Reschedule(watcher, {.main = start.value() == 0 ? Next(now) : start});
+      watcher.quiet_from = start.value() == 0 ? QuietFromCreation(hub_.ring, range, now) : start;
+      Reschedule(watcher, {.main = start.value() == 0 ? Next(now) : *first});
     }
   }
   QueueNotice(now, {.watch_id = watcher.id, .created = true});
-  if (too_old) {
+  if (!first) {
     QueueNotice(Revision{0}, {.watch_id = watcher.id, .canceled = true, .compact_revision = compacted});
     absl::MutexLock lock(&hub_.mu);
     watchers_.Retire(watcher);
@@ -381,7 +405,7 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
     Reschedule(watcher, next);
     if (!builder.newest()) return std::nullopt;
     watcher.sent_since_tick = true;
-    watcher.resumes_from = Next(*builder.newest());
+    watcher.resumes_from = watcher.quiet_from = Next(*builder.newest());
     last_pause_ticks_ = 0;
     // etcd reports the store's revision during catch-up, so a client that resumes from it misses events. Here
     // the header has the last scanned revision, which may be ahead of the feed. Only the response that

@@ -71,6 +71,36 @@ class Availability(unittest.TestCase):
         self.assertEqual(watch.read().header.revision, revision)
         self.assertEqual(outcome(watch.read), "UNAVAILABLE etcdserver: server stopped")
 
+    def test_a_quiet_watch_resumes_at_any_member_after_a_crash(self):
+        nodes = self.cluster.nodes
+        rpc = Rpc(nodes[0].client)
+        watch = rpc.stream("Watch").send(create_request={"key": b"quiet"})
+        self.addCleanup(watch.close)
+        self.assertTrue(watch.read().created)
+        event = rpc.Put(key=b"quiet").header.revision
+        self.assertEqual(len(watch.read().events), 1)
+        rpc.Compact(revision=[rpc.Put(key=b"busy").header.revision for _ in range(3)][-1])
+        wait_for(lambda: all((node.data / "quiet-ranges").exists() for node in nodes), "each member's record")
+
+        def resumed(node, start):
+            stream = Rpc(node.client).stream("Watch").send(create_request={"key": b"quiet", "start_revision": start})
+            self.addCleanup(stream.close)
+            self.assertTrue(stream.read().created)
+            return stream.read()
+
+        nodes[0].kill()
+        self.assertTrue(outcome(watch.read).startswith("UNAVAILABLE"))  # And no response without events before.
+        wait_for(lambda: outcome(Rpc(nodes[1].client).Put, key=b"quiet", value=b"later") == "OK", "a leader")
+        self.assertEqual(resumed(nodes[1], event + 1).events[0].kv.value, b"later")
+        self.assertTrue(resumed(nodes[1], event).canceled)
+        for node in nodes[1:]:
+            node.kill()
+        for node in nodes:
+            node.start()
+        self.cluster.wait_ready()
+        for node in nodes:
+            self.assertEqual(resumed(node, event + 1).events[0].kv.value, b"later")
+
     def test_a_learner_refuses_with_the_code_that_the_client_retries(self):
         learner = self.cluster.new_node("learner")
         rpc = Rpc(self.cluster.nodes[0].client)

@@ -125,6 +125,7 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kPeerRpc, "/cairn.v1.Diagnosis/Diagnose", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kAlways},
+    {kPeerRpc, "/cairn.kv.v1.Watches/ShareQuietRanges", kAlways},
     {kPeerRpc, "/cairn.kv.v1.PeerReports/Exchange", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Survey/Ask", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Enrollment/Probe", kAlways},

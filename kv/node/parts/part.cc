@@ -71,9 +71,9 @@ bool PartContext::CanSelfRepair() const {
   return settings.self_repair && repair::HasQuorumWithout(database().members()->config, self());
 }
 
-bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message) {
-  constexpr std::size_t kMaxBytes = 32 << 10;
-  if (request.message.Length() <= kMaxBytes && message.ParseFromString(api::ContentOf(request.message)))
+bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message,
+                      std::size_t max_bytes) {
+  if (request.message.Length() <= max_bytes && message.ParseFromString(api::ContentOf(request.message)))
     return true;
   request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed " + std::string(message.GetTypeName())},
                   {});

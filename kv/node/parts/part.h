@@ -106,6 +106,7 @@ class Part {
 };
 
 // Parses a peer's request. Responds with an error and returns false if it is malformed or too large.
-bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message);
+bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message,
+                      std::size_t max_bytes = 32 << 10);
 
 }  // namespace cairn::kv::node

@@ -28,6 +28,8 @@ std::unique_ptr<Part> MakeInitialVersion(const PartContext& member);
 std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);
 // Reports that usage to the API, the metrics and the log.
 std::unique_ptr<Part> MakePrefixQuotaReports(const PartContext& member);
+// Lets quiet watches resume at the peers, and after a restart.
+std::unique_ptr<Part> MakeQuietRangeExchange(const PartContext& member, QuietRanges& ranges);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);
 // Serves the peers that repair themselves, and reports this member's past repairs.
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);

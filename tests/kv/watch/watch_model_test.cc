@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "etcd/kv.pb.h"
+#include "kv/watch/quiet_ranges.h"
 #include "raft/base/rng.h"
 #include "tests/kv/watch/watch_test_base.h"
 
@@ -21,6 +22,7 @@ struct WatchModel {
   std::int64_t id = 0;
   std::int64_t next = 0;  // The lowest revision it has not been told of.
   bool open = false;
+  bool began_compacted = false;
 };
 
 class RandomRun {
@@ -46,6 +48,7 @@ class RandomRun {
 
   int delivered = 0;
   int cancelled = 0;
+  int resumed_before_compaction = 0;
 
  private:
   struct Client {
@@ -57,8 +60,9 @@ class RandomRun {
     std::int64_t fragment_of = 0;
   };
 
-  static HubOptions Options(std::uint64_t seed) {
+  HubOptions Options(std::uint64_t seed) {
     HubOptions options;
+    options.quiet_ranges = seed % 7 < 4 ? &quiet_ : nullptr;
     options.ring_bytes = seed % 3 == 0 ? 0 : 1000 * (seed % 20);
     options.previous_bytes = 500 * (seed % 5);
     options.catch_up_revisions = 1 + seed % 30;
@@ -128,6 +132,10 @@ class RandomRun {
     spec.no_put = rng_.Chance(1, 8);
     spec.no_delete = rng_.Chance(1, 8);
     const auto current = static_cast<std::uint64_t>(store_.current_revision().value());
+    // The same keys from another revision must not profit from what is known of the first watch.
+    if (const Client& other = Pick(); !other.watches.empty() && rng_.Chance(1, 3))
+      spec = other.watches[rng_.Below(other.watches.size())].spec;
+    if (rng_.Chance(1, 8)) spec.no_put = false;
     if (rng_.Chance(2, 3)) spec.start_revision = static_cast<std::int64_t>(rng_.Between(1, current + 3));
     Begin(client, {.spec = spec});
   }
@@ -136,6 +144,9 @@ class RandomRun {
   void Begin(Client& client, WatchModel watch) {
     client.stream->Create(watch.spec);
     client.watches.push_back(std::move(watch));
+    client.watches.back().began_compacted =
+        client.watches.back().spec.start_revision > 0 &&
+        client.watches.back().spec.start_revision < store_.compacted_revision().value();
     while (!client.watches.back().open) ASSERT_TRUE(TakeOne(client));
   }
 
@@ -248,6 +259,7 @@ class RandomRun {
     const std::int64_t last = std::get<0>(got.back());
     ASSERT_EQ(got, Expected(watch, watch.next, last)) << "step " << step_;
     ASSERT_GE(response.header().revision(), last);
+    resumed_before_compaction += std::exchange(watch.began_compacted, false) ? 1 : 0;
     ASSERT_TRUE(Expected(watch, last + 1, response.header().revision()).empty())
         << "a client that resumes after the header's revision would miss something";
     watch.next = std::max(last, response.header().revision()) + 1;
@@ -277,6 +289,7 @@ class RandomRun {
 
   Rng rng_;
   FakeStore store_;
+  QuietRanges quiet_;
   std::unique_ptr<Hub> hub_;
   std::vector<Client> clients_;
   int step_ = 0;
@@ -285,17 +298,20 @@ class RandomRun {
 TEST(WatchModel, EveryWatchGetsEveryRevisionOnceInOrderAndWhole) {
   int delivered = 0;
   int cancelled = 0;
+  int resumed = 0;
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     RandomRun run(seed);
     run.Go(400);
     delivered += run.delivered;
     cancelled += run.cancelled;
+    resumed += run.resumed_before_compaction;
     ASSERT_FALSE(::testing::Test::HasFailure());
   }
   // Else the run above has shown nothing.
   EXPECT_GT(delivered, 100000);
   EXPECT_GT(cancelled, 1000);
+  EXPECT_GT(resumed, 20);
 }
 
 }  // namespace
