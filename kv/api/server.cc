@@ -57,7 +57,9 @@ class OnePortServer final : public ApiServer {
     Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
     for (ListenAddress& address : clients.listen) address.prefers_http2 = address.serves_grpc;
     clients.tls_threads = backend_.options.tls_threads;
-    clients.admits = std::bind_front(&OnePortServer::MayConnect, this);
+    clients.admits = [this](int descriptor) {
+      return descriptor < backend_.limits.max_descriptor_of_own_client() || MayConnect(descriptor);
+    };
     CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(std::move(clients)));
     if (!backend_.options.listen_probes.empty()) {
       CAIRN_ASSIGN_OR_RETURN(probes_,
@@ -189,11 +191,13 @@ class OnePortServer final : public ApiServer {
   }
 
   void AddHttp1(api::AcceptedConnection connection) {
+    if (!MayConnect(connection.socket->descriptor())) return;
     Count(*connection.socket);
     http_->Add(std::move(connection));
   }
 
   void AddHttp2(api::AcceptedConnection connection) {
+    connection.is_for_own_client = !MayConnect(connection.socket->descriptor());
     Count(*connection.socket);
     Poller& poller = *pollers_[next_poller_++ % backend_.options.pollers];
     poller.loop().Post([&poller, connection = std::move(connection)]() mutable {

@@ -28,6 +28,9 @@ def frame(stream, kind, flags, body):
     return len(body).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + body
 
 
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(0, SETTINGS, 0, b"\0\4" + bytes(4))
+
+
 class Hog:
     """An HTTP/2 client that gives its responses no window, and closes nothing."""
 
@@ -39,7 +42,7 @@ class Hog:
 
     def connect(self):
         connection = self.test.enterContext(socket.create_connection(self.node.client.split(":"), 120, (HOST, 0)))
-        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(0, SETTINGS, 0, b"\0\4" + bytes(4)))
+        connection.sendall(PREFACE)
         return connection
 
     def discard(self):
@@ -146,7 +149,23 @@ class SharedLimitsTest(DoctorCase):
             wait_for(lambda: node.metric('cairn_limit_rejections_total{limit="streams"}') == 400 * count - 8192 // 64,
                      "the ended streams")
 
-    def check(self, limit, exhaust):
+    def test_doctor_works_on_the_host_of_a_client_that_leaks_connections(self):
+        node = self.start_limited()
+        host, port = node.client.split(":")
+
+        def is_served():
+            connection = self.enterContext(socket.create_connection((host, port), 120))
+            with contextlib.suppress(ConnectionError):
+                connection.sendall(PREFACE)
+                return connection.recv(1) != b""
+            return False
+
+        self.assertLess(sum(is_served() for _ in range(DESCRIPTORS)), DESCRIPTORS - 768)
+        wait_for(lambda: f"limit=connections client={host}" in node.log_text(), "the warning")
+        self.assertFalse(is_served())
+        self.assertIn(f"Client {host}", self.doctor(node, "-w", "json").stdout)
+
+    def start_limited(self):
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         self.cluster = Cluster(CAIRND, 1, ["--memory-limit=256MiB", "--bcrypt-cost=4"])
@@ -154,6 +173,10 @@ class SharedLimitsTest(DoctorCase):
         run = node.run
         node.run = lambda arguments, preexec: run(["prlimit", f"--nofile={DESCRIPTORS}", *arguments], preexec)
         self.enterContext(self.cluster)
+        return node
+
+    def check(self, limit, exhaust):
+        node = self.start_limited()
         root = users.enable(node)
         for name in ("app", "hog"):
             users.add_user(root, name)

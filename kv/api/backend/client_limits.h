@@ -26,6 +26,10 @@ class ClientLimits {
   [[nodiscard]] int max_descriptor() const { return max_descriptor_; }
   [[nodiscard]] int max_reserved_descriptor() const;
   [[nodiscard]] bool MayConnect(const Holder& holder, int descriptor);
+  // Below this descriptor, cairn's own client may connect from any host, so that `doctor` can name a leak.
+  [[nodiscard]] int max_descriptor_of_own_client() const {
+    return max_descriptor_ + (max_reserved_descriptor() - max_descriptor_) / 2;
+  }
   [[nodiscard]] SharedLimit::Share CountConnection(const Holder& holder) {
     return connections_.Take(holder, 1);
   }

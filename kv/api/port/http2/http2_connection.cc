@@ -104,6 +104,7 @@ Http2Connection::Http2Connection(Http2Loop& loop, AcceptedConnection accepted)
     : loop_(loop),
       socket_(std::move(accepted.socket)),
       serves_http_(accepted.serves_http),
+      is_for_own_client_(accepted.is_for_own_client),
       first_bytes_(std::move(accepted.first_bytes)),
       client_(ClientConnection::Make(socket_->address(), this)),
       session_(loop.port, loop.buffers, *client_, Callbacks(), this, [this] { Wake(); }),
@@ -231,13 +232,12 @@ Diversion::Mode Http2Connection::DiversionMode() const {
 void Http2Connection::OnSettings(const nghttp2_settings& settings) {
   has_settings_ack_ |= (settings.hd.flags & NGHTTP2_FLAG_ACK) != 0;
   if (std::exchange(has_settings_, true)) return;
-  bool is_own_client = false;
   for (const auto& [id, value] : std::span(settings.iv, settings.niv)) {
     first_settings_ |= std::uint64_t{1} << (static_cast<std::uint32_t>(id) % 64);
-    is_own_client |= id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == Diversion::kOwnClientTableSize;
+    is_own_client_ |= id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == Diversion::kOwnClientTableSize;
   }
   if (hold_ == Hold::kNone) return;
-  hold_ = is_own_client ? Hold::kNone : ChooseHold();
+  hold_ = is_own_client_ ? Hold::kNone : ChooseHold();
   loop_.holds_handshakes |= hold_ != Hold::kNone;
 }
 
@@ -364,6 +364,7 @@ void Http2Connection::Parse(std::string_view bytes) {
   for (std::size_t i = 0; i < resets; ++i) {
     if (!limits_.AllowReset(last_read_)) violation_ = "too_many_resets";
   }
+  if (has_settings_ && is_for_own_client_ && !is_own_client_) return Close();
   if (has_settings_) close_at_ = Clock::time_point::max();
   if (result >= 0 && violation_.empty()) {
     if (unprocessed_) ExcludeUnprocessed();

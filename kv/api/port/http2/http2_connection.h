@@ -110,6 +110,7 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   Http2Loop& loop_;
   const std::unique_ptr<Socket> socket_;
   const bool serves_http_;
+  const bool is_for_own_client_;
   std::string first_bytes_;
   const std::shared_ptr<ClientConnection> client_;
   Http2Session session_;
@@ -122,10 +123,12 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   StreamId highest_reset_ = 0;  // By us. Up to it, frames for a closed stream may have been in flight.
   std::string_view violation_;  // The limit that the client has exceeded.
 
-  Hold hold_ = DiversionMode() == Diversion::Mode::kOff ? Hold::kNone : Hold::kUntilSettings;
+  Hold hold_ =
+      DiversionMode() == Diversion::Mode::kOff && !is_for_own_client_ ? Hold::kNone : Hold::kUntilSettings;
   const Clock::time_point hold_until_ = Clock::now() + Diversion::kMaxHold;
   std::optional<Unprocessed> unprocessed_;
   std::uint64_t first_settings_ = 0;  // As in Diversion::Client.
+  bool is_own_client_ = false;
   bool has_settings_ack_ = false;
   // The client has not waited for the handshake, as proxies do not, so a hold would not keep its calls away.
   bool skips_handshake_ = false;

@@ -91,6 +91,9 @@ struct AcceptedConnection {
   std::unique_ptr<Socket> socket;
   std::string first_bytes = {};  // Read already.
   bool serves_http = true;       // Copied from the listener.
+  // Its host has used up its descriptors. Any client but cairn's is closed before the HTTP/2 handshake, which
+  // makes it back off.
+  bool is_for_own_client = false;
 };
 
 struct RemoteAddress {
