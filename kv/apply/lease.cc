@@ -188,8 +188,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context,
   const LeaseId id{request->id()};
   if (context.writer.leases().Find(id)) return RejectedResult(context, errors::LeaseExists());
   ++context.leases.granted;
+  const bool has_tenants = !context.writer.quotas().table().empty();
   context.writer.GrantLease(
-      id, {.ttl_seconds = request->ttl(), .deadline = DeadlineAfter(context.time, request->ttl())});
+      id, {.ttl_seconds = request->ttl(), .deadline = DeadlineAfter(context.time, request->ttl())},
+      has_tenants ? context.principal.user : std::string_view());
   MessageWriter out(context.pin_bytes);
   out.Int(kGrantedId, request->id());
   out.Int(kGrantedTtl, request->ttl());

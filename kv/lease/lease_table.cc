@@ -6,11 +6,15 @@
 
 namespace cairn::kv {
 
-void LeaseTable::Add(LeaseId id, const GrantedLease& lease) {
+void LeaseTable::Add(LeaseId id, const GrantedLease& lease, std::string_view user) {
   absl::MutexLock lock(&mu_);
   const bool added = leases_.try_emplace(id, lease).second;
   CAIRN_ASSERT(added, "lease {} granted twice", id);
   by_deadline_.emplace(lease.deadline, id);
+  if (user.empty()) return;
+  const auto count = count_by_user_.try_emplace(std::string(user)).first;
+  ++count->second;
+  users_.emplace(id, count);
 }
 
 void LeaseTable::SetDeadline(LeaseId id, ClusterTime deadline) {
@@ -28,6 +32,8 @@ void LeaseTable::Remove(LeaseId id) {
   CAIRN_ASSERT(found != leases_.end(), "no lease {} to end", id);
   by_deadline_.erase({found->second.deadline, id});
   leases_.erase(found);
+  if (const auto user = users_.extract(id); user && --user.mapped()->second == 0)
+    count_by_user_.erase(user.mapped());
 }
 
 std::optional<GrantedLease> LeaseTable::Find(LeaseId id) const {
@@ -40,6 +46,12 @@ std::optional<GrantedLease> LeaseTable::Find(LeaseId id) const {
 std::size_t LeaseTable::size() const {
   absl::MutexLock lock(&mu_);
   return leases_.size();
+}
+
+std::size_t LeaseTable::CountOf(std::string_view user) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = count_by_user_.find(user);
+  return found == count_by_user_.end() ? 0 : found->second;
 }
 
 std::vector<LeaseId> LeaseTable::DueBy(ClusterTime time, std::size_t max) const {

@@ -7,7 +7,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,24 +31,29 @@ struct GrantedLease {
 // any thread may read.
 class LeaseTable {
  public:
-  // REQUIRES: there is no lease `id`.
-  void Add(LeaseId id, const GrantedLease& lease);
+  // REQUIRES: there is no lease `id`. `user` is for CountOf() alone, and is not stored.
+  void Add(LeaseId id, const GrantedLease& lease, std::string_view user = {});
   // REQUIRES: there is a lease `id`.
   void SetDeadline(LeaseId id, ClusterTime deadline);
   void Remove(LeaseId id);
 
   [[nodiscard]] std::optional<GrantedLease> Find(LeaseId id) const;
   [[nodiscard]] std::size_t size() const;
+  [[nodiscard]] std::size_t CountOf(std::string_view user) const;
   // Returns up to `max` leases with a deadline at or before `time`, earliest first.
   [[nodiscard]] std::vector<LeaseId> DueBy(ClusterTime time, std::size_t max) const;
   // Returns all leases, earliest deadline first. Not atomic: a concurrent renewal may not affect the order.
   [[nodiscard]] std::vector<LeaseId> ListByDeadline() const;
 
  private:
+  using CountByUser = std::map<std::string, std::size_t, std::less<>>;
+
   mutable absl::Mutex mu_;
   absl::flat_hash_map<LeaseId, GrantedLease> leases_ ABSL_GUARDED_BY(mu_);
   // Invariant: one element per lease.
   absl::btree_set<std::pair<ClusterTime, LeaseId>> by_deadline_ ABSL_GUARDED_BY(mu_);
+  CountByUser count_by_user_ ABSL_GUARDED_BY(mu_);  // Invariant: no count is 0.
+  absl::flat_hash_map<LeaseId, CountByUser::iterator> users_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv

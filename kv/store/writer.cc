@@ -124,10 +124,10 @@ void Writer::Detach(LeaseId lease, std::string_view key) {
   attached_in_batch_.insert(lease);
 }
 
-void Writer::GrantLease(LeaseId id, const GrantedLease& lease) {
+void Writer::GrantLease(LeaseId id, const GrantedLease& lease, std::string_view user) {
   if (StoreObserver* observer = generation_->options().observer)
     observer->OnLease(*this, id, lease.ttl_seconds);
-  generation_->leases().Add(id, lease);
+  generation_->leases().Add(id, lease, user);
   sum_added_ += HashOf(id, lease);
   batch_->Put(Family::kLease, schema::LeaseRow(id), schema::EncodeLease(lease));
 }

@@ -79,8 +79,8 @@ class Writer {
   // --- Leases. Put() and Delete() maintain the attachments. ---
 
   [[nodiscard]] const LeaseTable& leases() const { return generation_->leases(); }
-  // REQUIRES: there is no lease `id`.
-  void GrantLease(LeaseId id, const GrantedLease& lease);
+  // REQUIRES: there is no lease `id`. `user` is as in LeaseTable::Add().
+  void GrantLease(LeaseId id, const GrantedLease& lease, std::string_view user = {});
   // REQUIRES: there is a lease `id`.
   void SetLeaseDeadline(LeaseId id, ClusterTime deadline);
   // REQUIRES: the same entry has deleted the lease's keys, or the followed etcd will. No SplitIfLarge() may

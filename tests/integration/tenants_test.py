@@ -51,6 +51,31 @@ class TenantsTest(ArchiveCase):
         quotas(cluster.nodes[0], as_user("root"))
         return cluster
 
+    def test_a_tenant_that_leaks_leases_is_stopped_once_they_are_scarce(self):
+        first, second, _ = self.shared(3, f"--quota-backend-bytes={12 << 20}").nodes  # Scarce from 12,288 on.
+        a, b, root = login(first, "a"), login(second, "b"), login(first, "root")
+        add_user(root, "c")
+
+        def grant(rpc, count):
+            batches = ([rpc.start("LeaseGrant", TTL=3600) for _ in range(500)] for _ in range(count // 500))
+            return [call.result().ID for batch in batches for call in batch]
+
+        leases = grant(a, 12_000)
+        for rpc in (login(first, "c"), root):  # Neither is a tenant.
+            grant(rpc, 10_500)
+        for node in (first, second):
+            self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60), "RESOURCE_EXHAUSTED .* 12000 leases, and only 0 keys")
+        b.Put(key=b"b/lock", lease=b.LeaseGrant(TTL=60).ID)
+        wait_for(lambda: re.search("limit=leases .*user=a", first.log_text()), "the warning")
+        self.assertEqual(a.LeaseKeepAlive(ID=leases[0]).TTL, 3600)
+
+        for at in range(0, 1000, 100):
+            a.Txn(success=[{"request_put": {"key": b"a/%d" % i, "lease": leases[i]}} for i in range(at, at + 100)])
+        for call in [a.start("LeaseRevoke", ID=lease) for lease in leases[-1001:]]:
+            call.result()
+        self.assertEqual(outcome(a.LeaseGrant, TTL=60), "OK")
+        self.assertRegex(outcome(a.LeaseGrant, TTL=60), "11000 leases, and only 1000 keys")
+
     def test_a_full_tenant_stops_nobody_else_and_recovers(self):
         first, second, third = self.shared(3, f"--quota-backend-bytes={12 << 20}").nodes
         a, root = login(second, "a"), login(first, "root")

@@ -34,6 +34,9 @@ ClientLimits::ClientLimits(const ApiOptions& options, const Hub& hub)
       json_calls(options.max_json_calls),
       hub_(hub),
       max_leases_(options.max_leases),
+      scarce_from_(options.quota_bytes > 0
+                       ? std::min(max_leases_ / 2, static_cast<std::size_t>(options.quota_bytes >> 10))
+                       : max_leases_ / 2),
       max_descriptor_(MaxDescriptor()),
       connections_(static_cast<std::size_t>(max_descriptor_)),
       excess_leases_(options.max_leases / 64) {}
@@ -57,6 +60,11 @@ bool ClientLimits::MayGrantLease(const Holder& holder) {
   if (share == nullptr) return false;
   excess_grants_.push_back(std::move(share));
   return true;
+}
+
+bool ClientLimits::AreLeasesScarce() const {
+  const absl::MutexLock lock(&mu_);
+  return leases_ >= scarce_from_;
 }
 
 void ClientLimits::Tick(Clock::time_point now, std::size_t leases) {

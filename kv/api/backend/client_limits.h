@@ -36,6 +36,9 @@ class ClientLimits {
 
   // A lease has no owner, so only the grants beyond the cluster's limit are shared out.
   [[nodiscard]] bool MayGrantLease(const Holder& holder);
+  // Whether there are half as many leases as the limit, or one for each KiB of the store's quota.
+  [[nodiscard]] bool AreLeasesScarce() const;
+  void CountLeaseRejection(const Holder& holder) { excess_leases_.CountRejection(holder); }
 
   // Logs the shortages.
   void Tick(Clock::time_point now, std::size_t leases);
@@ -60,6 +63,7 @@ class ClientLimits {
 
   const Hub& hub_;
   const std::size_t max_leases_;
+  const std::size_t scarce_from_;
   const int max_descriptor_;
   SharedLimit connections_;
   SharedLimit excess_leases_;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kv/api/access/access_control.h"
@@ -113,6 +114,7 @@ struct ApiDependencies {
   std::function<std::shared_ptr<const PrefixQuotaTable>()> prefix_quotas = [] {
     return std::make_shared<PrefixQuotaTable>();
   };
+  std::function<std::size_t(std::string_view user)> leases_of = [](std::string_view) { return 0; };
 };
 
 }  // namespace cairn::kv

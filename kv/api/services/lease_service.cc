@@ -12,6 +12,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/sizes/prefix_quota_precheck.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
@@ -139,6 +140,7 @@ LeaseId RandomLeaseId() {
 Task ServeLeaseGrant(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseGrantRequest>());
   if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
+  CAIRN_CO_RETURN_IF_ERROR(CheckTenantLeases(call));
   if (!call.backend().limits.MayGrantLease(call.holder()))
     co_return TooManyLeases(call.backend().options.max_leases);
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, kLeaseCost));

@@ -108,7 +108,7 @@ void AddMetricsByPrefix(const PrefixQuotaTable& table, api::MetricFamilies& out)
                    {{"prefix", PrefixText(quota->prefix)}});
   };
   const auto counter = [&](const char* name, const std::string& help,
-                           std::atomic<std::uint64_t> PrefixQuota::* field) {
+                           std::atomic<std::uint64_t> PrefixQuota::*field) {
     out.Begin(name, help + " Needs --quota-metrics.", prometheus::MetricType::Counter);
     for (const auto& quota : table.all())
       out.AddCounter((*quota).*field, {{"prefix", PrefixText(quota->prefix)}});
@@ -138,6 +138,9 @@ class PrefixQuotaReports final : public Part {
 
   void Extend(ApiDependencies& api) override {
     api.prefix_quotas = [&database = member_.database()] { return database.quotas(); };
+    api.leases_of = [&database = member_.database()](std::string_view user) {
+      return database.leases().leases->CountOf(user);
+    };
   }
 
   absl::Status Step(const Tick& tick) override {

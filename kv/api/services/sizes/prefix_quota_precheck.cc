@@ -1,5 +1,7 @@
 #include "kv/api/services/sizes/prefix_quota_precheck.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -160,7 +162,51 @@ const PrefixQuota* FindRejectingQuota(Reader& reader, const TxnRequest& txn, con
   return nullptr;
 }
 
+// The keys in the prefixes to which `user` may write. Nullopt if it may also write outside all quotas.
+std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const auth::User& user,
+                                              const PrefixQuotaTable& table) {
+  if (user.HasRole(auth::kRoot)) return std::nullopt;
+  std::set<const PrefixQuota*> quotas;
+  std::int64_t keys = 0;
+  for (const std::string& name : user.roles) {
+    const auth::Role* const role = state.roles.Find(name);
+    if (role == nullptr) continue;
+    for (const auth::Permission& permission : role->permissions) {
+      if (permission.access == auth::Access::kRead) continue;
+      const KeyRange range = KeyRange::FromRequest(permission.key.view(), permission.range_end.view());
+      const PrefixQuota* const quota = table.Covering(range.begin);
+      if (quota == nullptr) return std::nullopt;
+      const KeyRange covered = KeyRange::FromPrefix(quota->prefix);
+      if (!covered.unbounded && (range.unbounded || range.end > covered.end)) return std::nullopt;
+      if (quota->counted_at.load() == PrefixQuota::kNeverCounted) return std::nullopt;
+      if (quotas.insert(quota).second) keys += quota->keys;
+    }
+  }
+  return keys;
+}
+
 }  // namespace
+
+// A lease has no prefix, so it counts through its user's keys, which the quotas limit. Leases beyond that
+// number certainly have no key. Some programs leave many such leases to expire, so the rule waits until
+// leases are scarce.
+absl::Status CheckTenantLeases(UnaryCall& call) {
+  constexpr std::int64_t kLeasesWithoutKeys = 10'000;
+  Backend& backend = call.backend();
+  const std::string& name = call.caller().principal.user;
+  if (name.empty() || !backend.limits.AreLeasesScarce()) return absl::OkStatus();
+  const auto leases = static_cast<std::int64_t>(backend.deps.leases_of(name));
+  const std::shared_ptr<const PrefixQuotaTable> table = backend.deps.prefix_quotas();
+  const std::shared_ptr<const auth::State> state = backend.access.state();
+  const auth::User* const user = state->users.Find(name);
+  if (leases < kLeasesWithoutKeys || table->empty() || user == nullptr) return absl::OkStatus();
+  const std::optional<std::int64_t> keys = CountKeysOfTenant(*state, *user, *table);
+  if (!keys || leases < *keys + kLeasesWithoutKeys) return absl::OkStatus();
+  backend.limits.CountLeaseRejection(call.holder());
+  return absl::ResourceExhaustedError(
+      fmt::format("etcdserver: this user has {} leases, and only {} keys under its quota: revoke some leases",
+                  leases, *keys));
+}
 
 bool ShouldPrecheck(const UnaryCall& call, std::uint64_t cost) {
   return (cost > kAlwaysPrecheckedCost || RemainingPrechecks() > 0) && !call.in_session() &&

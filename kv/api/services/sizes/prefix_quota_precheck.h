@@ -19,4 +19,7 @@ void NoteWriteResult(const absl::Status& result);  // On the poller, for ShouldP
 Task PrecheckPrefixQuotas(UnaryCall& call, const etcdserverpb::PutRequest& put);
 Task PrecheckPrefixQuotas(UnaryCall& call, const etcdserverpb::TxnRequest& txn);
 
+// Rejects a grant for a tenant that has far more leases than keys. No applier repeats this check.
+absl::Status CheckTenantLeases(UnaryCall& call);
+
 }  // namespace cairn::kv::api
