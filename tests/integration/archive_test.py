@@ -16,6 +16,7 @@ import suite
 from backup_test import ctl, restore_command
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster_version_test import wait_for_newest_version
 from wrong_clock import shifted_clock
 
 
@@ -207,6 +208,41 @@ class ArchiveTest(ArchiveCase):
         self.run_ctl("snapshot", "status", base)
         base.unlink()
         self.assertIn(f"{base.name} is missing", self.run_ctl("archive", "verify", self.flag, code=6))
+
+    def test_a_restore_to_a_moment_of_an_outage_names_the_users_whose_changes_have_no_time(self):
+        [node] = self.start(self.members(1)).nodes
+        wait_for_newest_version(node)
+        for command in ("user add stays --no-password", "user add leaves --no-password", "put k 1"):
+            self.at(node, command)
+        before = now()
+        self.archived()
+        self.stop(node)
+        away = self.archive.rename(self.archive.with_name("away"))
+        self.archive.write_text("not a directory")
+        self.start(node.cluster)
+        self.at(node, "user delete leaves")
+        idle = now()
+        self.at(node, "put k 2")
+        self.stop(node)
+        self.archive.unlink()
+        away.rename(self.archive)
+        self.start(node.cluster)
+        self.archived()
+
+        def restored(*flags):
+            [target] = self.members(1).nodes
+            target.cluster.extra.remove(self.flag)
+            return target, self.restore(target, *flags)
+
+        for moment in (idle, "3"):
+            self.assertIn("permissions may work again: user leaves. Repeat", restored("--to", moment)[1])
+        advised = re.search(r"or restore with --to (\S+)", restored("--to", "3")[1])[1]
+        for flags, users in ((["--to", before], ["leaves", "stays"]), (["--to", advised], ["stays"]), ([], ["stays"])):
+            target, output = restored(*flags)
+            self.assertNotIn("may work again", output)
+            self.start(target.cluster)
+            self.assertEqual(self.at(target, "user list").split(), users)
+            target.kill()
 
     def doctor(self, node):
         return ctl("--endpoints", node.client, "doctor", "-w", "json").stdout

@@ -3,16 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <thread>
+#include <utility>
+#include <vector>
 
+#include "kv/model/text.h"
 #include "kv/recovery/archive/base_backup.h"
 #include "kv/recovery/archive/find_target.h"
 #include "kv/recovery/archive/rows.h"
 #include "kv/recovery/objects/open_store.h"
 #include "kv/store/index/index_writer.h"
+#include "kv/store/schema/auth_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::recovery::archive {
@@ -85,6 +91,7 @@ class Replayer {
   }
 
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] const Rows& rows() const { return rows_; }  // Until Finish().
 
  private:
   absl::Status EndEntry() {
@@ -123,6 +130,59 @@ class Replayer {
   std::uint64_t bytes_ = 0;
 };
 
+// Finds the changes of users and roles that the archive cannot place before or after the target.
+//
+// A leader that has lost such changes, as by a restart while the destination was down, ends its upload with a
+// copy of all rows. Where that copy differs from the rows that the records before it lead to, something
+// changed at an unknown moment of that upload. A target within it gets the earlier state.
+class UndatedAuthChanges {
+ public:
+  // `restored` are the rows at the target.
+  explicit UndatedAuthChanges(const Rows& restored) {
+    std::ranges::copy_if(restored, std::inserter(rows_, rows_.end()),
+                         [](const auto& row) { return row.first.starts_with(schema::kAuthRowPrefix); });
+  }
+
+  // For each record after the target.
+  void Add(const pb::Record& record) {
+    if (!IsRow(record)) return;
+    if (record.row().empty()) {
+      before_copy_ = std::exchange(rows_, {});
+      copy_time_ = WallTime{record.time()};
+    } else if (record.row().starts_with(schema::kAuthRowPrefix)) {
+      ApplyRow(record, rows_);
+    }
+  }
+
+  [[nodiscard]] std::optional<std::string> Warning() const {
+    constexpr std::size_t kMaxNames = 10;
+    if (!before_copy_ || *before_copy_ == rows_) return std::nullopt;
+    std::vector<std::pair<std::string, std::string>> differing;
+    std::ranges::set_symmetric_difference(*before_copy_, rows_, std::back_inserter(differing));
+    std::vector<std::string> names;
+    for (const auto& [row, value] : differing) {
+      std::string name = EscapeUnprintable(std::string_view(row).substr(schema::kAuthRowPrefix.size()));
+      const std::size_t slash = name.find('/');  // After "user" or "role".
+      if (slash == std::string::npos) continue;
+      name[slash] = ' ';
+      if (names.empty() || names.back() != name) names.push_back(std::move(name));
+    }
+    if (names.size() > kMaxNames) {
+      names[kMaxNames] = fmt::format("and {} more", names.size() - kMaxNames);
+      names.resize(kMaxNames + 1);
+    }
+    return fmt::format(
+        "the archive does not show when these changed, so revoked passwords and permissions may work again: "
+        "{}. Repeat those changes, or restore with --to {}",
+        names.empty() ? "the auth settings" : JoinText(names, ", "), FormatWallTime(copy_time_));
+  }
+
+ private:
+  Rows rows_;
+  std::optional<Rows> before_copy_;
+  WallTime copy_time_;
+};
+
 std::uint64_t RestoreChecksum(const Target& target, const pb::Base& base, std::int64_t bump) {
   // The newest state of a running cluster can change without a revision.
   const std::uint64_t end = target.time == kMaxWallTime ? target.span->end().segment() : 0;
@@ -153,11 +213,19 @@ std::int64_t ChooseBump(const Catalog& catalog, const Target& target, const pb::
 
 absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectStore& objects,
                         const Target& target, const pb::Base& base, std::int64_t bump,
-                        const Progress& progress) {
+                        const ArchiveRestoreOptions& options) {
+  const Progress& progress = options.progress;
   CAIRN_ASSIGN_OR_RETURN(Rows rows, ReadRows(generation->kv(), nullptr));
   Replayer replayer(generation, std::move(rows));
-  CAIRN_RETURN_IF_ERROR(ForEachRecord(objects, target, base, progress,
-                                      [&](const pb::Record& record) { return replayer.Apply(record); }));
+  std::optional<UndatedAuthChanges> undated;
+  const std::function<void(const pb::Record&)> look_ahead = [&](const pb::Record& record) {
+    if (!undated) undated.emplace(replayer.rows());
+    undated->Add(record);
+  };
+  CAIRN_RETURN_IF_ERROR(ForEachRecord(
+      objects, target, base, progress, [&](const pb::Record& record) { return replayer.Apply(record); },
+      options.on_warning ? look_ahead : nullptr));
+  if (const auto warning = undated ? undated->Warning() : std::nullopt) options.on_warning(*warning);
   CAIRN_RETURN_IF_ERROR(replayer.Finish());
   if (generation->state().revision != target.revision) {
     return absl::DataLossError(fmt::format("the archived changes lead to revision {}, not to {}",
@@ -181,7 +249,7 @@ absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catal
     const std::int64_t bump = ChooseBump(catalog, target, *base, options);
     const auto replay = [&](const std::shared_ptr<Generation>& generation) {
       replay_failed_from = base->position().segment();
-      return ReplayOnto(generation, objects, target, *base, bump, options.progress);
+      return ReplayOnto(generation, objects, target, *base, bump, options);
     };
     const auto backup = OpenBase(objects, target.manifest->history(), *base, options.progress);
     const absl::StatusOr<RestoredStore> store =
@@ -260,7 +328,8 @@ absl::StatusOr<RestoredMember> RestoreMember(const Settings& settings, const Mem
       .on_retry =
           [&](const absl::Status& damage) {
             request.notice(fmt::format("{}; trying another base backup", MessageOf(damage)));
-          }};
+          },
+      .on_warning = [&](const std::string& warning) { request.notice("warning: " + warning); }};
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ObjectStore> objects,
                          OpenObjectStore({.url = request.url, .key_file = request.key_file}));
   CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(*objects));

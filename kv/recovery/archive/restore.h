@@ -24,6 +24,8 @@ struct ArchiveRestoreOptions {
   Progress progress = IgnoreProgress;
   // Called with the damage before another base is tried.
   std::function<void(const absl::Status&)> on_retry = {};
+  // Called if the restored users and roles may be older than the target.
+  std::function<void(const std::string& warning)> on_warning = {};
 };
 
 // RestoreStore() for a state in an archive. Equal targets give equal stores and checksums. Blocks; the

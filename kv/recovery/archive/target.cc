@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ranges>
 
 #include "kv/recovery/archive/segment_reader.h"
@@ -36,9 +37,9 @@ absl::Status ScanSpan(ObjectStore& objects, const Target& target, const Scan& sc
   if (scan.is_last(start)) return absl::OkStatus();
   SegmentReader reader(objects, *target.manifest);
   for (std::uint64_t number = start.segment(); number < target.span->end().segment(); ++number) {
-    CAIRN_RETURN_IF_ERROR(progress(
-        "reading changes", static_cast<std::uint64_t>(counter.complete().revision() - start.revision()),
-        static_cast<std::uint64_t>(target.revision.value() - start.revision())));
+    const std::int64_t reached = std::min(counter.complete().revision(), target.revision.value());
+    CAIRN_RETURN_IF_ERROR(progress("reading changes", static_cast<std::uint64_t>(reached - start.revision()),
+                                   static_cast<std::uint64_t>(target.revision.value() - start.revision())));
     CAIRN_ASSIGN_OR_RETURN(const pb::Segment* segment, reader.Read(number));
     CAIRN_ASSIGN_OR_RETURN(const bool more, ScanSegment(*segment, scan, counter));
     if (!more) return absl::OkStatus();
@@ -78,19 +79,26 @@ std::vector<const pb::Base*> BasesFor(const Target& target) {
 }
 
 absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
-                           const Progress& progress,
-                           absl::FunctionRef<absl::Status(const pb::Record&)> visit) {
+                           const Progress& progress, absl::FunctionRef<absl::Status(const pb::Record&)> visit,
+                           const std::function<void(const pb::Record&)>& visit_later) {
   CAIRN_ASSERT(base.position().revision() <= target.revision.value(), "base {} for revision {}",
                base.position().revision(), target.revision);
   const std::pair limit(target.revision.value(), target.index);
+  bool has_passed = false;
   const auto take = [&](const pb::Record& record) -> absl::StatusOr<bool> {
     const bool follows_revision = IsRow(record) && record.time() != 0;
-    if (std::pair(record.revision(), follows_revision ? record.index() : 0) > limit) return false;
-    CAIRN_RETURN_IF_ERROR(visit(record));
-    return true;
+    has_passed |= std::pair(record.revision(), follows_revision ? record.index() : 0) > limit;
+    if (!has_passed) CAIRN_RETURN_IF_ERROR(visit(record));
+    if (has_passed && visit_later) visit_later(record);
+    return !has_passed || visit_later != nullptr;
   };
-  const auto is_last = [&](const pb::Position& at) { return std::pair(at.revision(), at.index()) >= limit; };
-  return ScanFrom(objects, target, base, {.visit = take, .is_last = is_last}, progress);
+  const auto is_last = [&](const pb::Position& at) {
+    has_passed |= std::pair(at.revision(), at.index()) >= limit;
+    const bool covers = std::pair(at.revision(), at.time()) >= std::pair(limit.first, target.time.value());
+    return has_passed && (!visit_later || covers);
+  };
+  const absl::Status status = ScanFrom(objects, target, base, {.visit = take, .is_last = is_last}, progress);
+  return has_passed && absl::IsDataLoss(status) ? absl::OkStatus() : status;
 }
 
 Stamp StampOf(const pb::Record& record) {
