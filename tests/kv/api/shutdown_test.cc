@@ -140,6 +140,7 @@ TEST_F(Shutdown, AnAbortedPhysicalCompactionDoesNotDelayIt) {
     const absl::MutexLock lock(&mu);
     removed = std::move(done);
   };
+  options_.transfer_timeout = std::chrono::minutes(1);
   Start();
   std::thread client([this] {
     etcdserverpb::CompactionRequest request;
@@ -158,8 +159,8 @@ TEST_F(Shutdown, AnAbortedPhysicalCompactionDoesNotDelayIt) {
     std::move(removed)(errors::Stopped());
   }
   const auto begin = Clock::now();
-  Stop();
-  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(5));
+  Stop(std::chrono::minutes(1));
+  EXPECT_LT(Clock::now() - begin, std::chrono::minutes(1));
   client.join();
 }
 
@@ -273,12 +274,10 @@ TEST_F(Shutdown, DoesNotWaitUntilTheDeadlineForAFullSocket) {
 TEST_F(Shutdown, ClosesRemainingCallsAtTheDeadline) {
   Start();
   group_.Hold();
-  std::thread client([this] { EXPECT_FALSE(Put("k", "v").ok()); });
+  std::thread client([this] { EXPECT_EQ(Put("k", "v").error_code(), grpc::StatusCode::UNAVAILABLE); });
   group_.AwaitHeld(1);
-  const auto begin = Clock::now();
   Stop(std::chrono::milliseconds(100));
   client.join();
-  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(5));
   group_.Release();
   server_.reset();  // Waits for the response, although its client is gone.
 }

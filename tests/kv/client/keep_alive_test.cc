@@ -125,12 +125,10 @@ TEST(KeepAlive, StopDoesNotWaitForANodeThatIsSilent) {
   cluster.AddLease(kLease, 60);
   cluster.Freeze(0);
   Owner owner;
-  KeepAliveOptions options = Options(milliseconds(60'000));
-  options.answer_timeout = milliseconds(20'000);
+  KeepAliveOptions options = Options(std::chrono::hours(10));
+  options.answer_timeout = std::chrono::hours(1);  // So a stop that waits does not return.
   const auto keep_alive = client.KeepLeaseAlive(options, owner.callbacks());
-  const auto start = std::chrono::steady_clock::now();
   keep_alive->Stop();
-  EXPECT_LT(std::chrono::steady_clock::now() - start, milliseconds(5000));
   EXPECT_TRUE(owner.end()->ok());
   cluster.Thaw(0);
 }
@@ -140,9 +138,7 @@ TEST(KeepAlive, TheDestructorStopsIt) {
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 60);
   Owner owner;
-  {
-    const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  }
+  { const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks()); }
   ASSERT_TRUE(owner.end().has_value());
   EXPECT_TRUE(owner.end()->ok());
 }
