@@ -63,7 +63,8 @@ TransportHooks Recorder::hooks() {
 
 void Recorder::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   absl::MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(+[](bool* held) { return !*held; }, &held_));
+  mu_.Await(absl::Condition(
+      +[](bool* held) { return !*held; }, &held_));
   for (PeerMessage& message : messages) seen_.messages.emplace_back(from, std::move(message));
 }
 
@@ -93,7 +94,8 @@ TestMember::TestMember(std::uint64_t id, std::uint64_t cluster, std::uint64_t in
   options.incarnation = Incarnation{incarnation == 0 ? 7000 + id : incarnation};
   server_options.acceptor.listen = {{.host = "127.0.0.1", .port = 0}};
   options.rejected_pause = std::chrono::milliseconds(50);
-  // With the defaults, a delayed thread breaks a stream or makes both members dial.
+  // With the defaults, a delayed thread breaks a stream or makes both members dial. Tests count both, except
+  // those of the fixture DefaultTimeouts.
   options.hello_timeout = std::chrono::seconds(10);
   options.silence_timeout = std::chrono::minutes(1);
   options.late_dial_pause = std::chrono::hours(1);

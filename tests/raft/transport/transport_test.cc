@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
+#include <functional>
 
 #include "raft/transport/framing.h"
 #include "tests/eventually.h"
@@ -260,6 +262,63 @@ TEST(Transport, ARestartedMemberIsReached) {
   b.transport->Flush();
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
   EXPECT_TRUE(a.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
+}
+
+// A delayed thread may break a stream at any time, so these tests send until a message arrives.
+class DefaultTimeouts : public ::testing::Test {
+ protected:
+  DefaultTimeouts() {
+    const TransportOptions defaults;
+    for (TestMember* member : {&a_, &b_}) {
+      member->options.hello_timeout = defaults.hello_timeout;
+      member->options.silence_timeout = defaults.silence_timeout;
+      member->options.late_dial_pause = defaults.late_dial_pause;
+    }
+  }
+
+  void ExpectDelivery(TestMember& from, TestMember& to) {
+    const std::uint64_t first = next_;
+    const auto received = [&](const Seen& seen) { return NumbersFrom(seen, from.id()); };
+    EXPECT_TRUE(Eventually([&] {
+      from.transport->Send(to.id(), Numbered(next_++));
+      from.transport->Flush();
+      const std::vector<std::uint64_t> numbers = to.recorder.With(received);
+      return !numbers.empty() && numbers.back() >= first;
+    })) << from.recorder.notices()
+        << to.recorder.notices();
+    const std::vector<std::uint64_t> numbers = to.recorder.With(received);
+    EXPECT_EQ(std::ranges::adjacent_find(numbers, std::greater_equal<>()), numbers.end());
+  }
+
+  TestMember a_{1};
+  TestMember b_{2};
+  std::uint64_t next_ = 1;
+};
+
+TEST_F(DefaultTimeouts, TheHigherIdDialsAPeerThatCannotReachIt) {
+  ASSERT_TRUE(a_.Start().ok());
+  ASSERT_TRUE(b_.Start().ok());
+  PeerPort::Peer misplaced = b_.AsPeer();
+  misplaced.urls = {a_.url()};
+  a_.transport->SetPeers({a_.AsPeer(), misplaced});
+  b_.transport->SetPeers({a_.AsPeer(), b_.AsPeer()});
+  ExpectDelivery(a_, b_);
+  ExpectDelivery(b_, a_);
+}
+
+TEST_F(DefaultTimeouts, AStreamIsReplacedAfterASilenceOfEitherMember) {
+  Connect({&a_, &b_});
+  for (auto [stuck, other] : {std::pair(&a_, &b_), std::pair(&b_, &a_)}) {
+    const std::uint64_t broken = other->StatsOf(stuck->id()).streams_broken;
+    stuck->recorder.Hold();
+    EXPECT_TRUE(Eventually([this, &stuck = *stuck, &other = *other, broken] {
+      other.transport->Send(stuck.id(), Numbered(next_++));  // Blocks the thread that sends the keepalives.
+      other.transport->Flush();
+      return other.StatsOf(stuck.id()).streams_broken > broken;
+    }));
+    stuck->recorder.Release();
+    ExpectDelivery(*stuck, *other);
+  }
 }
 
 TEST(Transport, ABreakIsReportedOnBothSides) {
