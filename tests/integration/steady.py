@@ -20,9 +20,8 @@ def steady_cluster(extra=()):
     for node in others:
         node.extra = [SLOW_ELECTIONS]
     with cluster:
-        # Only the first leader raises the version, and not if it loses its leadership at once.
-        with contextlib.suppress(AssertionError):
-            wait_for(lambda: (first.metric("cairn_cluster_version") or 0) > 1, "the newest cluster version", 5)
+        # The first leader raises the version only until it restarts.
+        wait_for(lambda: (first.metric("cairn_cluster_version") or 0) > 1, "the newest cluster version")
         first.signal(signal.SIGTERM)
         first.wait()
         first.extra = [SLOW_ELECTIONS]

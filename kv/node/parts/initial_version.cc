@@ -65,8 +65,9 @@ class InitialVersion final : public Part {
   }
 
   void Raise(const std::stop_token& stop) const {
-    if (!Await(stop, [this] { return member_.replica.status().leader.has_value(); })) return;
-    if (!member_.replica.status().is_leader()) return;
+    raft::GroupStatus first;  // One reading, since the member may resign before a second.
+    if (!Await(stop, [&] { return (first = member_.replica.status()).leader.has_value(); })) return;
+    if (!first.is_leader()) return;
     Clock::time_point retry_at;
     while (Await(stop, [&] { return Clock::now() >= retry_at && AllVotersHaveStarted(); })) {
       const absl::Status status = member_.RaiseClusterVersion(kSupportedClusterVersion, stop);
