@@ -3,6 +3,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -99,10 +100,15 @@ class RingHub final : public Hub {
     absl::MutexLock lock(&state_.mu);
     const Revision last = state_.ring.last();
     state_.index.ForEach([&](const RangeGroup& group) {
+      // By filters, since thousands of watchers may share a range.
+      std::array<Revision, 4> earliest = {compacted, compacted, compacted, compacted};
       for (const WatcherState& watcher : group.waiting) {
-        if (watcher.progress_notify || watcher.quiet_from >= compacted) continue;
-        quiet->Add({.range = group.range, .puts = watcher.puts, .deletions = watcher.deletions},
-                   watcher.quiet_from, last);
+        Revision& first = earliest[(watcher.puts ? 1U : 0U) + (watcher.deletions ? 2U : 0U)];
+        if (!watcher.progress_notify) first = std::min(first, watcher.quiet_from);
+      }
+      for (std::size_t i = 0; i < earliest.size(); ++i) {
+        if (earliest[i] == compacted) continue;
+        quiet->Add({.range = group.range, .puts = (i & 1) != 0, .deletions = (i & 2) != 0}, earliest[i], last);
       }
     });
   }

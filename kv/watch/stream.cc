@@ -54,12 +54,12 @@ void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, WatcherState&
 
 // The first revision that a watch from `start` has to read; nullopt if it may have missed an event.
 std::optional<Revision> FirstToRead(const HubOptions& options, const QuietRanges::Selection& selection,
-                                    Revision start, Revision compacted, Revision current) {
+                                    Revision start, Revision compacted) {
   if (start >= compacted) return start;
   if (options.quiet_ranges == nullptr) return std::nullopt;
   const std::optional<Revision> quiet = options.quiet_ranges->QuietThrough(selection, start);
   if (!quiet || *quiet < Previous(compacted)) return std::nullopt;
-  return std::max(compacted, Next(std::min(*quiet, current)));
+  return compacted;  // The record vouches only for what the store cannot show.
 }
 
 // A watch without a start begins after `now`, but etcd's Go client resumes it at `now`. So its quiet span
@@ -169,7 +169,7 @@ void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range
       start.value() == 0
           ? start
           : FirstToRead(hub_.options, {.range = range, .puts = watcher.puts, .deletions = watcher.deletions},
-                        start, compacted, readable);
+                        start, compacted);
   Revision now;
   {
     absl::MutexLock lock(&hub_.mu);

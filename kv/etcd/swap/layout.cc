@@ -104,10 +104,8 @@ std::optional<std::string> Layout::AcceptedStore() const {
 std::string Layout::HowToGoBack() const {
   return fmt::format(
       "stop cairnd on all members, run `rm -rf {} "
-      "{}/{{store,identity,members,peers,damaged,repairs,forced,archived,reserve,converting,{},{},member/"
-      "{}}}` in bash on "
-      "each, and "
-      "start etcd; writes made on cairn are lost",
+      "{}/{{store,identity,members,peers,damaged,repairs,forced,archived,quiet-ranges,reserve,converting,"
+      "{},{},member/{}}}` in bash on each, and start etcd; writes made on cairn are lost",
       ShellQuoted(log_), ShellQuoted(data_), kConvertedFile, kEtcdGuardFile, kSwapMarkerFile);
 }
 

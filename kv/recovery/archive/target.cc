@@ -20,6 +20,8 @@ struct Scan {
 
 // Returns whether the scan continues.
 absl::StatusOr<bool> ScanSegment(const pb::Segment& segment, const Scan& scan, ChangeCounter& counter) {
+  // Uploads without changes write no segment, so only the next one has their time.
+  if (segment.has_start() && scan.is_last(segment.start())) return false;
   for (const pb::Record& record : segment.records()) {
     if (!counter.IsNew(record)) continue;
     CAIRN_RETURN_IF_ERROR(counter.Add(record));
@@ -98,7 +100,7 @@ absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb:
     return has_passed && (!visit_later || covers);
   };
   const absl::Status status = ScanFrom(objects, target, base, {.visit = take, .is_last = is_last}, progress);
-  return has_passed && absl::IsDataLoss(status) ? absl::OkStatus() : status;
+  return has_passed && !absl::IsCancelled(status) ? absl::OkStatus() : status;
 }
 
 Stamp StampOf(const pb::Record& record) {

@@ -27,8 +27,8 @@ std::vector<const pb::Base*> BasesFor(const Target& target);
 // Visits the records from `base` to the target, and checks that no revision is missing. DataLoss names the
 // object and the last revision before it. Blocks; any thread.
 //
-// `visit_later` gets the records after the target, up to the end of the upload that covers its moment. Damage
-// among those is no error.
+// `visit_later` gets the records after the target, up to the end of the upload that covers its moment. A
+// failure to read those is no error.
 absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
                            const Progress& progress, absl::FunctionRef<absl::Status(const pb::Record&)> visit,
                            const std::function<void(const pb::Record&)>& visit_later = nullptr);

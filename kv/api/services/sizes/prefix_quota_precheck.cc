@@ -162,7 +162,7 @@ const PrefixQuota* FindRejectingQuota(Reader& reader, const TxnRequest& txn, con
   return nullptr;
 }
 
-// The keys in the prefixes to which `user` may write. Nullopt if it may also write outside all quotas.
+// The keys in the prefixes to which `user` may write. Nullopt unless a quota covers each of them.
 std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const auth::User& user,
                                               const PrefixQuotaTable& table) {
   if (user.HasRole(auth::kRoot)) return std::nullopt;
@@ -182,7 +182,7 @@ std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const au
       if (quotas.insert(quota).second) keys += quota->keys;
     }
   }
-  return keys;
+  return quotas.empty() ? std::nullopt : std::optional(keys);
 }
 
 }  // namespace
