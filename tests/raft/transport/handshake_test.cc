@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "raft/base/status.h"
@@ -74,6 +75,20 @@ TEST(Handshake, OnlyTheConnectedProcessMayReplaceItsStream) {
     const absl::Status status = CheckHello(kSelf, hello, {.incarnation = {}, .connected = connected});
     EXPECT_NE(MessageOf(status).find(kConnectedElsewhere), std::string::npos) << status;
   }
+}
+
+// A dial waits 2 s for its connection. The exchange of hellos then gets the whole hello timeout.
+TEST(Handshake, WaitsForADistantPeerLongerThanForItsConnection) {
+  testing::RawServer b;
+  TestMember a(1);
+  a.options.hello_timeout = std::chrono::minutes(1);
+  ASSERT_TRUE(a.Start().ok());
+  a.transport->SetPeers({{.id = NodeId{2}, .urls = {b.url()}, .incarnation = {}}});
+  ASSERT_TRUE(b.Accept() && b.Read());
+  std::this_thread::sleep_for(std::chrono::milliseconds(2500));
+  Frame frame;
+  frame.hello = GoodHello();
+  EXPECT_TRUE(b.Write(EncodeFrame(frame)) && b.Read()) << "the hello was not confirmed";
 }
 
 // Both sides are told.
