@@ -239,6 +239,24 @@ TEST(Rejection, APeerUrlOfAnotherMember) {
       a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("looks for member 2") == 1; }));
 }
 
+// A member at its predecessor's URL dials itself until it has learnt of the removal, and nothing needs doing.
+TEST(Rejection, OfAMembersOwnDialIsNoWarning) {
+  std::atomic<int> warnings{0};
+  TestMember a(1);
+  a.hooks.notice = [&warnings, record = a.hooks.notice](TransportHooks::Severity severity,
+                                                        TransportHooks::Topic topic, std::string_view text) {
+    if (severity == TransportHooks::Severity::kWarning && topic == TransportHooks::Topic::kOtherMemberAtUrl)
+      ++warnings;
+    record(severity, topic, text);
+  };
+  ASSERT_TRUE(a.Start().ok());
+  a.transport->SetPeers({{.id = NodeId{2}, .urls = {a.url()}, .incarnation = {}}});
+  // Both ends of the stream report it.
+  ASSERT_TRUE(
+      a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("looks for member 2") >= 2; }));
+  EXPECT_EQ(warnings.load(), 0) << a.recorder.notices();
+}
+
 TEST(Rejection, EndsWhenTheMembershipSaysSo) {
   TestMember a(1);
   TestMember b(2);
