@@ -298,6 +298,25 @@ TEST(Snapshot, ASilentReceiverIsGivenUp) {
   EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("went idle"); }), 1);
 }
 
+// The end starts the long timeout of the verification, which would hide a path that has died.
+TEST(Snapshot, TheEndWaitsForTheLastReceipt) {
+  testing::RawServer receiver;
+  TestMember sender(2);  // The higher ID dials no other stream.
+  sender.options.snapshot_idle_timeout = std::chrono::milliseconds(500);
+  sender.options.snapshot_attempts = 100'000;
+  sender.hooks.open_snapshot = Opens(RandomContent({kChunk}));
+  ASSERT_TRUE(sender.Start().ok());
+  sender.transport->SetPeers({{.id = NodeId{1}, .urls = {receiver.url()}, .incarnation = {}}});
+  sender.transport->SendSnapshot(NodeId{1}, Term{5});
+  const SnapshotPart resume = SnapshotResume{.from = {.file = 0, .offset = 0}, .sends_receipts = true};
+  // An attempt may time out early. The last read is the only chunk.
+  ASSERT_TRUE(Eventually([&] {
+    return receiver.Accept() && receiver.Read() && receiver.Write(EncodeSnapshotPart(resume)) &&
+           receiver.Read();
+  }));
+  EXPECT_FALSE(receiver.Read()) << "the end came without a receipt";
+}
+
 TEST(Snapshot, AReceiverThatNeverFinishesIsGivenUp) {
   Pair pair(RandomContent({kChunk}));
   pair.sender.options.snapshot_finish_timeout = std::chrono::milliseconds(50);
