@@ -1,0 +1,67 @@
+// Calls to peers that are many round trips away.
+
+#include "kv/membership/peer_caller.h"
+
+#include <grpcpp/grpcpp.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "cairn/member_changes.grpc.pb.h"
+#include "tests/eventually.h"
+
+namespace cairn::kv {
+namespace {
+
+// A peer port that rejects each request to join.
+class DistantPeer : public ::testing::Test {
+ protected:
+  struct RejectingService final : v1::MemberChanges::Service {
+    grpc::Status Join(grpc::ServerContext* /*context*/, const v1::JoinRequest* /*request*/,
+                      v1::JoinReply* /*reply*/) override {
+      return {grpc::StatusCode::FAILED_PRECONDITION, "it has had data"};
+    }
+  };
+
+  DistantPeer() {
+    grpc::ServerBuilder builder;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
+    builder.RegisterService(&service_);
+    server_ = builder.BuildAndStart();
+  }
+  ~DistantPeer() override { server_->Shutdown(std::chrono::system_clock::now()); }
+
+  RejectingService service_;
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+// If connecting has used up the time of a call, a new connection for each would never leave any.
+TEST_F(DistantPeer, KeepsTheConnectionThatAFailedCallHasMade) {
+  std::atomic<int> channels{0};  // Each one for an https URL asks for its credentials.
+  PeerCaller caller([&channels](const raft::PeerUrl& /*url*/) {
+    ++channels;
+    return grpc::InsecureChannelCredentials();
+  });
+  const std::string url = "https://127.0.0.1:" + std::to_string(port_);
+  const v1::JoinRequest request;
+  const auto is_rejected = [&] {
+    const auto reply = caller.Call<v1::JoinReply>(
+        url,
+        {.path = "/cairn.kv.v1.MemberChanges/Join", .message = request, .timeout = std::chrono::minutes(1)});
+    return absl::IsFailedPrecondition(reply.status());
+  };
+  ASSERT_TRUE(Eventually(is_rejected));
+  const int before = channels.load();
+  ASSERT_TRUE(is_rejected());
+  EXPECT_EQ(channels.load(), before);
+  // That call had the connection from its start, so its failure ends it.
+  ASSERT_TRUE(Eventually(is_rejected));
+  EXPECT_GT(channels.load(), before);
+}
+
+}  // namespace
+}  // namespace cairn::kv
