@@ -7,10 +7,12 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
 
 #include "cairn/member_changes.grpc.pb.h"
+#include "kv/membership/join.h"
 #include "tests/eventually.h"
 
 namespace cairn::kv {
@@ -20,10 +22,13 @@ namespace {
 class DistantPeer : public ::testing::Test {
  protected:
   struct RejectingService final : v1::MemberChanges::Service {
-    grpc::Status Join(grpc::ServerContext* /*context*/, const v1::JoinRequest* /*request*/,
+    grpc::Status Join(grpc::ServerContext* context, const v1::JoinRequest* /*request*/,
                       v1::JoinReply* /*reply*/) override {
+      minutes_left = (context->deadline() - std::chrono::system_clock::now()) / std::chrono::minutes(1);
       return {grpc::StatusCode::FAILED_PRECONDITION, "it has had data"};
     }
+
+    std::atomic<std::int64_t> minutes_left{0};  // Of the last call, at its arrival.
   };
 
   DistantPeer() {
@@ -38,6 +43,17 @@ class DistantPeer : public ::testing::Test {
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
+
+// Operators raise the election timeout for distance.
+TEST_F(DistantPeer, HasTwoElectionTimeoutsToRespondToAJoin) {
+  Settings settings;
+  settings.name = "joiner";
+  settings.initial_cluster = {{.name = "founder", .urls = {"http://127.0.0.1:" + std::to_string(port_)}}};
+  settings.election_timeout = std::chrono::hours(1);
+  const absl::Status status = JoinCluster(settings, nullptr).status();
+  ASSERT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_GT(service_.minutes_left.load(), 90);
+}
 
 // If connecting has used up the time of a call, a new connection for each would never leave any.
 TEST_F(DistantPeer, KeepsTheConnectionThatAFailedCallHasMade) {
