@@ -2,13 +2,21 @@
 
 #include "kv/membership/peer_caller.h"
 
+#include <absl/cleanup/cleanup.h>
+#include <arpa/inet.h>
 #include <grpcpp/grpcpp.h>
+#include <grpcpp/server_posix.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <future>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cairn/member_changes.grpc.pb.h"
@@ -53,6 +61,31 @@ TEST_F(DistantPeer, HasTwoElectionTimeoutsToRespondToAJoin) {
   const absl::Status status = JoinCluster(settings, nullptr).status();
   ASSERT_TRUE(absl::IsFailedPrecondition(status)) << status;
   EXPECT_GT(service_.minutes_left.load(), 90);
+}
+
+// As for a change of the membership, which a follower forwards only once it is connected to the leader.
+TEST_F(DistantPeer, IsConnectedThoughThatTakesLongerThanForANearbyOne) {
+  const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const absl::Cleanup close_listener = [listener] { ::close(listener); };
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t length = sizeof(address);
+  ASSERT_EQ(::bind(listener, reinterpret_cast<const sockaddr*>(&address), length), 0);
+  ASSERT_EQ(::listen(listener, 8), 0);
+  ASSERT_EQ(::getsockname(listener, reinterpret_cast<sockaddr*>(&address), &length), 0);
+  const std::string url = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+
+  std::future<std::optional<std::string>> connected = std::async(std::launch::async, [&url] {
+    PeerCaller caller(nullptr);
+    return caller.Connect({url}, std::chrono::minutes(1));
+  });
+  // A channel is connected only when the server's first HTTP/2 frame has arrived.
+  ASSERT_EQ(connected.wait_for(std::chrono::milliseconds(1500)), std::future_status::timeout);
+  const int accepted = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  ASSERT_GE(accepted, 0);
+  grpc::AddInsecureChannelFromFd(server_.get(), accepted);
+  EXPECT_EQ(connected.get().value_or(""), url);
 }
 
 // If connecting has used up the time of a call, a new connection for each would never leave any.
