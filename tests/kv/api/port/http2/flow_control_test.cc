@@ -51,6 +51,25 @@ TEST(Http2Peer, IdleConnectionIsClosedOnlyIfItIgnoresAPing) {
   EXPECT_TRUE(harness.Serves(alive));
 }
 
+// A sender of release 0.5.0 that reads nothing would ping, and the ping would time out behind its snapshot.
+TEST(Http2Peer, ASlowUploadGetsItsWindowBackAtTheNextTick) {
+  PortHarness harness({.for_peers = true});
+  Http2Client& client = harness.Connect();
+  const int id = client.Open(GrpcHead("/any/Method"));
+  client.Send(id, GrpcMessage("hello"));
+  harness.Run();
+  const auto updates_at_a_tick_after = [&](std::string_view bytes) {
+    client.Send(id, bytes);
+    harness.Run();
+    const std::size_t before = client.frames[NGHTTP2_WINDOW_UPDATE];
+    harness.Tick(std::chrono::seconds(0));
+    return client.frames[NGHTTP2_WINDOW_UPDATE] - before;
+  };
+  const std::string chunk = GrpcMessage(RandomPayload(256 << 10));
+  EXPECT_EQ(updates_at_a_tick_after(chunk.substr(0, 20'000)), 0U);
+  EXPECT_EQ(updates_at_a_tick_after(chunk.substr(20'000, 20'000)), 1U);
+}
+
 TEST(Http2FlowControl, ClientThatIgnoresTheWindowLosesItsCall) {
   PortHarness harness;
   Http2Client& client = harness.Connect();
