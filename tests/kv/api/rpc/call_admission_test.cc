@@ -1,3 +1,5 @@
+#include "kv/api/rpc/call_admission.h"
+
 #include <future>
 #include <map>
 
@@ -82,6 +84,25 @@ TEST_F(LeaderRules, RequestsAreSentAwayBeforeWatches) {
   EXPECT_EQ(WatchError(HasLeader()), "");
   group_.SetLeader(raft::NodeId{kMemberId});
   EXPECT_EQ(PutError(HasLeader()), "");
+}
+
+// A client repeats a put elsewhere, but gives up its place in a queue.
+TEST_F(LeaderRules, ANewLockGetsThreeSecondsOfGrace) {
+  options_.min_stream_grace = ApiOptions().min_stream_grace;
+  group_.SetLeader(std::nullopt);
+  const auto backend = std::make_unique<Backend>(options_, Dependencies());
+  const auto is_sent_away = [&backend](std::string_view path) {
+    CallContext call;
+    call.method = FindMethod(path).value();
+    call.metadata.require_leader = true;
+    return LacksRequiredLeader(*backend, call);
+  };
+  backend->leader_wait.Tick(backend->started);
+  backend->leader_wait.Tick(backend->started + std::chrono::milliseconds(2999));
+  EXPECT_TRUE(is_sent_away("/etcdserverpb.KV/Put"));
+  EXPECT_FALSE(is_sent_away("/v3lockpb.Lock/Lock"));
+  backend->leader_wait.Tick(backend->started + std::chrono::seconds(3));
+  EXPECT_TRUE(is_sent_away("/v3lockpb.Lock/Lock"));
 }
 
 TEST_F(LeaderRules, AStartingMemberHoldsCallsButReportsItsStatus) {
