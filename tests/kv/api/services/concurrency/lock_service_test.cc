@@ -148,6 +148,17 @@ TEST_F(LockService, TheKeyIsTheNameAndTheLeaseInHex) {
   EXPECT_EQ(LockFree("", 0xa).key(), "/a");
 }
 
+// Raft gives up sooner than the call's grace ends. The member keeps its leader here, so the grace never does.
+TEST_F(LockService, RequireLeaderOutlastsRaftsOwnWaitForALeader) {
+  const std::size_t proposals = group_->proposals();
+  group_->FailWith(raft::MakeRaftError(raft::RaftError::kNoLeader, "an election is in progress"));
+  const auto call =
+      Lock("foo", 0xa, [](grpc::ClientContext& context) { context.AddMetadata("hasleader", "true"); });
+  EXPECT_TRUE(Eventually([&] { return call->done() || group_->proposals() > proposals + 1; }));
+  group_->FailWith(absl::OkStatus());
+  EXPECT_TRUE(call->Await().ok()) << call->Await().error_message();
+}
+
 TEST_F(LockService, AgainWithTheSameLeaseIsTheSameKeyAtOnce) {
   LockFree("foo", 0xa);
   ASSERT_TRUE(Put("other", "x").ok());
