@@ -2,6 +2,7 @@
 
 #include <future>
 #include <map>
+#include <thread>
 
 #include "kv/client/endpoint.h"
 #include "kv/client/retry.h"
@@ -134,6 +135,39 @@ TEST_F(LeaderRules, AMemberThatStartsWithoutAQuorumServesLocalReadsAndEndsNoWatc
   EXPECT_EQ(PutError(HasLeader()), "etcdserver: no leader");
   EXPECT_EQ(PutError({{"client-api-version", "3.5"}}), "there is no connection available");
   EXPECT_EQ(group_.proposals(), 0U);
+}
+
+// etcd's Go client has 100 attempts for a call, which should last until its deadline.
+TEST_F(LeaderRules, AGoClientsHoldGrowsWithTheStartAndWithItsDeadline) {
+  using std::chrono::milliseconds;
+  using std::chrono::steady_clock;
+  confirm_start_ = [](raft::ReadDone done) { done(absl::UnavailableError("not yet")); };
+  const std::atomic<bool> cancelled{false};
+  bool is_held = false;
+  const auto backend = std::make_unique<Backend>(options_, Dependencies());
+  const auto hold = [&](steady_clock::duration timeout) {
+    CallContext call;
+    call.method = FindMethod("/etcdserverpb.KV/Put").value();
+    call.metadata.api_version = "3.5";
+    call.deadline = steady_clock::now() + timeout;
+    is_held = true;
+    HoldUntilStarted(*backend, call, "", cancelled, [&is_held](const absl::Status&) { is_held = false; });
+  };
+  const auto is_held_at = [&](steady_clock::time_point time) {
+    backend->start_gate->Tick(time, steady_clock::duration::zero());
+    return is_held;
+  };
+  // The hold is a tenth of the start so far, but at least 300 ms.
+  std::this_thread::sleep_until(backend->started + milliseconds(3500));
+
+  hold(std::chrono::seconds(2));
+  EXPECT_FALSE(is_held_at(steady_clock::now() + milliseconds(300)));
+
+  const steady_clock::time_point before = steady_clock::now();
+  hold(std::chrono::hours(1));
+  const steady_clock::time_point after = steady_clock::now();
+  EXPECT_TRUE(is_held_at(before + milliseconds(349)));
+  EXPECT_FALSE(is_held_at(after + (after - backend->started) / 10));
 }
 
 TEST_F(LeaderRules, AMemberListWithoutClientUrlsIsNotServed) {
