@@ -1,9 +1,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "tests/kv/supervisor/supervisors.h"
 
@@ -58,6 +60,27 @@ TEST_F(Supervisors, AReportThatWasOvertakenIsNoEvidenceOfAnOlderLog) {
   const v1::PeerReport response = peer.supervisor.Respond(peer.facts, first);
   EXPECT_EQ(response.caller_acknowledged(), 105u);
   EXPECT_EQ(response.caller_rejection(), "");
+}
+
+TEST_F(Supervisors, AMemberThatLagsGetsAdviceOnALostQuorumOnlyIfNoPeerHasALeader) {
+  StartAll();
+  Pass(2);
+  Process& lagging = all_[2];
+  const auto has_advice = [&lagging] {
+    return std::ranges::any_of(lagging.events, [](const SupervisorEvent& event) {
+      return event.text.find("lacks committed entries") != std::string::npos;
+    });
+  };
+  cut_.emplace(0, 2);
+  all_[0].last = raft::Index{200};
+  raft::Lineage known;
+  known.committed = {.term = raft::Term{1}, .index = all_[0].last};
+  ASSERT_TRUE(lagging.lineage.Accept(raft::NodeId{2}, known).ok());
+  Pass(30);
+  EXPECT_FALSE(has_advice());
+  all_[0].runs = false;
+  Pass(10);
+  EXPECT_TRUE(has_advice());
 }
 
 TEST_F(ManagedSupervisors, AnIdleClusterMakesNoCalls) {
