@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/kv/supervisor/supervisors.h"
 
@@ -81,6 +82,30 @@ TEST_F(Supervisors, AMemberThatLagsGetsAdviceOnALostQuorumOnlyIfNoPeerHasALeader
   all_[0].runs = false;
   Pass(10);
   EXPECT_TRUE(has_advice());
+}
+
+// A proposal can be lost, and the copy would then stay as current as the member.
+TEST_F(Supervisors, TheEntryThatMakesACopyOlderIsProposedEachSecondUntilItIsAppended) {
+  StartAll();
+  Pass(2);
+  Supervisor& leader = all_[0].supervisor;
+  Facts facts = all_[0].facts;
+  raft::Hello copy{.cluster = facts.raft.cluster,
+                   .member = raft::NodeId{3},
+                   .receiver = facts.raft.self,
+                   .incarnation = raft::Incarnation{3}};
+  copy.run = raft::RunId{99};
+  copy.paces = true;
+  copy.last = facts.raft.last;
+  std::vector<int> proposed;
+  for (int tick = 0; tick < 20; ++tick) {
+    facts.now += Timing::kTick;
+    ++facts.streams.at(copy.member).frames_received;
+    if (tick == 10) facts.raft.last = Next(facts.raft.last);
+    ASSERT_FALSE(leader.AdmitsStream(facts, copy, /*dialled=*/false));
+    if (leader.RunStep(facts, std::nullopt).appends_entry) proposed.push_back(tick);
+  }
+  EXPECT_THAT(proposed, ElementsAre(0, 4, 8));
 }
 
 TEST_F(ManagedSupervisors, AnIdleClusterMakesNoCalls) {
