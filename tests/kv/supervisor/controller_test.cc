@@ -121,6 +121,31 @@ TEST_F(ControllerTest, AHostThatLeftInAResizeReturns) {
   EXPECT_EQ(Enroll(3), "");
 }
 
+TEST_F(ControllerTest, ADroppedLearnerMayApplyAgainButAReplacedVoterMayNot) {
+  const auto namesake = [](std::uint64_t id) {
+    MemberInfo member = Host(3, id);
+    member.peer_urls = {"http://elsewhere"};
+    return member;
+  };
+  Found(3);
+  down_ = {3};
+  Pass(11);
+  Apply(controller_.PlanEnrollment(view(), {.member = namesake(50)}).value().change);
+  down_.clear();
+  Pass(1);
+  const MembershipController::Action drop = controller_.PlanNext(view());
+  ASSERT_EQ(drop.evidence, "its predecessor has returned");
+  Apply(drop.change);
+
+  down_ = {3};
+  Pass(11);
+  const Applicant as_voter{.member = namesake(51), .removed_member = NodeId{50}};
+  EXPECT_THAT(std::string(MessageOf(controller_.PlanEnrollment(view(), as_voter).status())),
+              HasSubstr("has taken its place"));
+  const Applicant as_learner{.member = namesake(51), .former_members = {NodeId{50}}};
+  EXPECT_EQ(controller_.PlanEnrollment(view(), as_learner).status(), absl::OkStatus());
+}
+
 TEST_F(ControllerTest, OnlyANewcomerWithoutAPlaceRaisesTheSize) {
   Found(4);
   Apply(PlanRemove(view(), NodeId{4}).value());
