@@ -4,7 +4,7 @@ cairn_library(cairn_memory_store SOURCES memory/memory_store_directory.cc memory
 cairn_test(kv_store_test
   SOURCES crc32c_test.cc generation_test.cc live_records_test.cc ordered_kv_test.cc record_arena_test.cc record_cache_test.cc
           store_test.cc worker_test.cc writer_test.cc
-          compaction/plan_test.cc ../../raft/core/trace_file.cc
+          compaction/plan_test.cc compaction/table_merges_test.cc ../../raft/core/trace_file.cc
           directory/disk_store_directory_test.cc directory/image_manifest_test.cc directory/incoming_files_test.cc
           schema/format_upgrade_test.cc schema/lease_rows_test.cc schema/schema_test.cc schema/session_rows_test.cc
           schema/stored_responses_test.cc
