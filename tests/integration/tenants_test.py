@@ -15,6 +15,7 @@ from archive_test import ArchiveCase
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
 from cluster_version_test import at_first_version, wait_for_newest_version
 from ctl import Background, ctl
+from force_test import add_member
 from pki import TlsCluster
 from rpc import Rpc, outcome
 from self_managed import run
@@ -261,7 +262,7 @@ class TenantsTest(ArchiveCase):
         Rpc(node.client).Put(key=b"k")
         wait_for(lambda: node.metric("etcd_debugging_mvcc_compact_revision") == old, "the compaction", 50)
 
-    def test_a_restored_cluster_keeps_its_history_for_a_period_despite_a_restart(self):
+    def snapshot_with_old_history(self):
         source = Cluster(cairnd_from_environment(), 1)
         with shifted_clock(source.directory, -1000):
             (node,) = self.enterContext(source).nodes
@@ -269,10 +270,13 @@ class TenantsTest(ArchiveCase):
         for _ in range(3):
             Rpc(node.client).Put(key=b"k")
         self.at(node, f"snapshot save {source.directory}/old.db")
+        return source.directory / "old.db"
+
+    def test_a_restored_cluster_keeps_its_history_for_a_period_despite_a_restart(self):
+        snapshot = self.snapshot_with_old_history()
         began = time.monotonic()
         restored = migration.restore(
-            source.directory / "old.db", Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=10s"]),
-            "--bump-revision=0")
+            snapshot, Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=10s"]), "--bump-revision=0")
         (node,) = restored.nodes
         os.utime(node.data / "identity", (0, time.time() - 1000))  # The first start comes long after the restore.
         self.enterContext(restored)
@@ -281,6 +285,22 @@ class TenantsTest(ArchiveCase):
         self.start(restored)
         wait_for(lambda: node.metric("etcd_debugging_mvcc_compact_revision") > 1, "the compaction", 50)
         self.assertGreater(time.monotonic() - began, 8)
+
+    def test_a_joiner_that_leads_a_restored_cluster_keeps_its_history_for_a_period(self):
+        restored = self.enterContext(
+            migration.restore(self.snapshot_with_old_history(), Cluster(cairnd_from_environment(), 1), "--bump-revision=0"))
+        (founder,) = restored.nodes
+        Rpc(founder.client).Put(key=b"k")
+        restored.extra = ["--auto-compaction-retention=6s"]  # The founder keeps its hour, so only the joiner compacts.
+        began = time.monotonic()
+        joiner = add_member(founder, "n2")
+
+        def compacted_by_joiner():
+            if joiner.metric("etcd_server_is_leader") != 1:
+                run(founder, "move-leader", "n2", code=None)  # It fails until the joiner is a voter.
+            return (joiner.metric("etcd_debugging_mvcc_compact_revision") or 0) > 1
+        wait_for(compacted_by_joiner, "the compaction", 50)
+        self.assertGreater(time.monotonic() - began, 4.5)  # A member knows the time of its joining only to a second.
 
     def test_mistakes_in_the_setup_are_reported(self):
         monitoring = f"127.0.0.1:{free_ports(1)[0]}"
