@@ -169,6 +169,16 @@ class TableTest(unittest.TestCase):
     def test_every_long_test_has_its_line_in_stages_toml(self):
         self.assertEqual(self.labelled("long"), {*stages.TABLE["long_tests"], "integration.upgrade"})
 
+    def test_the_name_of_each_part_selects_the_tests_of_its_joined_program(self):
+        """For `./dev test -L PROGRAM`, which would otherwise find no test."""
+        joined = re.findall(r"^cairn_joined_tests\((\w+)[^)]*\bPARTS ([^)]*)\)", (ROOT / "tests/CMakeLists.txt").read_text(),
+                            re.MULTILINE)
+        self.assertTrue(joined)
+        for program, parts in joined:
+            for part in parts.split():
+                self.assertTrue(self.labelled(part), f"no test has the label {part}")
+                self.assertLessEqual(self.labelled(part), self.labelled(program))
+
     def test_every_test_file_is_run_or_compiled(self):
         known = [(ROOT / "dev").read_text(), *(word for test in self.tests for word in test.get("command", []))]
         for unit in json.loads((self.BUILD / "compile_commands.json").read_text()):
