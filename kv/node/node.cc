@@ -335,10 +335,7 @@ ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
   api.metrics = {.lease_counts = &store->lease_counts(),
                  .replica = &replica_->metrics(),
                  .transport = [this] { return transport_->stats(); },
-                 .tls_sources =
-                     [this] {
-                       return std::vector{tls_.client(), tls_.peer()};
-                     }};
+                 .tls_sources = [this] { return std::vector{tls_.client(), tls_.peer()}; }};
   api.follow = {.phase = [this] { return context_->phase(); }, .state = [store] { return store->follow(); }};
   for (const auto& part : parts_) part->Extend(api);
   return api;

@@ -108,7 +108,8 @@ class RingHub final : public Hub {
       }
       for (std::size_t i = 0; i < earliest.size(); ++i) {
         if (earliest[i] == compacted) continue;
-        quiet->Add({.range = group.range, .puts = (i & 1) != 0, .deletions = (i & 2) != 0}, earliest[i], last);
+        quiet->Add({.range = group.range, .puts = (i & 1) != 0, .deletions = (i & 2) != 0}, earliest[i],
+                   last);
       }
     });
   }

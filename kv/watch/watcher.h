@@ -55,7 +55,7 @@ struct WatcherState {
 };
 
 // Intrusive, so that moving a watcher between lists allocates nothing. Does not own its elements.
-template <boost::intrusive::list_member_hook<> WatcherState::*kHook>
+template <boost::intrusive::list_member_hook<> WatcherState::* kHook>
 using WatcherList = boost::intrusive::list<
     WatcherState, boost::intrusive::member_hook<WatcherState, boost::intrusive::list_member_hook<>, kHook>>;
 

@@ -108,7 +108,7 @@ void AddMetricsByPrefix(const PrefixQuotaTable& table, api::MetricFamilies& out)
                    {{"prefix", PrefixText(quota->prefix)}});
   };
   const auto counter = [&](const char* name, const std::string& help,
-                           std::atomic<std::uint64_t> PrefixQuota::*field) {
+                           std::atomic<std::uint64_t> PrefixQuota::* field) {
     out.Begin(name, help + " Needs --quota-metrics.", prometheus::MetricType::Counter);
     for (const auto& quota : table.all())
       out.AddCounter((*quota).*field, {{"prefix", PrefixText(quota->prefix)}});

@@ -138,7 +138,9 @@ TEST(KeepAlive, TheDestructorStopsIt) {
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 60);
   Owner owner;
-  { const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks()); }
+  {
+    const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
+  }
   ASSERT_TRUE(owner.end().has_value());
   EXPECT_TRUE(owner.end()->ok());
 }

@@ -63,8 +63,7 @@ TransportHooks Recorder::hooks() {
 
 void Recorder::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   absl::MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(
-      +[](bool* held) { return !*held; }, &held_));
+  mu_.Await(absl::Condition(+[](bool* held) { return !*held; }, &held_));
   for (PeerMessage& message : messages) seen_.messages.emplace_back(from, std::move(message));
 }
 
