@@ -212,6 +212,7 @@ class ArchiveTest(ArchiveCase):
     def test_a_restore_to_a_moment_of_an_outage_names_the_users_whose_changes_have_no_time(self):
         [node] = self.start(self.members(1)).nodes
         wait_for_newest_version(node)
+        self.archived()
         for command in ("user add stays --no-password", "user add leaves --no-password", "put k 1"):
             self.at(node, command)
         before = now()

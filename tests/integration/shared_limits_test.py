@@ -162,7 +162,7 @@ class SharedLimitsTest(DoctorCase):
 
         self.assertLess(sum(is_served() for _ in range(DESCRIPTORS)), DESCRIPTORS - 768)
         wait_for(lambda: f"limit=connections client={host}" in node.log_text(), "the warning")
-        self.assertFalse(is_served())
+        wait_for(lambda: not is_served(), "a rejection")  # The member may have closed a file meanwhile.
         self.assertIn(f"Client {host}", self.doctor(node, "-w", "json").stdout)
 
     def start_limited(self):

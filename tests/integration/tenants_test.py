@@ -57,13 +57,15 @@ class TenantsTest(ArchiveCase):
         a, b, root = login(first, "a"), login(second, "b"), login(first, "root")
         add_user(root, "c")
 
-        def grant(rpc, count):
-            batches = ([rpc.start("LeaseGrant", TTL=3600) for _ in range(500)] for _ in range(count // 500))
-            return [call.result().ID for batch in batches for call in batch]
+        def grant(rpc, ids):
+            for at in range(0, len(ids), 500):
+                for call in [rpc.start("LeaseGrant", ID=lease, TTL=3600) for lease in ids[at:at + 500]]:
+                    call.result()
 
-        leases = grant(a, 12_000)
-        for rpc in (login(first, "c"), root):  # Neither is a tenant.
-            grant(rpc, 10_500)
+        leases = range(1, 12_001)
+        grant(a, leases)
+        grant(login(first, "c"), range(20_000, 30_500))  # Neither this user nor root is a tenant.
+        grant(root, range(40_000, 50_500))
         for node in (first, second):
             self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60), "RESOURCE_EXHAUSTED .* 12000 leases, and only 0 keys")
         b.Put(key=b"b/lock", lease=b.LeaseGrant(TTL=60).ID)

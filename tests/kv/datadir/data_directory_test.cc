@@ -318,7 +318,7 @@ TEST_F(DataDirectoryTest, RejectedWhenItCannotBeMadeOrUsed) {
 
   fs::create_directories(Path());
   fs::permissions(Path(), fs::perms::none);
-  fs::permissions(root_, fs::perms::others_exec, fs::perm_options::add);
+  fs::permissions(root_, fs::perms::all);
   constexpr uid_t kNobody = 65534;
   const auto own =
       static_cast<uid_t>(setfsuid(kNobody));  // Has an effect only for root, who may open anything.
