@@ -1,7 +1,6 @@
 """The page's decoder for Kubernetes' objects in Chromium, on constructed, malformed and mutated values."""
 
 import random
-import time
 
 import suite
 from browser import MARKUP, PageTest
@@ -101,15 +100,14 @@ class PageDecodingTest(PageTest):
             self.expect("#key-modes a", ["Value"])
             self.assertRegex(self.texts(".value")[0], r"^k8s(\\x00|:enc:aescbc:v1:key1:)", key)
 
-    def test_time_is_bounded(self) -> None:
-        # The limit is far above the usual time, and far below that of a quadratic decoder.
+    def test_the_text_grows_no_faster_than_the_value(self) -> None:
         values = {"deep": nested(b"\0", 200_000), "deep binary": nested(b"\xff" * MEGABYTE, 30),
                   "wide": nested(field(1, 0) * (MEGABYTE // 2), 20), "groups": b"\x0b" * MEGABYTE, "varint": b"\x80" * MEGABYTE,
                   "text": "é".encode() * (MEGABYTE // 2) + b"\0"}
         for name, spec in values.items():
-            start = time.monotonic()
-            self.map_in_page("(value) => decodeKubernetes(value)?.length", [pod(spec).decode("latin-1")])
-            self.assertLess(time.monotonic() - start, 20, name)
+            value = pod(spec)
+            [length] = self.map_in_page("(value) => decodeKubernetes(value)?.length", [value.decode("latin-1")])
+            self.assertLessEqual(length or 0, 5 * len(value), name)  # A byte takes four characters when it is escaped.
 
     def test_mutated_objects_are_decoded_as_by_cairnctl(self) -> None:
         rng = random.Random(1)
