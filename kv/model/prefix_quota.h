@@ -86,6 +86,7 @@ struct alignas(64) PrefixQuota {
   std::atomic<std::uint64_t> version = 0;                // The log index of its creation or last recount.
 
   // This member's own, since it opened its store.
+  std::atomic<std::int64_t> most_keys = 0;  // Before any deletion; `keys` may be higher.
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> rejections = 0;
   mutable std::atomic<std::uint64_t> unreported_rejections = 0;  // By the applier, and before proposing.

@@ -67,9 +67,10 @@ class TenantsTest(ArchiveCase):
         grant(login(first, "c"), range(20_000, 30_500))  # Neither this user nor root is a tenant.
         grant(root, range(40_000, 50_500))
         for node in (first, second):
-            self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60), "RESOURCE_EXHAUSTED .* 12000 leases, and only 0 keys")
+            self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60), "RESOURCE_EXHAUSTED .* 12000 leases for at most 0 keys")
         b.Put(key=b"b/lock", lease=b.LeaseGrant(TTL=60).ID)
         wait_for(lambda: re.search("limit=leases .*user=a", first.log_text()), "the warning")
+        self.assertIn("reuse or revoke its leases", self.at(first, f"doctor {as_user('root')}", code=7))
         self.assertEqual(a.LeaseKeepAlive(ID=leases[0]).TTL, 3600)
 
         for at in range(0, 1000, 100):
@@ -77,7 +78,12 @@ class TenantsTest(ArchiveCase):
         for call in [a.start("LeaseRevoke", ID=lease) for lease in leases[-1001:]]:
             call.result()
         self.assertEqual(outcome(a.LeaseGrant, TTL=60), "OK")
-        self.assertRegex(outcome(a.LeaseGrant, TTL=60), "11000 leases, and only 1000 keys")
+        self.assertRegex(outcome(a.LeaseGrant, TTL=60), "11000 leases for at most 1000 keys")
+
+        a.DeleteRange(key=b"a/", range_end=b"a0")  # As a full tenant does to recover.
+        a.LeaseRevoke(ID=leases[0])
+        self.assertEqual(outcome(a.LeaseGrant, TTL=60), "OK")
+        self.assertRegex(outcome(a.LeaseGrant, TTL=60), "11000 leases for at most 1000 keys")
 
     def test_a_full_tenant_stops_nobody_else_and_recovers(self):
         first, second, third = self.shared(3, f"--quota-backend-bytes={12 << 20}").nodes

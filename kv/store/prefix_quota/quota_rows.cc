@@ -112,6 +112,7 @@ void PrefixQuotaCharge::AddTo(PrefixQuota& quota) const {
     sum.store(sum + amount, std::memory_order_release);
   };
   add(quota.bytes, bytes);
+  if (keys < 0) quota.most_keys = std::max(quota.most_keys.load(), quota.keys.load());
   add(quota.keys, keys);
   if (quota.live != PrefixQuota::Live::kUntracked) add(quota.live_bytes, live_bytes);
   if (replaced > quota.last_replaced.load()) quota.last_replaced.store(replaced, std::memory_order_release);

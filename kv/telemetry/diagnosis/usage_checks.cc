@@ -77,6 +77,16 @@ void CheckOverload(const MemberReport& member, const Commands& commands, Finding
        .command = commands.Ctl("top --once")});
 }
 
+const char* AdviceOn(const cairn::v1::LimitShortage& shortage) {
+  // Unlike all else that clients share, leases outlive the client's process.
+  if (shortage.limit() == "leases") {
+    return "Make that client reuse or revoke its leases; restarting it frees none. A tenant's limit follows "
+           "its number of keys (docs/operating/tenants.md).";
+  }
+  return "Restart or slow down that client. If it needs that much, raise the limit "
+         "(docs/operating/sizing.md).";
+}
+
 void CheckSharedLimits(const MemberReport& member, const Commands& commands, Findings& out) {
   const cairn::v1::LoadReport& load = member.details().load();
   const std::string name = DisplayName(member);
@@ -89,8 +99,7 @@ void CheckSharedLimits(const MemberReport& member, const Commands& commands, Fin
              fmt::format("{} Rejections since the member started: {}.",
                          load.needs_root() ? "Naming the client needs the root role." : NameHolder(shortage),
                          shortage.rejections()),
-         .advice = "Restart or slow down that client. If it needs that much, raise the limit "
-                   "(docs/operating/sizing.md).",
+         .advice = AdviceOn(shortage),
          .command = commands.Ctl("top --once")});
   }
 }

@@ -162,7 +162,7 @@ const PrefixQuota* FindRejectingQuota(Reader& reader, const TxnRequest& txn, con
   return nullptr;
 }
 
-// The keys in the prefixes to which `user` may write. Nullopt unless a quota covers each of them.
+// The most keys that the prefixes have had to which `user` may write. Nullopt unless a quota covers each.
 std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const auth::User& user,
                                               const PrefixQuotaTable& table) {
   if (user.HasRole(auth::kRoot)) return std::nullopt;
@@ -179,7 +179,7 @@ std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const au
       const KeyRange covered = KeyRange::FromPrefix(quota->prefix);
       if (!covered.unbounded && (range.unbounded || range.end > covered.end)) return std::nullopt;
       if (quota->counted_at.load() == PrefixQuota::kNeverCounted) return std::nullopt;
-      if (quotas.insert(quota).second) keys += quota->keys;
+      if (quotas.insert(quota).second) keys += std::max(quota->keys.load(), quota->most_keys.load());
     }
   }
   return quotas.empty() ? std::nullopt : std::optional(keys);
@@ -189,7 +189,8 @@ std::optional<std::int64_t> CountKeysOfTenant(const auth::State& state, const au
 
 // A lease has no prefix, so it counts through its user's keys, which the quotas limit. Leases beyond that
 // number certainly have no key. Some programs leave many such leases to expire, so the rule waits until
-// leases are scarce.
+// leases are scarce. Deleting keys does not lower the allowance, because that is how a full tenant recovers,
+// and their leases remain.
 absl::Status CheckTenantLeases(UnaryCall& call) {
   constexpr std::int64_t kLeasesWithoutKeys = 10'000;
   Backend& backend = call.backend();
@@ -203,9 +204,8 @@ absl::Status CheckTenantLeases(UnaryCall& call) {
   const std::optional<std::int64_t> keys = CountKeysOfTenant(*state, *user, *table);
   if (!keys || leases < *keys + kLeasesWithoutKeys) return absl::OkStatus();
   backend.limits.CountLeaseRejection(call.holder());
-  return absl::ResourceExhaustedError(
-      fmt::format("etcdserver: this user has {} leases, and only {} keys under its quota: revoke some leases",
-                  leases, *keys));
+  return absl::ResourceExhaustedError(fmt::format(
+      "etcdserver: this user has {} leases for at most {} keys: revoke some leases", leases, *keys));
 }
 
 bool ShouldPrecheck(const UnaryCall& call, std::uint64_t cost) {
