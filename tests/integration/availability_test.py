@@ -130,8 +130,8 @@ class Availability(unittest.TestCase):
         share = Rpc(receiver.peer).channel.unary_unary("/cairn.kv.v1.Watches/ShareQuietRanges")
 
         def shared(cluster, member, incarnation):
-            quiet = field(4, field(1, b"quiet") + field(5, 1) + field(6, last))
-            return outcome(share, request=struct.pack("<BQBQBQ", 0x09, cluster, 0x11, member, 0x19, incarnation) + quiet, timeout=30)
+            header = struct.pack("<BQBQBQ", 0x09, cluster, 0x11, member, 0x19, incarnation)
+            return outcome(share, request=header + field(4, field(1, b"quiet") + field(5, 1) + field(6, last)), timeout=30)
 
         for wrong in range(3):
             ids = [value ^ (place == wrong) for place, value in enumerate(identity)]
