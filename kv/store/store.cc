@@ -132,6 +132,13 @@ void Store::ReclaimSpace(Room room) {
   const Compactor::Status status = compactor.status();
   if (status.obstacle == Compactor::Status::Obstacle::kPinned && status.dead_bytes > room.bytes)
     reader_->ReleaseIdleViews();
+  if (generation->kv().files().TakeLeftoverNotice()) {
+    worker_->Post(Worker::Urgency::kWhenIdle, [this, generation] {
+      if (generation->retired() || !background_status().ok()) return;
+      if (absl::Status removed = generation->kv().files().RemoveLeftovers(); !removed.ok())
+        RecordBackgroundError(removed);
+    });
+  }
   if (compactor.Tick(room)) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
 }
 

@@ -64,6 +64,12 @@ class TableFiles {
   virtual absl::StatusOr<std::vector<std::string>> Rewrite(Family family,
                                                            const std::vector<std::string>& names,
                                                            int level) = 0;
+
+  // A table that is replaced while a read uses it stays on disk until the engine's next flush or merge, and a
+  // store that waits for space has neither. So the caller removes the leftovers whenever the first function
+  // returns true, which it does once after the tables have stopped changing. It never waits; any thread.
+  [[nodiscard]] virtual bool TakeLeftoverNotice() { return false; }
+  virtual absl::Status RemoveLeftovers() { return absl::OkStatus(); }
 };
 
 }  // namespace cairn::kv

@@ -434,7 +434,7 @@ class RocksKv final : public OrderedKv {
   const RocksHooks hooks_;
   Checkpoints checkpoints_;
   const std::unique_ptr<TableFiles> files_ =
-      MakeRocksTables(*this, *db_, families_, *hooks_.filters, checkpoints_);
+      MakeRocksTables(*this, *db_, families_, *hooks_.filters, *hooks_.changes, checkpoints_);
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
   std::atomic<bool> marked_{false};        // MarkInitialized() has succeeded.

@@ -200,7 +200,7 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog, hooks.space};
+  result.listeners = {hooks.gate, hooks.backlog, hooks.space, hooks.changes};
   if (!kCanIngestAtLevelZero) result.listeners.push_back(hooks.ingestion);
   result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
   result.max_bgerror_resume_count = 0;

@@ -26,6 +26,7 @@ struct RocksHooks {
   std::shared_ptr<CompactionBacklog> backlog = std::make_shared<CompactionBacklog>();
   std::shared_ptr<MergeSpace> space = std::make_shared<MergeSpace>();
   std::shared_ptr<TableFilters> filters = std::make_shared<TableFilters>();
+  std::shared_ptr<TableChanges> changes = std::make_shared<TableChanges>();
 };
 
 // The Env shared by all stores of the process.

@@ -49,8 +49,13 @@ class RocksFilter final : public rocksdb::CompactionFilter {
 class RocksTables final : public TableFiles {
  public:
   RocksTables(OrderedKv& kv, rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
-              TableFilters& filters, Checkpoints& checkpoints)
-      : kv_(kv), db_(db), families_(families), filters_(filters), checkpoints_(checkpoints) {}
+              TableFilters& filters, TableChanges& changes, Checkpoints& checkpoints)
+      : kv_(kv),
+        db_(db),
+        families_(families),
+        filters_(filters),
+        changes_(changes),
+        checkpoints_(checkpoints) {}
 
   absl::StatusOr<std::vector<TableFile>> List(Family family) override {
     while (true) {
@@ -86,7 +91,9 @@ class RocksTables final : public TableFiles {
   absl::Status Unlink(Family family, const TableFile& table) override {
     const rocksdb::Slice first(table.first_key);
     const rocksdb::Slice last(table.last_key);
-    return ToStatus(rocksdb::DeleteFilesInRange(&db_, Handle(family), &first, &last), "removing a table");
+    const rocksdb::Status status = rocksdb::DeleteFilesInRange(&db_, Handle(family), &first, &last);
+    changes_.Note();
+    return ToStatus(status, "removing a table");
   }
 
   void SetFilter(Family family, Filter filter) override {
@@ -105,6 +112,7 @@ class RocksTables final : public TableFiles {
     CAIRN_RETURN_IF_ERROR(ToStatus(db_.DisableFileDeletions(), "keeping tables"));
     std::vector<std::string> written;
     const rocksdb::Status status = db_.CompactFiles(options, Handle(family), names, level, -1, &written);
+    changes_.Note();
     if (!status.ok() && !written.empty())
       return absl::InternalError(ToStatus(status, "recording a rewritten table").message());
     CAIRN_RETURN_IF_ERROR(ToStatus(UndoDisableFileDeletions(db_), "removing tables"));
@@ -113,6 +121,14 @@ class RocksTables final : public TableFiles {
     CAIRN_RETURN_IF_ERROR(ToStatus(status, "rewriting a table"));
     std::ranges::transform(written, written.begin(), TableNameOf);
     return written;
+  }
+
+  [[nodiscard]] bool TakeLeftoverNotice() override { return changes_.TakeIfSettled(); }
+
+  // RocksDB looks for obsolete files when deletions are enabled again, unless somebody else keeps them off.
+  absl::Status RemoveLeftovers() override {
+    CAIRN_RETURN_IF_ERROR(ToStatus(db_.DisableFileDeletions(), "keeping tables"));
+    return ToStatus(UndoDisableFileDeletions(db_), "removing tables");
   }
 
  private:
@@ -179,6 +195,7 @@ class RocksTables final : public TableFiles {
   rocksdb::DB& db_;
   const std::span<rocksdb::ColumnFamilyHandle* const> families_;
   TableFilters& filters_;
+  TableChanges& changes_;
   Checkpoints& checkpoints_;
   std::array<RowsByName, kFamilies> rows_;
 };
@@ -195,6 +212,12 @@ std::unique_ptr<rocksdb::CompactionFilter> TableFilters::CreateCompactionFilter(
   const absl::MutexLock lock(&mu_);
   const TableFiles::Filter& filter = filters_[context.column_family_id];
   return filter ? std::make_unique<RocksFilter>(filter) : nullptr;
+}
+
+bool TableChanges::TakeIfSettled() {
+  constexpr std::chrono::seconds kLongRead{1};
+  Clock::time_point last = last_;
+  return last <= Clock::now() - kLongRead && last_.compare_exchange_strong(last, kNone);
 }
 
 void Checkpoints::Add(const std::string& directory) {
@@ -217,8 +240,9 @@ std::set<std::string> Checkpoints::Files() {
 
 std::unique_ptr<TableFiles> MakeRocksTables(OrderedKv& kv, rocksdb::DB& db,
                                             std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                            TableFilters& filters, Checkpoints& checkpoints) {
-  return std::make_unique<RocksTables>(kv, db, families, filters, checkpoints);
+                                            TableFilters& filters, TableChanges& changes,
+                                            Checkpoints& checkpoints) {
+  return std::make_unique<RocksTables>(kv, db, families, filters, changes, checkpoints);
 }
 
 }  // namespace cairn::kv

@@ -4,7 +4,10 @@
 #include <absl/synchronization/mutex.h>
 #include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
+#include <rocksdb/listener.h>
 
+#include <atomic>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <set>
@@ -31,6 +34,24 @@ class TableFilters final : public rocksdb::CompactionFilterFactory {
   std::map<std::uint32_t, TableFiles::Filter> filters_ ABSL_GUARDED_BY(mu_);
 };
 
+// Knows when tables were last replaced. Thread-safe.
+class TableChanges final : public rocksdb::EventListener {
+ public:
+  void Note() { last_ = Clock::now(); }
+  // True once after the last change, when the reads that began before it have probably ended.
+  [[nodiscard]] bool TakeIfSettled();
+
+  void OnCompactionCompleted(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
+    Note();
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  static constexpr Clock::time_point kNone = Clock::time_point::max();
+
+  std::atomic<Clock::time_point> last_ = kNone;
+};
+
 // The checkpoints of one store whose directories still exist. Thread-safe.
 class Checkpoints {
  public:
@@ -43,9 +64,10 @@ class Checkpoints {
   std::vector<std::string> directories_ ABSL_GUARDED_BY(mu_);
 };
 
-// `kv` wraps `db`, which was opened with `filters`. All arguments outlive the result.
+// `kv` wraps `db`, which was opened with `filters` and `changes`. All arguments outlive the result.
 std::unique_ptr<TableFiles> MakeRocksTables(OrderedKv& kv, rocksdb::DB& db,
                                             std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                            TableFilters& filters, Checkpoints& checkpoints);
+                                            TableFilters& filters, TableChanges& changes,
+                                            Checkpoints& checkpoints);
 
 }  // namespace cairn::kv

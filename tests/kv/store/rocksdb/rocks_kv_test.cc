@@ -53,6 +53,28 @@ void ExpectWholeBatches(const std::string& directory) {
   }
 }
 
+// The link puts the replaced table back, as if a read had kept RocksDB from removing it.
+TEST(RocksKv, AReplacedTableThatWasLeftIsRemovedWithoutAFurtherWrite) {
+  const TempDirectory directory;
+  const std::string store = directory.path() + "/store";
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(store, {}).value();
+  const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+  batch->Put(Family::kRevisions, "k", "v");
+  ASSERT_TRUE(kv->Write(*batch).ok());
+  ASSERT_TRUE(kv->FlushAll().ok());
+  TableFiles& files = kv->files();
+  const std::string name = files.List(Family::kRevisions).value().at(0).name;
+  std::filesystem::create_hard_link(store + name, directory.path() + name);
+  ASSERT_TRUE(files.Rewrite(Family::kRevisions, {name}, 0).ok());
+  std::filesystem::create_hard_link(directory.path() + name, store + name);
+
+  ASSERT_TRUE(Eventually([&] { return files.TakeLeftoverNotice(); }));
+  EXPECT_FALSE(files.TakeLeftoverNotice());
+  ASSERT_TRUE(files.RemoveLeftovers().ok());
+  EXPECT_FALSE(std::filesystem::exists(store + name));
+  EXPECT_EQ(ValueOf(*kv, Family::kRevisions, "k"), "v");
+}
+
 TEST(RocksKv, ACheckpointBesideWritesHasWholeBatches) {
   const TempDirectory directory;
   const std::string copy = directory.path() + "/copy";
