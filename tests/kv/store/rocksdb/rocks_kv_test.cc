@@ -65,7 +65,10 @@ TEST(RocksKv, AReplacedTableThatWasLeftIsRemovedWithoutAFurtherWrite) {
   TableFiles& files = kv->files();
   const std::string name = files.List(Family::kRevisions).value().at(0).name;
   std::filesystem::create_hard_link(store + name, directory.path() + name);
-  ASSERT_TRUE(files.Rewrite(Family::kRevisions, {name}, 0).ok());
+  ASSERT_TRUE(Eventually([&] {  // RocksDB may be moving it to another level.
+    return files.Rewrite(Family::kRevisions, {name}, files.List(Family::kRevisions)->at(0).level).ok();
+  }));
+  ASSERT_TRUE(Eventually([&] { return !std::filesystem::exists(store + name); }));
   std::filesystem::create_hard_link(directory.path() + name, store + name);
 
   ASSERT_TRUE(Eventually([&] { return files.TakeLeftoverNotice(); }));
