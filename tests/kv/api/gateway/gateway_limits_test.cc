@@ -58,11 +58,7 @@ TEST_F(GatewayLimits, AnUnreadLargeResponseTimesOut) {
 }
 
 TEST_F(GatewayLimits, ALargeResponseIsSentToTheEndThoughItsClientReadsSlowly) {
-#ifdef __SANITIZE_THREAD__
-  options_.large_response_deadline = std::chrono::seconds(10);  // The server can take 1 s to convert a MiB.
-#else
   options_.large_response_deadline = std::chrono::seconds(1);
-#endif
   Start();
   store_.SetBigValue(24 << 20);
   // 32 MiB in more than three times the deadline. What the kernel holds for both sides is less than half.
@@ -71,12 +67,12 @@ TEST_F(GatewayLimits, ALargeResponseIsSentToTheEndThoughItsClientReadsSlowly) {
     Send(slow, "/v3/kv/range", kGetK);
     for (int mebibyte = 0; mebibyte < 32; ++mebibyte) {
       if (!slow.Discard(1 << 20)) return false;
-      const auto next = std::chrono::steady_clock::now() + options_.large_response_deadline / 10;
+      const auto next = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
       while (std::chrono::steady_clock::now() < next) HttpGet(port_, "/livez");
     }
     return true;
   };
-  // A reader that is descheduled for long times out. A deadline for the whole response fails every try.
+  // A reader that is descheduled for a second times out. A deadline for the whole response fails every try.
   EXPECT_TRUE(Eventually(arrives_whole));
 }
 

@@ -277,20 +277,15 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
 // The client's pipeline, with responses lost midway.
 TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
   constexpr int kCommands = 20'000;
-  // Only a disconnect may cause a resumption. Under a sanitizer, one window can outlast the default silence.
-  const client::PipelineOptions options{.silence = std::chrono::minutes(1),
-                                        .patience = std::chrono::minutes(1)};
   std::uint64_t next = 1;
   std::int64_t last_revision = 0;
-  const auto pipeline = client::Pipeline::Open(
-      client_,
-      [&](std::uint64_t number, const PipelineAnswer& response) {
+  const auto pipeline =
+      client::Pipeline::Open(client_, [&](std::uint64_t number, const PipelineAnswer& response) {
         EXPECT_EQ(number, next++);
         EXPECT_EQ(response.code(), 0);
         EXPECT_GT(response.revision(), last_revision) << "in order";
         last_revision = response.revision();
-      },
-      options);
+      });
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
   for (int i = 1; i <= kCommands; ++i) {
     if (i % 4'000 == 0) responses_to_lose_ = 1;
