@@ -17,6 +17,16 @@ class Availability(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(cairnd_from_environment()))
 
+    def compact_past_a_quiet_watch(self, rpc):
+        """The watch of the key "quiet", and the revision of its only event."""
+        watch = rpc.stream("Watch").send(create_request={"key": b"quiet"})
+        self.addCleanup(watch.close)
+        self.assertTrue(watch.read().created)
+        event = rpc.Put(key=b"quiet").header.revision
+        self.assertEqual(len(watch.read().events), 1)
+        rpc.Compact(revision=[rpc.Put(key=b"busy").header.revision for _ in range(3)][-1])
+        return watch, event
+
     def resumed(self, node, start):
         """The first response after the creation of a watch of the key "quiet"."""
         stream = Rpc(node.client).stream("Watch").send(create_request={"key": b"quiet", "start_revision": start})
@@ -83,12 +93,7 @@ class Availability(unittest.TestCase):
     def test_a_quiet_watch_resumes_at_any_member_after_a_crash(self):
         nodes = self.cluster.nodes
         rpc = Rpc(nodes[0].client)
-        watch = rpc.stream("Watch").send(create_request={"key": b"quiet"})
-        self.addCleanup(watch.close)
-        self.assertTrue(watch.read().created)
-        event = rpc.Put(key=b"quiet").header.revision
-        self.assertEqual(len(watch.read().events), 1)
-        rpc.Compact(revision=[rpc.Put(key=b"busy").header.revision for _ in range(3)][-1])
+        watch, event = self.compact_past_a_quiet_watch(rpc)
         wait_for(lambda: all((node.data / "quiet-ranges").exists() for node in nodes), "each member's record")
         nodes[0].kill()
         self.assertTrue(outcome(watch.read).startswith("UNAVAILABLE"))  # And no response without events before.
@@ -108,12 +113,7 @@ class Availability(unittest.TestCase):
         absent.kill()
         rpc = Rpc(serving.client)
         wait_for(lambda: outcome(rpc.Put, key=b"busy") == "OK", "a leader")
-        watch = rpc.stream("Watch").send(create_request={"key": b"quiet"})
-        self.addCleanup(watch.close)
-        self.assertTrue(watch.read().created)
-        event = rpc.Put(key=b"quiet").header.revision
-        self.assertEqual(len(watch.read().events), 1)
-        rpc.Compact(revision=[rpc.Put(key=b"busy").header.revision for _ in range(3)][-1])
+        _, event = self.compact_past_a_quiet_watch(rpc)
         wait_for(lambda: (self.cluster.nodes[1].data / "quiet-ranges").exists(), "the first attempt")
         absent.start()
         wait_for(lambda: (absent.data / "quiet-ranges").exists(), "a further attempt")
