@@ -154,7 +154,8 @@ class UndatedAuthChanges {
     }
   }
 
-  [[nodiscard]] std::optional<std::string> Warning() const {
+  // An upload ends just before the time of its copy, so `span` has that time only after a further upload.
+  [[nodiscard]] std::optional<std::string> Warning(const pb::Span& span) const {
     constexpr std::size_t kMaxNames = 10;
     if (!before_copy_ || *before_copy_ == rows_) return std::nullopt;
     std::vector<std::pair<std::string, std::string>> differing;
@@ -174,7 +175,8 @@ class UndatedAuthChanges {
     return fmt::format(
         "the archive does not show when these changed, so revoked passwords and permissions may work again: "
         "{}. Repeat those changes, or restore with --to {}",
-        names.empty() ? "the auth settings" : JoinText(names, ", "), FormatWallTime(copy_time_));
+        names.empty() ? "the auth settings" : JoinText(names, ", "),
+        copy_time_.value() <= span.end().time() ? FormatWallTime(copy_time_) : "now");
   }
 
  private:
@@ -225,7 +227,8 @@ absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectSto
   CAIRN_RETURN_IF_ERROR(ForEachRecord(
       objects, target, base, progress, [&](const pb::Record& record) { return replayer.Apply(record); },
       options.on_warning ? look_ahead : nullptr));
-  if (const auto warning = undated ? undated->Warning() : std::nullopt) options.on_warning(*warning);
+  if (const auto warning = undated ? undated->Warning(*target.span) : std::nullopt)
+    options.on_warning(*warning);
   CAIRN_RETURN_IF_ERROR(replayer.Finish());
   if (generation->state().revision != target.revision) {
     return absl::DataLossError(fmt::format("the archived changes lead to revision {}, not to {}",

@@ -113,8 +113,11 @@ class Archive : public ::testing::Test {
                                    moment, WallTime{now_}, IgnoreProgress);
     if (!target.ok()) return target.status().ToString();
     const test::TempDirectory directory;
+    warning_.clear();
     const auto contents =
-        RestoreTarget(objects_, catalog, *target, directory.path(), {.members = test::OneMember()});
+        RestoreTarget(objects_, catalog, *target, directory.path(),
+                      {.members = test::OneMember(),
+                       .on_warning = [this](const std::string& warning) { warning_ = warning; }});
     if (!contents.ok()) return contents.status().ToString();
     restored_bytes_ = 0;
     for (const auto& file : std::filesystem::recursive_directory_iterator(directory.path())) {
@@ -140,6 +143,7 @@ class Archive : public ::testing::Test {
   RecentSegments recent_;
   int gaps_ = 0;
   std::uint64_t restored_bytes_ = 0;
+  std::string warning_;   // Of the last restore.
   std::string identity_;  // Of the last restore: what members must agree on.
   std::unique_ptr<MemoryObjects> owned_ = std::make_unique<MemoryObjects>();
   MemoryObjects& objects_ = *owned_;

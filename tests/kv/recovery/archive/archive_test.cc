@@ -2,6 +2,7 @@
 #include <random>
 
 #include "kv/recovery/archive/archive_reader.h"
+#include "tests/kv/auth/changes.h"
 #include "tests/kv/recovery/archive/archive_fixture.h"
 
 namespace cairn::kv::recovery::archive {
@@ -243,6 +244,30 @@ TEST_F(Archive, KeysKeepALeaseWhenTheJournalOverflows) {
   Step(run);
   EXPECT_HAS(Restored(Revision{3}), "lease 1 of 500 s [k1]; lease 2 of 60 s [k2]");
   EXPECT_EQ(Restored(), KeysAndLeases(b.store));
+}
+
+TEST_F(Archive, TheMomentThatAWarningAdvisesCanBeRestored) {
+  // Each reading is later, so an upload ends before the time of its copy of the rows.
+  ArchivedMember b(
+      {.journal_bytes = 0, .now = [this] { return WallTime{++now_}; }, .monotonic_ms = Clock().monotonic_ms});
+  v1::RaiseClusterVersion raise;
+  raise.set_version(kClusterVersionWithAuth);
+  b.store.Apply(EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
+  Uploader run = Lead(b);
+  TakeBase(b, run);
+  b.store.Apply(
+      EncodeCommand(CommandKind::kAuthChange, auth::ChangeOf("ADD_USER user:'u'").SerializeAsString()));
+  b.store.Apply(EncodeCommand(CommandKind::kPut, "\n\x01k", WallTime{now_}));
+  Step(run);
+  Restored(Revision{2});
+  EXPECT_HAS(warning_, "user u. Repeat those changes, or restore with --to now");
+
+  Step(run, 30);
+  Restored(Revision{2});
+  const Moment advised = ParseMoment(warning_.substr(warning_.rfind(' ') + 1)).value();
+  EXPECT_TRUE(std::holds_alternative<WallTime>(advised)) << warning_;
+  EXPECT_EQ(Restored(advised), KeysAndLeases(b.store));
+  EXPECT_EQ(warning_, "");
 }
 
 TEST_F(Archive, RetentionKeepsItsWholeSpanInFewObjects) {
