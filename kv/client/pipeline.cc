@@ -103,6 +103,7 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   if (stream_ != nullptr && !stream_->broken() && now >= respond_by_) {
     last_trouble_ = "the node stopped responding";
     stream_->Cancel();
+    NoteSilence();
     respond_by_ = now + options_.silence;  // The stream's end comes soon.
   }
   const SteadyTime own = std::min(stream_ == nullptr ? rotation_.open_at() : respond_by_,
@@ -120,7 +121,22 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
 
 void Pipeline::RestartTimeouts() {
   last_answer_ = paused_at_ = steady_clock::now();
-  respond_by_ = last_answer_ + options_.silence;
+  respond_by_ = last_answer_ + silence_;
+}
+
+// If as many streams in a row were silent as there are members, the cluster is slow rather than one member.
+// Resending at the same pace would add to its load, and no stream would last until its response. Half of the
+// patience remains for a failover.
+void Pipeline::NoteSilence() {
+  if (started_ && ++silent_streams_ % endpoints_.size() == 0)
+    silence_ = std::max(silence_, std::min(2 * silence_, options_.patience / 2));
+}
+
+// A slow cluster responds in bursts, so one quick response does not show that it has recovered.
+void Pipeline::NoteResponse() {
+  silent_streams_ = 0;
+  if (paused_at_ - last_answer_ > options_.silence) slow_until_ = paused_at_ + options_.patience;
+  if (paused_at_ > slow_until_) silence_ = options_.silence;
 }
 
 absl::Status Pipeline::OpenStream() {
@@ -160,7 +176,7 @@ void Pipeline::OnTag(StreamTag tag, bool ok) {
   stream_->OnTag(tag, ok);
   if (tag != StreamTag::kStarted || !ok) return;
   started_ = true;
-  respond_by_ = steady_clock::now() + options_.silence;
+  respond_by_ = steady_clock::now() + silence_;
   stream_->Read();
 }
 
@@ -168,6 +184,7 @@ absl::Status Pipeline::OnResponse() {
   v1::PipelineResponse response;
   response.Swap(&stream_->incoming());
   stream_->Read();  // Even if broken: the status follows all earlier messages.
+  NoteResponse();
   RestartTimeouts();
   rotation_.Succeeded();
   token_.Accepted();

@@ -24,7 +24,8 @@ struct PipelineOptions {
   // Limits on the commands in flight. Send() blocks above them.
   std::size_t window = 4096;
   std::size_t window_bytes = std::size_t{4} << 20;
-  // Fail over after this time without a response.
+  // Fail over after this time without a response. It doubles when all members were silent, up to half of
+  // `patience`.
   std::chrono::milliseconds silence{2000};
   // The pipeline fails after this time without a response from any member.
   std::chrono::milliseconds patience{15'000};
@@ -74,6 +75,8 @@ class Pipeline {
   // Opens a stream if needed, writes queued commands, and waits for one completion until `deadline`.
   absl::Status Step(SteadyTime deadline);
   void RestartTimeouts();
+  void NoteSilence();
+  void NoteResponse();
   absl::Status OpenStream();
   void WriteWhatWaits();
   void OnTag(StreamTag tag, bool ok);
@@ -108,6 +111,9 @@ class Pipeline {
   std::unique_ptr<Rpc> stream_;  // Null: none is open.
   bool started_ = false;         // The stream accepts writes.
   SteadyTime respond_by_;        // Failover deadline.
+  std::chrono::milliseconds silence_ = options_.silence;
+  std::size_t silent_streams_ = 0;  // Since the last response.
+  SteadyTime slow_until_;           // Until then, `silence_` does not return to the option.
   std::int64_t resumptions_ = 0;
   std::string last_trouble_;
   std::optional<absl::Status> ended_;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <future>
 #include <limits>
 #include <memory>
 #include <string>
@@ -275,6 +276,24 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
 }
 
 // The client's pipeline, with responses lost midway.
+// Otherwise a cluster that takes longer than `silence` for each commit could never respond.
+TEST_F(SessionPipeline, TheClientWaitsTwiceAsLongOnceEveryMemberWasSilent) {
+  constexpr std::chrono::milliseconds kSilence(200);
+  const auto pipeline = client::Pipeline::Open(
+      client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
+      {.silence = kSilence, .patience = std::chrono::minutes(1)});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  group_->Hold();
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+  auto flushed = std::async(std::launch::async, [&] { return (*pipeline)->Flush(); });
+  group_->AwaitHeld(4);
+  EXPECT_GE(std::chrono::steady_clock::now() - began, (1 + 2 + 4) * kSilence);
+  group_->Release();
+  EXPECT_EQ(flushed.get(), absl::OkStatus());
+  EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
+}
+
 TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
   constexpr int kCommands = 20'000;
   std::uint64_t next = 1;
