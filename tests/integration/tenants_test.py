@@ -53,7 +53,7 @@ class TenantsTest(ArchiveCase):
         return cluster
 
     def test_a_tenant_that_leaks_leases_is_stopped_once_they_are_scarce(self):
-        first, second, _ = self.shared(3, f"--quota-backend-bytes={12 << 20}").nodes  # Scarce from 12,288 on.
+        first, second, _ = self.shared(3, f"--quota-backend-bytes={3 << 20}").nodes  # Scarce from 24,576 on.
         a, b, root = login(first, "a"), login(second, "b"), login(first, "root")
         add_user(root, "c")
 

@@ -15,6 +15,9 @@ namespace {
 constexpr int kOwnDescriptors = 768;
 constexpr int kReservedDescriptorsDivisor = 12;
 
+// A lease takes about 20 bytes of the store, so leases are scarce once they take a sixth of the quota.
+constexpr std::int64_t kQuotaBytesPerLease = 128;
+
 constexpr std::chrono::seconds kObservationInterval{1};
 constexpr std::chrono::minutes kShortageLifetime{1};
 
@@ -34,9 +37,10 @@ ClientLimits::ClientLimits(const ApiOptions& options, const Hub& hub)
       json_calls(options.max_json_calls),
       hub_(hub),
       max_leases_(options.max_leases),
-      scarce_from_(options.quota_bytes > 0
-                       ? std::min(max_leases_ / 2, static_cast<std::size_t>(options.quota_bytes >> 10))
-                       : max_leases_ / 2),
+      scarce_from_(
+          options.quota_bytes > 0
+              ? std::min(max_leases_ / 2, static_cast<std::size_t>(options.quota_bytes / kQuotaBytesPerLease))
+              : max_leases_ / 2),
       max_descriptor_(MaxDescriptor()),
       connections_(static_cast<std::size_t>(max_descriptor_)),
       excess_leases_(options.max_leases / 64) {}
