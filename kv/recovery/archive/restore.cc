@@ -154,8 +154,7 @@ class UndatedAuthChanges {
     }
   }
 
-  // An upload ends just before the time of its copy, so `span` has that time only after a further upload.
-  [[nodiscard]] std::optional<std::string> Warning(const pb::Span& span) const {
+  [[nodiscard]] std::optional<std::string> Warning(const Target& target) const {
     constexpr std::size_t kMaxNames = 10;
     if (!before_copy_ || *before_copy_ == rows_) return std::nullopt;
     std::vector<std::pair<std::string, std::string>> differing;
@@ -174,12 +173,19 @@ class UndatedAuthChanges {
     }
     return fmt::format(
         "the archive does not show when these changed, so revoked passwords and permissions may work again: "
-        "{}. Repeat those changes, or restore with --to {}",
-        names.empty() ? "the auth settings" : JoinText(names, ", "),
-        copy_time_.value() <= span.end().time() ? FormatWallTime(copy_time_) : "now");
+        "{}. Repeat those changes{}",
+        names.empty() ? "the auth settings" : JoinText(names, ", "), OtherMoment(target));
   }
 
  private:
+  // An upload ends just before the time of its copy, so the span has that time only after a further upload.
+  // Until then `now` means the copy, unless a gap follows: the archive's end may then be days later.
+  [[nodiscard]] std::string OtherMoment(const Target& target) const {
+    if (copy_time_.value() <= target.span->end().time())
+      return ", or restore with --to " + FormatWallTime(copy_time_);
+    return target.span == &LastSpan(*target.manifest) ? ", or restore with --to now" : "";
+  }
+
   Rows rows_;
   std::optional<Rows> before_copy_;
   WallTime copy_time_;
@@ -227,8 +233,7 @@ absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectSto
   CAIRN_RETURN_IF_ERROR(ForEachRecord(
       objects, target, base, progress, [&](const pb::Record& record) { return replayer.Apply(record); },
       options.on_warning ? look_ahead : nullptr));
-  if (const auto warning = undated ? undated->Warning(*target.span) : std::nullopt)
-    options.on_warning(*warning);
+  if (const auto warning = undated ? undated->Warning(target) : std::nullopt) options.on_warning(*warning);
   CAIRN_RETURN_IF_ERROR(replayer.Finish());
   if (generation->state().revision != target.revision) {
     return absl::DataLossError(fmt::format("the archived changes lead to revision {}, not to {}",

@@ -246,28 +246,46 @@ TEST_F(Archive, KeysKeepALeaseWhenTheJournalOverflows) {
   EXPECT_EQ(Restored(), KeysAndLeases(b.store));
 }
 
-TEST_F(Archive, TheMomentThatAWarningAdvisesCanBeRestored) {
+// The newest upload has revision 2, and a change of the users that the journal has lost.
+class UndatedUser : public Archive {
+ protected:
+  void SetUp() override {
+    v1::RaiseClusterVersion raise;
+    raise.set_version(kClusterVersionWithAuth);
+    b_.store.Apply(EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
+    TakeBase(b_, b_run_);
+    b_.store.Apply(
+        EncodeCommand(CommandKind::kAuthChange, auth::ChangeOf("ADD_USER user:'u'").SerializeAsString()));
+    b_.store.Apply(EncodeCommand(CommandKind::kPut, "\n\x01k", WallTime{now_}));
+    Step(b_run_);
+  }
+
   // Each reading is later, so an upload ends before the time of its copy of the rows.
-  ArchivedMember b(
-      {.journal_bytes = 0, .now = [this] { return WallTime{++now_}; }, .monotonic_ms = Clock().monotonic_ms});
-  v1::RaiseClusterVersion raise;
-  raise.set_version(kClusterVersionWithAuth);
-  b.store.Apply(EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString()));
-  Uploader run = Lead(b);
-  TakeBase(b, run);
-  b.store.Apply(
-      EncodeCommand(CommandKind::kAuthChange, auth::ChangeOf("ADD_USER user:'u'").SerializeAsString()));
-  b.store.Apply(EncodeCommand(CommandKind::kPut, "\n\x01k", WallTime{now_}));
-  Step(run);
+  ArchivedMember b_{
+      {.journal_bytes = 0, .now = [this] { return WallTime{++now_}; }, .monotonic_ms = Clock().monotonic_ms}};
+  Uploader b_run_ = Lead(b_);
+};
+
+TEST_F(UndatedUser, TheAdvisedMomentCanBeRestored) {
   Restored(Revision{2});
   EXPECT_HAS(warning_, "user u. Repeat those changes, or restore with --to now");
 
-  Step(run, 30);
+  Step(b_run_, 30);
   Restored(Revision{2});
   const Moment advised = ParseMoment(warning_.substr(warning_.rfind(' ') + 1)).value();
   EXPECT_TRUE(std::holds_alternative<WallTime>(advised)) << warning_;
-  EXPECT_EQ(Restored(advised), KeysAndLeases(b.store));
+  EXPECT_EQ(Restored(advised), KeysAndLeases(b_.store));
   EXPECT_EQ(warning_, "");
+}
+
+TEST_F(UndatedUser, NoMomentBeyondAGapIsAdvised) {
+  for (const char* value : {"2", "3"}) b_.store.Put("k", value);
+  b_.CompactPhysically();
+  b_.source.ReleaseOlderThan({});
+  TakeBase(b_, b_run_);
+  ASSERT_EQ(gaps_, 1);
+  Restored(Revision{2});
+  EXPECT_TRUE(warning_.ends_with("user u. Repeat those changes")) << warning_;
 }
 
 TEST_F(Archive, RetentionKeepsItsWholeSpanInFewObjects) {
