@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "raft/base/assert.h"
@@ -19,6 +20,7 @@ constexpr std::size_t kMessageCommands = 4096;
 // Send() polls the stream once this many commands are unwritten, even if the window is not full.
 constexpr std::size_t kBatch = 128;
 constexpr milliseconds kLongPause{1000};
+constexpr std::string_view kSilentMember = "the node stopped responding";
 
 // Whether to resend the pending commands in the same session.
 bool ShouldResend(const grpc::Status& status) {
@@ -101,7 +103,7 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   if (stream_ == nullptr && now >= rotation_.open_at()) CAIRN_RETURN_IF_ERROR(OpenStream());
   WriteWhatWaits();
   if (stream_ != nullptr && !stream_->broken() && now >= respond_by_) {
-    last_trouble_ = "the node stopped responding";
+    last_trouble_ = kSilentMember;
     stream_->Cancel();
     NoteSilence();
     respond_by_ = now + options_.silence;  // The stream's end comes soon.
@@ -124,12 +126,12 @@ void Pipeline::RestartTimeouts() {
   respond_by_ = last_answer_ + silence_;
 }
 
-// If as many streams in a row were silent as there are members, the cluster is slow rather than one member.
-// Resending at the same pace would add to its load, and no stream would last until its response. Half of the
-// patience remains for a failover.
+// If streams to most members were silent in a row, the cluster is slow rather than one member. Resending at
+// the same pace would add to its load, and no stream would last until its response. With the defaults, half
+// of the patience exceeds the 7 s that a member gives a commit, and leaves time for a failover.
 void Pipeline::NoteSilence() {
-  if (started_ && ++silent_streams_ % endpoints_.size() == 0)
-    silence_ = std::max(silence_, std::min(2 * silence_, options_.patience / 2));
+  if (started_ && ++silent_streams_ > endpoints_.size() / 2)
+    silence_ = std::max(options_.silence, options_.patience / 2);
 }
 
 // A slow cluster responds in bursts, so one quick response does not show that it has recovered.
@@ -242,6 +244,7 @@ absl::Status Pipeline::End(const grpc::Status& status) {
 
 absl::Status Pipeline::FailOver(const grpc::Status& status) {
   last_trouble_ = status.ok() ? "the server ended the stream" : status.error_message();
+  if (status.error_code() == grpc::StatusCode::CANCELLED) last_trouble_ = kSilentMember;  // By Step().
   ++resumptions_;
   endpoints_.Failed(rotation_.endpoint());
   rotation_.Failed(steady_clock::now());

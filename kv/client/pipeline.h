@@ -24,8 +24,7 @@ struct PipelineOptions {
   // Limits on the commands in flight. Send() blocks above them.
   std::size_t window = 4096;
   std::size_t window_bytes = std::size_t{4} << 20;
-  // Fail over after this time without a response. It doubles when all members were silent, up to half of
-  // `patience`.
+  // Fail over after this time without a response, or after half of `patience` while most members are slow.
   std::chrono::milliseconds silence{2000};
   // The pipeline fails after this time without a response from any member.
   std::chrono::milliseconds patience{15'000};

@@ -277,21 +277,34 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
 
 // The client's pipeline, with responses lost midway.
 // Otherwise a cluster that takes longer than `silence` for each commit could never respond.
-TEST_F(SessionPipeline, TheClientWaitsTwiceAsLongOnceEveryMemberWasSilent) {
-  constexpr std::chrono::milliseconds kSilence(200);
+TEST_F(SessionPipeline, TheClientStopsResendingOnceMostMembersWereSilent) {
+  constexpr std::chrono::milliseconds kSilence(100);
   const auto pipeline = client::Pipeline::Open(
       client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
       {.silence = kSilence, .patience = std::chrono::minutes(1)});
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  const std::size_t before = group_->proposals();
   group_->Hold();
-  const auto began = std::chrono::steady_clock::now();
   ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
   auto flushed = std::async(std::launch::async, [&] { return (*pipeline)->Flush(); });
-  group_->AwaitHeld(4);
-  EXPECT_GE(std::chrono::steady_clock::now() - began, (1 + 2 + 4) * kSilence);
+  EXPECT_EQ(flushed.wait_for(10 * kSilence), std::future_status::timeout);
   group_->Release();
   EXPECT_EQ(flushed.get(), absl::OkStatus());
+  EXPECT_LE(group_->proposals() - before, 2U);
   EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
+}
+
+TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
+  const auto pipeline =
+      client::Pipeline::Open(client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {},
+                             {.silence = std::chrono::milliseconds(1), .patience = std::chrono::seconds(1)});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  group_->Hold();
+  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+  const std::string error = (*pipeline)->Flush().ToString();
+  EXPECT_TRUE(error.find("the node stopped responding") != std::string::npos ||
+              error.find("no response") != std::string::npos)
+      << error;
 }
 
 TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
