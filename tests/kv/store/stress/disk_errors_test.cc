@@ -178,6 +178,9 @@ TEST_F(DiskErrors, CompactionsThatNeverFitNeitherStopNorStallFlushes) {
   FailCompactions();
   EXPECT_EQ(FlushUntilError(), absl::OkStatus());
   EXPECT_FALSE(damaged_);
+  // A compaction that began before the last flushes must not succeed: they would be too few to start another.
+  const int earlier = failures_;
+  EXPECT_TRUE(Eventually([&] { return failures_ > earlier; }));
   disk_.SetPolicy({});
   EXPECT_TRUE(Eventually([this] { return kv_->Tables().size() <= 2; }));
 }
