@@ -275,7 +275,6 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
   EXPECT_EQ(responded, kCommands);
 }
 
-// The client's pipeline, with responses lost midway.
 // Otherwise a cluster that takes longer than `silence` for each commit could never respond.
 TEST_F(SessionPipeline, TheClientStopsResendingOnceMostMembersWereSilent) {
   constexpr std::chrono::milliseconds kSilence(100);
@@ -307,6 +306,7 @@ TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
       << error;
 }
 
+// The client's pipeline, with responses lost midway.
 TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
   constexpr int kCommands = 20'000;
   std::uint64_t next = 1;
