@@ -67,7 +67,8 @@ class TenantsTest(ArchiveCase):
         grant(login(first, "c"), range(20_000, 30_500))  # Neither this user nor root is a tenant.
         grant(root, range(40_000, 50_500))
         for node in (first, second):
-            self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60), "RESOURCE_EXHAUSTED .* 12000 leases for at most 0")
+            self.assertRegex(outcome(login(node, "a").LeaseGrant, TTL=60),
+                             "RESOURCE_EXHAUSTED .* 12000 leases for at most 0 keys")
         b.Put(key=b"b/lock", lease=b.LeaseGrant(TTL=60).ID)
         wait_for(lambda: re.search("limit=leases .*user=a", first.log_text()), "the warning")
         self.assertIn("reuse or revoke its leases", self.at(first, f"doctor {as_user('root')}", code=7))
