@@ -105,7 +105,7 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   if (stream_ != nullptr && !stream_->broken() && now >= respond_by_) {
     last_trouble_ = kSilentMember;
     stream_->Cancel();
-    NoteSilence();
+    if (started_) silence_.Exceeded();
     respond_by_ = now + options_.silence;  // The stream's end comes soon.
   }
   const SteadyTime own = std::min(stream_ == nullptr ? rotation_.open_at() : respond_by_,
@@ -123,22 +123,7 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
 
 void Pipeline::RestartTimeouts() {
   last_answer_ = paused_at_ = steady_clock::now();
-  respond_by_ = last_answer_ + silence_;
-}
-
-// If streams to most members were silent in a row, the cluster is slow rather than one member. Resending at
-// the same pace would add to its load, and no stream would last until its response. With the defaults, half
-// of the patience exceeds the 7 s that a member gives a commit, and leaves time for a failover.
-void Pipeline::NoteSilence() {
-  if (started_ && ++silent_streams_ > endpoints_.size() / 2)
-    silence_ = std::max(options_.silence, options_.patience / 2);
-}
-
-// A slow cluster responds in bursts, so one quick response does not show that it has recovered.
-void Pipeline::NoteResponse() {
-  silent_streams_ = 0;
-  if (paused_at_ - last_answer_ > options_.silence) slow_until_ = paused_at_ + options_.patience;
-  if (paused_at_ > slow_until_) silence_ = options_.silence;
+  respond_by_ = last_answer_ + silence_.get();
 }
 
 absl::Status Pipeline::OpenStream() {
@@ -178,7 +163,7 @@ void Pipeline::OnTag(StreamTag tag, bool ok) {
   stream_->OnTag(tag, ok);
   if (tag != StreamTag::kStarted || !ok) return;
   started_ = true;
-  respond_by_ = steady_clock::now() + silence_;
+  respond_by_ = steady_clock::now() + silence_.get();
   stream_->Read();
 }
 
@@ -186,7 +171,7 @@ absl::Status Pipeline::OnResponse() {
   v1::PipelineResponse response;
   response.Swap(&stream_->incoming());
   stream_->Read();  // Even if broken: the status follows all earlier messages.
-  NoteResponse();
+  silence_.Responded(last_answer_, paused_at_);
   RestartTimeouts();
   rotation_.Succeeded();
   token_.Accepted();

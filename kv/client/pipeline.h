@@ -74,8 +74,6 @@ class Pipeline {
   // Opens a stream if needed, writes queued commands, and waits for one completion until `deadline`.
   absl::Status Step(SteadyTime deadline);
   void RestartTimeouts();
-  void NoteSilence();
-  void NoteResponse();
   absl::Status OpenStream();
   void WriteWhatWaits();
   void OnTag(StreamTag tag, bool ok);
@@ -110,9 +108,9 @@ class Pipeline {
   std::unique_ptr<Rpc> stream_;  // Null: none is open.
   bool started_ = false;         // The stream accepts writes.
   SteadyTime respond_by_;        // Failover deadline.
-  std::chrono::milliseconds silence_ = options_.silence;
-  std::size_t silent_streams_ = 0;  // Since the last response.
-  SteadyTime slow_until_;           // Until then, `silence_` does not return to the option.
+  // With the defaults, half of the patience exceeds the 7 s that a member gives a commit, and leaves time for
+  // a failover.
+  SilenceLimit silence_{endpoints_.size(), options_.silence, options_.patience / 2};
   std::int64_t resumptions_ = 0;
   std::string last_trouble_;
   std::optional<absl::Status> ended_;

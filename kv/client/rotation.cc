@@ -27,4 +27,18 @@ void Rotation::Failed(SteadyTime now) {
   endpoint_ = (endpoint_ + 1) % endpoints_;
 }
 
+SilenceLimit::SilenceLimit(std::size_t endpoints, std::chrono::milliseconds usual,
+                           std::chrono::milliseconds raised)
+    : endpoints_(endpoints), usual_(usual), raised_(std::max(usual, raised)) {}
+
+void SilenceLimit::Exceeded() {
+  if (++silent_streams_ > endpoints_ / 2) is_raised_ = true;
+}
+
+void SilenceLimit::Responded(SteadyTime since, SteadyTime now) {
+  silent_streams_ = 0;
+  if (2 * (now - since) > usual_) last_slow_response_ = now;
+  if (now - last_slow_response_ >= usual_) is_raised_ = false;
+}
+
 }  // namespace cairn::kv::client
