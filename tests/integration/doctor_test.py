@@ -1,11 +1,15 @@
 """`cairnctl doctor` on faults that are quick to cause. doctor_faults_test.py has the others."""
 
+import concurrent.futures
 import json
 import os
 import pathlib
 import shutil
 import signal
 import threading
+import types
+
+import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
@@ -43,6 +47,26 @@ class DoctorTest(DoctorCase):
         self.assertIn("leader", self.follow(finding, nodes[0]))
         self.assertRegex(self.doctor(nodes[0]).stdout,
                          r"\nWARNING \[election-churn\] .+\n  evidence: n\d saw \d+ leader .+\n  advice: .+\n  command: .+\n")
+
+    def test_a_stream_is_missing_only_if_it_is_not_redialled(self):
+        first, *_ = self.start()
+        self.expect(first, [])
+        connected = Rpc(first.client).Diagnose()
+        self.assertEqual([link.stream for member in connected.members for link in member.details.links], [True] * 6)
+        restarted = type(connected).FromString(connected.SerializeToString())
+        restarted.members[0].details.links[1].stream = restarted.members[2].details.links[0].stream = False
+
+        responses = []
+        diagnose = grpc.unary_unary_rpc_method_handler(lambda *_: responses.pop(0).SerializeToString())
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(1),
+                             [grpc.method_handlers_generic_handler("cairn.v1.Diagnosis", {"Diagnose": diagnose})])
+        mock = types.SimpleNamespace(client=f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}")
+        server.start()
+        self.addCleanup(server.stop, None)
+        for given, partitions in (([connected], 0), ([restarted, connected], 0), ([restarted, restarted], 1)):
+            responses[:] = [*given, restarted]
+            report = self.doctor(mock, "--dial-timeout=30s").stdout
+            self.assertEqual((report.count("[partition] n1 and n3 have no Raft stream"), len(responses)), (partitions, 1), report)
 
     def test_quota_filled_by_history(self):
         nodes = self.start(extra=["--quota-backend-bytes=4000000"])

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 #include <vector>
 
 #include "cairn/diagnosis.grpc.pb.h"
@@ -19,6 +20,8 @@ namespace {
 
 using ClusterView = absl::StatusOr<v1::DiagnoseResponse>;
 
+constexpr std::chrono::milliseconds kCollectionTimeout{9000};
+constexpr std::chrono::milliseconds kRedialPause{1000};  // Twice the longest backoff between members' dials.
 constexpr std::chrono::milliseconds kEndpointsTimeout{4500};
 constexpr std::chrono::milliseconds kMissingMembersTimeout{2500};
 constexpr std::chrono::milliseconds kVersionTimeout{500};
@@ -174,6 +177,33 @@ void FetchMissingReports(CommandContext& context, kv::diagnosis::Reports& report
   }
 }
 
+bool LacksStream(const v1::MemberDetails::Link& link) { return link.error().empty() && !link.stream(); }
+
+// A restarted member serves as soon as it reaches the leader, while another peer may still be in its backoff.
+// That is no fault, so a stream counts as missing only if it still is after a pause.
+void RecheckStreams(CommandContext& context, std::size_t endpoint,
+                    std::chrono::steady_clock::time_point deadline, kv::diagnosis::Reports& reports) {
+  const auto left =
+      std::chrono::floor<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+  const auto lacks_one = [](const auto& report) {
+    return std::ranges::any_of(report.details().links(), LacksStream);
+  };
+  if (left <= kRedialPause || std::ranges::none_of(reports, lacks_one)) return;
+  std::this_thread::sleep_for(kRedialPause);
+  const ClusterView later =
+      ReportSource(context.client(), endpoint, left - kRedialPause, context.options()).Fetch({});
+  if (!later.ok()) return;
+  for (auto& report : reports) {
+    const auto* const again = kv::diagnosis::FindReport(later->members(), report.member().id());
+    if (again == nullptr || !lacks_one(report)) continue;
+    for (auto& link : *report.mutable_details()->mutable_links()) {
+      if (std::ranges::any_of(again->details().links(),
+                              [&](const auto& each) { return each.to() == link.to() && each.stream(); }))
+        link.set_stream(true);
+    }
+  }
+}
+
 absl::Status DifferentClusters(kv::client::Client& client, const std::vector<ClusterView>& views) {
   std::string lines;
   for (std::size_t i = 0; i < views.size(); ++i) {
@@ -189,7 +219,9 @@ absl::Status DifferentClusters(kv::client::Client& client, const std::vector<Clu
 }  // namespace
 
 absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
-                                                    const kv::diagnosis::ConnectionFlags& flags) {
+                                                    const kv::diagnosis::ConnectionFlags& flags,
+                                                    AwaitStreams await) {
+  const auto deadline = std::chrono::steady_clock::now() + kCollectionTimeout;
   kv::client::Client& client = context.client();
   std::vector<ClusterView> views(client.endpoints().size());
   std::vector<PresentedCertificate> certificates(views.size());
@@ -218,6 +250,9 @@ absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
     kv::diagnosis::FillGaps(view->members(), *cluster.mutable_members());
   }
   FetchMissingReports(context, *cluster.mutable_members());
+  if (await == AwaitStreams::kYes)
+    RecheckStreams(context, static_cast<std::size_t>(&newest - views.data()), deadline,
+                   *cluster.mutable_members());
   kv::diagnosis::Evaluate(cluster, seen);
   return cluster;
 }

@@ -8,9 +8,13 @@
 
 namespace cairn::ctl {
 
+// Whether to wait for a Raft stream that a member is about to redial.
+enum class AwaitStreams { kNo, kYes };
+
 // Fetches diagnosis reports from --endpoints, then from the members still missing, and evaluates them. Takes
 // at most 9 s. Fails if it learns nothing. REQUIRES: `context` has a client.
 absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
-                                                    const kv::diagnosis::ConnectionFlags& flags);
+                                                    const kv::diagnosis::ConnectionFlags& flags,
+                                                    AwaitStreams await = AwaitStreams::kNo);
 
 }  // namespace cairn::ctl

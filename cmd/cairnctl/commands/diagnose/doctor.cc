@@ -186,7 +186,7 @@ absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, cons
     return BadFeature("doctor supports the output formats simple and json");
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster,
-                         CollectReports(context, CommandLineFlags(context, flags)));
+                         CollectReports(context, CommandLineFlags(context, flags), AwaitStreams::kYes));
   CAIRN_RETURN_IF_ERROR(context.Write(format == "json" ? DoctorJson(cluster) : DoctorText(cluster)));
   return kv::diagnosis::IsHealthy(cluster) ? absl::OkStatus() : ExitWith(kProblemsFound);
 }
