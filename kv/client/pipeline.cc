@@ -123,6 +123,7 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
 
 void Pipeline::RestartTimeouts() {
   last_answer_ = paused_at_ = steady_clock::now();
+  silence_.Await(last_answer_);
   respond_by_ = last_answer_ + silence_.get();
 }
 

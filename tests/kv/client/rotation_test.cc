@@ -86,6 +86,7 @@ TEST(SilenceLimit, StaysRaisedWhileResponsesComeInBursts) {
     for (int i = 1; i <= 100; ++i) {
       const int since = std::exchange(now, now + (i % 10 == 0 ? gap : 50));
       limit.Responded(After(since), After(now));
+      limit.Await(After(now));
       ASSERT_EQ(limit.get(), kRaised) << now;
     }
   }
@@ -95,8 +96,21 @@ TEST(SilenceLimit, FallsOnceResponsesHaveBeenQuickForTheUsualLimit) {
   SilenceLimit limit = AfterASlowResponse();
   for (int now = 8100; now <= 11'000; now += 100) {
     limit.Responded(After(now - 100), After(now));
+    limit.Await(After(now));
     ASSERT_EQ(limit.get(), now < 10'000 ? kRaised : kUsual) << now;
   }
+}
+
+TEST(SilenceLimit, FallsDuringAPauseOfTheCallerOnlyAfterAQuickResponse) {
+  SilenceLimit still_slow = AfterASlowResponse();
+  still_slow.Await(After(20'000));
+  EXPECT_EQ(still_slow.get(), kRaised);
+
+  SilenceLimit recovered = AfterASlowResponse();
+  recovered.Await(After(9400));
+  recovered.Responded(After(9400), After(9410));
+  recovered.Await(After(10'800));
+  EXPECT_EQ(recovered.get(), kUsual);
 }
 
 TEST(SilenceLimit, IsNeverBelowTheUsualOne) {
