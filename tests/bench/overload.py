@@ -6,16 +6,12 @@ renewals of leases and probes of health still get through? Ends with 1, and says
 The caches of a new node fill under any load, that of blocks for eight million small puts or an hour of large ones. So
 --history puts come first, and reads across the keys: what grows after them does so because of the overload.
 
-The rate is compared with the mean of a peak before the flood and one after it, because a machine's speed drifts. The load
-generator shares the cores with the members, and needs more of them for a flood, so the rates count per core that it leaves.
-
 On two cores small puts pile up in the client. Those of --large wait in the members until their deadline.
 """
 
 import argparse
 import concurrent.futures
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -45,16 +41,6 @@ def bench(cluster, seconds, *arguments):
     command = [BIN / "cairn-bench", *arguments, "--endpoints", cluster.endpoints, "--duration", seconds, "--json"]
     # It ends with 1 where requests failed, which is the point here.
     return json.loads(subprocess.run(map(str, command), capture_output=True, timeout=seconds + 120, check=False).stdout)
-
-
-def timed_bench(cluster, seconds, *arguments):
-    """Adds "per_core": the rate for each core that the generator left. Counts every child that ends meanwhile."""
-    before = os.times()
-    result = bench(cluster, seconds, *arguments)
-    after = os.times()
-    used = after.children_user + after.children_system - before.children_user - before.children_system
-    left = len(os.sched_getaffinity(0)) - used / (after.elapsed - before.elapsed)
-    return {**result, "per_core": result["per_second"] / left}
 
 
 def write_history(cluster, puts):
@@ -121,17 +107,16 @@ def main():
     seconds = options.minutes * 60
     with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd, extra=flags) as cluster:
         write_history(cluster, options.history)
-        at_peak = (cluster, options.peak_seconds, *load, "--clients", 256)
+        peak_seconds = min(options.peak_seconds, seconds / 4)
         # What the history has left to do would make the peak look low.
-        first_peak = timed_bench(*at_peak, "--warm-up", options.peak_seconds / 2)
-        peak = first_peak["per_second"]
+        peak = bench(cluster, peak_seconds, *load, "--clients", 256, "--warm-up", peak_seconds / 2)["per_second"]
         print(f"256 clients: {peak:.0f} puts/s; now {3 * peak:.0f} are wanted", flush=True)
         bench(cluster, 5, "get", *KEYS, "--key-space", options.key_space, "--clients", 24)
         leaders = leaders_seen(cluster)
         # Before the flood: to be granted a lease is a write like any other.
         renewals = pool.submit(bench, cluster, seconds + 3, "keep-alive", "--clients", LEASES, "--rate", 10)
         wait_for(lambda: cluster.nodes[0].metric("etcd_debugging_lease_granted_total") >= LEASES, "the leases")
-        flood = pool.submit(timed_bench, cluster, seconds, *load, "--clients", options.clients, "--rate", 3 * peak)
+        flood = pool.submit(bench, cluster, seconds, *load, "--clients", options.clients, "--rate", 3 * peak)
         unhealthy, memory = zip(*(watch(cluster, seconds / LINES) for _ in range(LINES)))
         puts, renewed = flood.result(), renewals.result()
         print(f"puts: {puts['per_second']:.0f}/s, {puts['per_second'] / peak:.2f} of the peak; failed: {puts['error_texts']}")
@@ -146,9 +131,6 @@ def main():
         print(f"elections, or times that a member lost sight of its leader: {elections:.0f}")
         if elections > 0:
             cluster.print_logs()
-        last_peak = timed_bench(*at_peak)
-        kept = puts["per_core"] / statistics.mean([first_peak["per_core"], last_peak["per_core"]])
-        print(f"256 clients again: {last_peak['per_second']:.0f} puts/s; per core, the flood had {kept:.2f} of both peaks' mean")
         failures = {
             "the leader was lost": elections > 0,
             "a member was degraded": any("is degraded" in node.log_text() for node in cluster.nodes),
@@ -156,7 +138,7 @@ def main():
             "probes of health failed": any(unhealthy),
             "memory grew": growth > MOST_GROWTH,
             "memory exceeded the limit": limit and max(resident) > limit,
-            "the rate fell": not options.large and kept < LEAST_RATE,
+            "the rate fell": not options.large and puts["per_second"] < LEAST_RATE * peak,
         }
         return "; ".join(what for what, happened in failures.items() if happened) or 0
 
