@@ -3,7 +3,7 @@ cairn_test(raft_transport_test
           handshake_test.cc hostile_test.cc memory_snapshot.cc peer_url_test.cc pieces_test.cc random_frame.cc raw_call.cc
           recorder.cc send_queue_test.cc stream_pacer_test.cc transport_test.cc
           grpc/byte_stream_test.cc
-          snapshot/snapshot_test.cc
+          snapshot/snapshot_codec_test.cc snapshot/snapshot_test.cc
   DEPS cairn_api_http2 cairn_transport
   PCH grpc)
 
