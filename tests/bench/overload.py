@@ -7,6 +7,9 @@ The caches of a new node fill under any load, that of blocks for eight million s
 --history puts come first, and reads across the keys: what grows after them does so because of the overload.
 
 On two cores small puts pile up in the client. Those of --large wait in the members until their deadline.
+
+Small puts are sent with --lean. The generator shares the members' cores, and the gRPC library takes twice the CPU time for a
+call with 20,000 in flight as with 256, which would count as the members' loss of rate.
 """
 
 import argparse
@@ -34,7 +37,7 @@ PIPELINE = 100
 LEAST_RATE = 0.9  # Of the peak; not with --large.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
 LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
-BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
+BYTES_ON_DISK = 1000  # For a small put, on three nodes.
 
 
 def bench(cluster, seconds, *arguments):
@@ -43,9 +46,13 @@ def bench(cluster, seconds, *arguments):
     return json.loads(subprocess.run(map(str, command), capture_output=True, timeout=seconds + 120, check=False).stdout)
 
 
-def write_history(cluster, puts):
+def require_disk(cluster, puts):
     if shutil.disk_usage(cluster.directory).free < puts * BYTES_ON_DISK:
         sys.exit(f"{puts * BYTES_ON_DISK / 1e9:.0f} GB are needed in {cluster.directory.parent}: free them, or set TMPDIR")
+
+
+def write_history(cluster, puts):
+    require_disk(cluster, puts)
     if puts >= PIPELINE:
         command = [BIN / "cairn-bench", *PUTS, "--endpoints", cluster.endpoints, "--clients", 8, "--pipeline", PIPELINE]
         subprocess.run(map(str, [*command, "--total", puts // PIPELINE]), stdout=subprocess.DEVNULL, timeout=3600, check=True)
@@ -101,6 +108,8 @@ def parse_options():
 def main():
     options = parse_options()
     load = [*PUTS, "--value-size", options.value_size, "--key-space", options.key_space]
+    if not options.large:
+        load.append("--lean")
     flags = ["--auto-compaction-retention", options.retention]
     if options.memory_limit:
         flags += ["--memory-limit", options.memory_limit]
@@ -111,6 +120,7 @@ def main():
         # What the history has left to do would make the peak look low.
         peak = bench(cluster, peak_seconds, *load, "--clients", 256, "--warm-up", peak_seconds / 2)["per_second"]
         print(f"256 clients: {peak:.0f} puts/s; now {3 * peak:.0f} are wanted", flush=True)
+        require_disk(cluster, peak * seconds)
         bench(cluster, 5, "get", *KEYS, "--key-space", options.key_space, "--clients", 24)
         leaders = leaders_seen(cluster)
         # Before the flood: to be granted a lease is a write like any other.
