@@ -8,6 +8,8 @@
 #include <limits>
 #include <memory>
 #include <string>
+#include <thread>
+#include <tuple>
 #include <vector>
 
 #include "cairn/session.grpc.pb.h"
@@ -291,6 +293,37 @@ TEST_F(SessionPipeline, TheClientStopsResendingOnceMostMembersWereSilent) {
   EXPECT_EQ(flushed.get(), absl::OkStatus());
   EXPECT_LE(group_->proposals() - before, 2U);
   EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
+}
+
+TEST_F(SessionPipeline, TheClientFailsOverSoonAgainOnceTheClusterHasRecovered) {
+  constexpr std::chrono::milliseconds kSilence(200);
+  const auto pipeline = client::Pipeline::Open(
+      client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
+      {.silence = kSilence, .patience = std::chrono::hours(1)});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  const auto put = [&] {
+    EXPECT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+    EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
+  };
+  const auto failovers_of_held_put = [&] {
+    const std::int64_t resumptions = (*pipeline)->resumptions();
+    const std::size_t proposals = group_->proposals();
+    group_->Hold();
+    auto done = std::async(std::launch::async, put);
+    // The result does not matter: a starved server may see the first stream end before it proposes.
+    std::ignore = Eventually([&] { return group_->proposals() >= proposals + 2; });
+    group_->Release();
+    done.get();
+    return (*pipeline)->resumptions() - resumptions;
+  };
+  ASSERT_GT(failovers_of_held_put(), 0);  // This raises the limit to half an hour.
+  ASSERT_TRUE(Eventually([&] {
+    const auto start = std::chrono::steady_clock::now();
+    put();
+    return std::chrono::steady_clock::now() - start < kSilence / 2;
+  }));
+  std::this_thread::sleep_for(kSilence);
+  EXPECT_GT(failovers_of_held_put(), 0);
 }
 
 TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
