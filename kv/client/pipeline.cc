@@ -86,6 +86,12 @@ absl::Status Pipeline::Flush() {
   return ended_.value_or(absl::OkStatus());
 }
 
+absl::Status Pipeline::FlushUnless(absl::FunctionRef<bool()> has_more) {
+  constexpr milliseconds kInterval{5};
+  while (!unanswered_.empty() && !has_more()) CAIRN_RETURN_IF_ERROR(Step(steady_clock::now() + kInterval));
+  return ended_.value_or(absl::OkStatus());
+}
+
 absl::Status Pipeline::Step(SteadyTime deadline) {
   if (ended_) return *ended_;
   const SteadyTime now = steady_clock::now();
@@ -127,6 +133,19 @@ void Pipeline::RestartTimeouts() {
   respond_by_ = last_answer_ + silence_.get();
 }
 
+// A hung member keeps its connection, so its stream is as silent as that of a member which awaits a slow
+// commit. Waiting there for the raised limit could use up the patience although the others have recovered. A
+// member that is alive responds to MemberList without a commit; an error is a response too.
+bool Pipeline::MemberHangs() {
+  grpc::ClientContext context;
+  if (!token_.Attach(rotation_.endpoint(), options_.silence, context).ok()) return true;
+  context.set_deadline(ToSystem(steady_clock::now() + options_.silence));
+  pb::MemberListResponse response;
+  const grpc::Status status =
+      pb::Cluster::NewStub(endpoints_.channel(rotation_.endpoint()))->MemberList(&context, {}, &response);
+  return status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
+}
+
 absl::Status Pipeline::OpenStream() {
   stream_ = std::make_unique<Rpc>();
   started_ = false;
@@ -135,6 +154,10 @@ absl::Status Pipeline::OpenStream() {
   if (!login.ok()) {
     stream_.reset();
     return IsFinalLoginFailure(login) ? End(login) : FailOver(login);
+  }
+  if (silence_.is_raised() && endpoints_.size() > 1 && MemberHangs()) {
+    stream_.reset();
+    return FailOver({grpc::StatusCode::DEADLINE_EXCEEDED, std::string(kSilentMember)});
   }
   // Without a leader, the member would accept commands and never respond.
   RequireLeader(stream_->context());

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <grpcpp/alarm.h>
@@ -55,6 +56,8 @@ class Pipeline {
   absl::Status Send(pb::RequestOp command);
   // Waits for all responses.
   absl::Status Flush();
+  // Like Flush(), but returns early once `has_more` is true, which it asks every few milliseconds.
+  absl::Status FlushUnless(absl::FunctionRef<bool()> has_more);
 
   // The number of failovers.
   [[nodiscard]] std::int64_t resumptions() const { return resumptions_; }
@@ -75,6 +78,7 @@ class Pipeline {
   absl::Status Step(SteadyTime deadline);
   void RestartTimeouts();
   absl::Status OpenStream();
+  bool MemberHangs();
   void WriteWhatWaits();
   void OnTag(StreamTag tag, bool ok);
   absl::Status OnResponse();

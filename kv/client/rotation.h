@@ -52,6 +52,7 @@ class SilenceLimit {
   SilenceLimit(std::size_t endpoints, std::chrono::milliseconds usual, std::chrono::milliseconds raised);
 
   std::chrono::milliseconds get() const { return is_raised_ ? raised_ : usual_; }
+  [[nodiscard]] bool is_raised() const { return get() > usual_; }
 
   // The client begins to await a response.
   void Await(SteadyTime now);

@@ -1,5 +1,6 @@
 // The pipelined stream on the real store: order, exactly once, back-pressure, and going on after a break.
 
+#include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
@@ -324,6 +325,58 @@ TEST_F(SessionPipeline, TheClientFailsOverSoonAgainOnceTheClusterHasRecovered) {
   }));
   std::this_thread::sleep_for(kSilence);
   EXPECT_GT(failovers_of_held_put(), 0);
+}
+
+// Accepts calls and never responds, like a member that was stopped after the client connected.
+class HungService : public grpc::CallbackGenericService {
+  struct Call : grpc::ServerGenericBidiReactor {
+    void OnCancel() override { Finish(grpc::Status::CANCELLED); }
+    void OnDone() override { delete this; }
+  };
+
+  grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* /*context*/) override {
+    return new Call;
+  }
+};
+
+TEST_F(SessionPipeline, TheClientDoesNotAwaitASlowCommitAtAHungMember) {
+  HungService service;
+  int port = 0;
+  const std::unique_ptr<grpc::Server> hung =
+      grpc::ServerBuilder()
+          .AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port)
+          .RegisterCallbackGenericService(&service)
+          .BuildAndStart();
+  const auto at = [](int number) {
+    return client::ParseEndpoint("127.0.0.1:" + std::to_string(number)).value();
+  };
+  client::Client three({at(server_->ports().at(0)), at(server_->ports().at(0)), at(port)});
+  const auto pipeline = client::Pipeline::Open(
+      three, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
+      {.silence = std::chrono::milliseconds(200), .patience = std::chrono::minutes(3)});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  const std::size_t before = group_->proposals();
+  group_->Hold();
+  auto done = std::async(std::launch::async, [&] {
+    const absl::Status sent = (*pipeline)->Send(PutOf("k", "v"));
+    return sent.ok() ? (*pipeline)->Flush() : sent;
+  });
+  // Two silent streams raise the limit to 90 s, and the hung member is next.
+  std::ignore = Eventually([&] { return group_->proposals() >= before + 3; });
+  group_->Release();
+  EXPECT_EQ(done.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  EXPECT_EQ(done.get(), absl::OkStatus());
+  EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
+}
+
+TEST_F(SessionPipeline, TheCallersPauseDoesNotCountAsSilence) {
+  constexpr std::chrono::seconds kPatience(5);
+  const auto pipeline = client::Pipeline::Open(
+      client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {}, {.patience = kPatience});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+  std::this_thread::sleep_for(kPatience);
+  EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
 }
 
 TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
