@@ -15,7 +15,7 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from ctl import CAIRNCTL
+from ctl import CAIRNCTL, Background
 from programs import environment, run, run_program
 
 
@@ -465,6 +465,19 @@ class CairnctlCommandsTest(unittest.TestCase):
             self.assertRegex(error, f"line 2 .*{cause}")
         self.assertEqual(load(b"saved/a\t\xff\0\r\n", "--raw")[0], [b"\xff\0\r"])
         self.assertEqual(self.out("txn", stdin="\ufeff\r\nput saved/t v\r\n\r\n\r\n"), "SUCCESS\n\nOK\n")
+
+    def test_raw_lines_are_written_while_the_input_pauses(self):
+        with Background(self.cluster.endpoints, "put", "--from-file", "-", "--raw") as loader:
+            for text, values in ((b"paused/1\ta\n", ["a"]), (b"paused/2\tb\npaused/3\tc\npaused/4\thal", ["a", "b", "c"]),
+                                 (b"f\n", ["a", "b", "c", "half"])):
+                os.write(loader.process.stdin.fileno(), text)
+                wait_for(lambda v=values: self.out("get", "paused/", "--prefix", "--print-value-only").split() == v, str(values))
+
+    def test_a_rejected_raw_line_is_reported_while_the_input_pauses(self):
+        with Background(self.cluster.endpoints, "put", "--from-file", "-", "--raw", "--lease=1234") as loader:
+            os.write(loader.process.stdin.fileno(), b"unleased\tv\n")
+            self.assertEqual(loader.process.wait(timeout=60), 1)
+            self.assertIn(b"line 1: etcdserver: requested lease not found", loader.output())
 
     def test_a_put_whose_standard_input_cannot_be_read_changes_nothing(self):
         self.out("put", "unread", "before")

@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/cli/line_reader.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 
 #include <cerrno>
 
@@ -10,14 +11,24 @@
 
 namespace cairn::ctl {
 
+bool InputLineReader::HasInput(std::chrono::milliseconds wait) const {
+  if (file_->_IO_read_ptr < file_->_IO_read_end) return true;  // glibc has no function for buffered input.
+  pollfd input{.fd = fileno(file_), .events = POLLIN, .revents = 0};
+  return ::poll(&input, 1, static_cast<int>(wait.count())) != 0;
+}
+
 std::optional<std::string> InputLineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.
+  // A producer that is merely a little slower than the reader has not paused.
+  constexpr std::chrono::milliseconds kPause{20};
   if (!status_.ok()) return std::nullopt;
   ++number_;
   std::string line;
   int c = 0;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread reads the file.
-  while ((c = getc_unlocked(file_)) != EOF && c != '\n') {
+  while (true) {
+    if (on_pause_ && !HasInput(kPause) && !on_pause_()) return std::nullopt;
+    c = getc_unlocked(file_);  // NOLINT(concurrency-mt-unsafe): one thread reads the file.
+    if (c == EOF || c == '\n') break;
     if (line.size() == kMaxLineBytes) return Fail("is longer than 128 MiB");
     line += static_cast<char>(c);
   }

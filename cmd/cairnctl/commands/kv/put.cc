@@ -43,9 +43,8 @@ struct PutFileProgress {
   absl::Status rejected;  // The first rejected line; later lines may have been written.
 };
 
-absl::Status ForEachPut(std::FILE* file, InputLineReader::Mode mode,
+absl::Status ForEachPut(InputLineReader& reader, InputLineReader::Mode mode,
                         absl::FunctionRef<absl::Status(std::uint64_t number, const PutLine& put)> take) {
-  InputLineReader reader(file, mode);
   while (const std::optional<std::string> line = reader.Next()) {
     const absl::StatusOr<std::optional<PutLine>> put = ParsePutLine(*line, mode);
     if (!put.ok()) return BadArguments(fmt::format("line {} {}", reader.number(), MessageOf(put.status())));
@@ -57,8 +56,9 @@ absl::Status ForEachPut(std::FILE* file, InputLineReader::Mode mode,
 absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader::Mode mode) {
   if (mode == InputLineReader::Mode::kRaw) return InputFile::Open(path);
   CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(path));
+  InputLineReader reader(file.get(), mode);
   const absl::Status status =
-      ForEachPut(file.get(), mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
+      ForEachPut(reader, mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
   if (!status.ok())
     return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
   CAIRN_RETURN_IF_ERROR(file.Rewind());
@@ -93,7 +93,12 @@ absl::Status PutFile(CommandContext& context, const std::string& path, const Put
     CAIRN_RETURN_IF_ERROR(pipeline->Send(std::move(command)));
     return progress.rejected;
   };
-  absl::Status status = ForEachPut(file.get(), mode, send);
+  InputLineReader reader(file.get(), mode);
+  // The pipeline has no thread, so it would hold the last lines until more arrive.
+  reader.OnPause([&] {
+    return pipeline->FlushUnless([&] { return reader.HasInput(); }).ok() && progress.rejected.ok();
+  });
+  absl::Status status = ForEachPut(reader, mode, send);
   // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = pipeline->Flush();
   if (!end.ok()) status = end;
