@@ -345,6 +345,7 @@ TEST_F(SessionPipeline, TheClientDoesNotAwaitASlowCommitAtAHungMember) {
   const std::unique_ptr<grpc::Server> hung =
       grpc::ServerBuilder()
           .AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port)
+          .AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0)  // Or it ends the connection for its pings.
           .RegisterCallbackGenericService(&service)
           .BuildAndStart();
   const auto at = [](int number) {
