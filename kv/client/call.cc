@@ -237,7 +237,6 @@ absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
   v1::OpenSessionRequest request;
   // A client that idles longer opens a new session. The TTL also covers the call's timeout, since an expiry
   // between attempts leaves the outcome unknown.
-  constexpr milliseconds kMinSessionTtl{30'000};
   request.set_ttl(std::chrono::ceil<std::chrono::seconds>(std::max(kMinSessionTtl, options.timeout)).count());
   // kRead reports a failure as not applied, which is true of the write that has not been sent yet.
   const absl::StatusOr<v1::OpenSessionResponse> opened =

@@ -98,6 +98,7 @@ class Caller {
     });
   }
 
+  static constexpr std::chrono::milliseconds kMinSessionTtl{30'000};
   // Opens a session for a caller that numbers its own requests. Unimplemented if the server has no sessions.
   absl::StatusOr<std::int64_t> OpenSession(const CallOptions& options, std::optional<std::size_t> only = {});
 

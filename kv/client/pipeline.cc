@@ -56,6 +56,7 @@ Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_response, c
       session_(session),
       on_answer_(std::move(on_response)),
       options_(options),
+      last_answer_(steady_clock::now()),
       rotation_(endpoints_.size(), endpoints_.Order().front(), steady_clock::now(),
                 static_cast<std::uint64_t>(session)) {}
 
@@ -68,7 +69,10 @@ Pipeline::~Pipeline() {
 absl::Status Pipeline::Send(pb::RequestOp command) {
   if (ended_) return *ended_;
   const std::size_t bytes = command.ByteSizeLong();
-  if (unanswered_.empty()) RestartTimeouts();
+  if (unanswered_.empty()) {
+    ReplaceIdleSession();
+    RestartTimeouts();
+  }
   unanswered_.push_back({.command = std::move(command), .bytes = bytes});
   bytes_ += bytes;
   // A slow caller gives too few steps to log in and reconnect before a token or the session expires.
@@ -86,9 +90,15 @@ absl::Status Pipeline::Flush() {
   return ended_.value_or(absl::OkStatus());
 }
 
-absl::Status Pipeline::FlushUnless(absl::FunctionRef<bool()> has_more) {
-  constexpr milliseconds kInterval{5};
-  while (!unanswered_.empty() && !has_more()) CAIRN_RETURN_IF_ERROR(Step(steady_clock::now() + kInterval));
+absl::Status Pipeline::FlushUnless(absl::FunctionRef<bool(milliseconds wait)> await_input) {
+  constexpr milliseconds kInterval{2};
+  for (bool has_input = false; !has_input && !unanswered_.empty();) {
+    const SteadyTime start = steady_clock::now();
+    has_input = await_input(kInterval);
+    const SteadyTime now = steady_clock::now();
+    paused_at_ += now - start;  // A step follows each wait, so the waits count towards the timeouts.
+    CAIRN_RETURN_IF_ERROR(Step(now));
+  }
   return ended_.value_or(absl::OkStatus());
 }
 
@@ -225,7 +235,10 @@ absl::Status Pipeline::OnStreamEnd() {
   if (!session_lost && !IsStaleToken(status.error_message()))
     in_doubt_below_ = std::max(in_doubt_below_, first_ + written_);
   // The session has expired, or was opened without a user before authentication was enabled.
-  if (session_lost && first_ >= in_doubt_below_) return ReplaceSession();
+  if (session_lost && first_ >= in_doubt_below_) {
+    if (absl::Status replaced = ReplaceSession(); !replaced.ok()) ended_ = std::move(replaced);
+    return ended_.value_or(absl::OkStatus());
+  }
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
   const bool retry = ShouldResend(status) || token_.IsNewTokenRejected(status.error_message());
   return retry ? FailOver(status) : End(status);
@@ -234,13 +247,21 @@ absl::Status Pipeline::OnStreamEnd() {
 absl::Status Pipeline::ReplaceSession() {
   const absl::StatusOr<std::int64_t> session = caller_.OpenSession(options_.call);
   paused_at_ = steady_clock::now();
-  if (!session.ok()) {
-    ended_ = session.status();
-    return *ended_;
-  }
+  if (!session.ok()) return session.status();
   session_ = *session;
   before_session_ = first_ - 1;
   return absl::OkStatus();
+}
+
+// An idle stream can break unnoticed, and a command that is written to it is in doubt. If the session has
+// expired too, no member can tell whether the command took effect, and the pipeline would end. So a session
+// that may be about to expire is replaced before the next command is written. If that fails, the old one is
+// still worth trying.
+void Pipeline::ReplaceIdleSession() {
+  // A session outlives its last request by three quarters of its TTL.
+  if (steady_clock::now() - last_answer_ < Caller::kMinSessionTtl * 2 / 3 || !ReplaceSession().ok()) return;
+  if (stream_ != nullptr) stream_->Close(queue_);
+  stream_.reset();
 }
 
 absl::Status Pipeline::End(const grpc::Status& status) {

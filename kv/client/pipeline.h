@@ -56,8 +56,9 @@ class Pipeline {
   absl::Status Send(pb::RequestOp command);
   // Waits for all responses.
   absl::Status Flush();
-  // Like Flush(), but returns early once `has_more` is true, which it asks every few milliseconds.
-  absl::Status FlushUnless(absl::FunctionRef<bool()> has_more);
+  // Like Flush(), but returns early once the caller has more to send. `await_input` waits at most `wait` for
+  // that, and returns whether it has.
+  absl::Status FlushUnless(absl::FunctionRef<bool(std::chrono::milliseconds wait)> await_input);
 
   // The number of failovers.
   [[nodiscard]] std::int64_t resumptions() const { return resumptions_; }
@@ -86,6 +87,8 @@ class Pipeline {
   absl::Status OnStreamEnd();
   // REQUIRES: no pending command can have taken effect.
   absl::Status ReplaceSession();
+  // REQUIRES: no command is pending.
+  void ReplaceIdleSession();
   absl::Status End(const grpc::Status& status);
   absl::Status FailOver(const grpc::Status& status);
 

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import os
 import pathlib
 import signal
 import socket
@@ -203,6 +204,19 @@ class DeadEndpointsTest(unittest.TestCase):
             loader.process.communicate(b"count\t\n" * 130, timeout=60)
             self.assertEqual(loader.process.returncode, 0, loader.output())
         self.assertEqual(version_of(endpoints, "count"), 260)
+
+    def test_a_load_outlasts_its_session_and_its_stream(self):
+        cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes=1))
+        with Background(cluster.endpoints, "put", "--from-file", "-", "--raw") as loader:
+            os.write(loader.process.stdin.fileno(), b"count\t\n")
+            wait_for(lambda: ctl(cluster.endpoints, "get", "count"), "the first line")
+            time.sleep(45)  # The session's TTL is 30 s.
+            cluster.nodes[0].kill()
+            cluster.nodes[0].start()
+            cluster.wait_ready()
+            loader.process.communicate(b"count\t\n", timeout=60)
+            self.assertEqual(loader.process.returncode, 0, loader.output())
+        self.assertEqual(version_of(cluster.endpoints, "count"), 2)
 
     def test_the_error_names_the_cause_when_no_endpoint_works(self):
         with frozen() as first, refusing() as second, dropping() as third:

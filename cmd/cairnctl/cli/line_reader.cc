@@ -19,14 +19,12 @@ bool InputLineReader::HasInput(std::chrono::milliseconds wait) const {
 
 std::optional<std::string> InputLineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.
-  // A producer that is merely a little slower than the reader has not paused.
-  constexpr std::chrono::milliseconds kPause{20};
   if (!status_.ok()) return std::nullopt;
   ++number_;
   std::string line;
   int c = 0;
   while (true) {
-    if (on_pause_ && !HasInput(kPause) && !on_pause_()) return std::nullopt;
+    if (on_pause_ && !HasInput() && !on_pause_()) return std::nullopt;
     c = getc_unlocked(file_);  // NOLINT(concurrency-mt-unsafe): one thread reads the file.
     if (c == EOF || c == '\n') break;
     if (line.size() == kMaxLineBytes) return Fail("is longer than 128 MiB");

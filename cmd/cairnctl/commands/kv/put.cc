@@ -95,9 +95,8 @@ absl::Status PutFile(CommandContext& context, const std::string& path, const Put
   };
   InputLineReader reader(file.get(), mode);
   // The pipeline has no thread, so it would hold the last lines until more arrive.
-  reader.OnPause([&] {
-    return pipeline->FlushUnless([&] { return reader.HasInput(); }).ok() && progress.rejected.ok();
-  });
+  const auto await_input = [&](std::chrono::milliseconds wait) { return reader.HasInput(wait); };
+  reader.OnPause([&] { return pipeline->FlushUnless(await_input).ok() && progress.rejected.ok(); });
   absl::Status status = ForEachPut(reader, mode, send);
   // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = pipeline->Flush();

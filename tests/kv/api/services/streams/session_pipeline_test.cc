@@ -380,6 +380,20 @@ TEST_F(SessionPipeline, TheCallersPauseDoesNotCountAsSilence) {
   EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
 }
 
+TEST_F(SessionPipeline, TheWaitsForInputCountAsSilence) {
+  constexpr std::chrono::milliseconds kPatience(100);
+  const auto pipeline = client::Pipeline::Open(
+      client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {}, {.patience = kPatience});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  group_->Hold();
+  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+  const absl::Status end = (*pipeline)->FlushUnless([&](std::chrono::milliseconds /*wait*/) {
+    std::this_thread::sleep_for(2 * kPatience);
+    return true;
+  });
+  EXPECT_EQ(end.code(), absl::StatusCode::kUnavailable) << end;
+}
+
 TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
   const auto pipeline =
       client::Pipeline::Open(client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {},
