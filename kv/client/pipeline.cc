@@ -70,7 +70,7 @@ absl::Status Pipeline::Send(pb::RequestOp command) {
   if (ended_) return *ended_;
   const std::size_t bytes = command.ByteSizeLong();
   if (unanswered_.empty()) {
-    ReplaceIdleSession();
+    CAIRN_RETURN_IF_ERROR(ReplaceIdleSession());
     RestartTimeouts();
   }
   unanswered_.push_back({.command = std::move(command), .bytes = bytes});
@@ -96,7 +96,8 @@ absl::Status Pipeline::FlushUnless(absl::FunctionRef<bool(milliseconds wait)> aw
     const SteadyTime start = steady_clock::now();
     has_input = await_input(kInterval);
     const SteadyTime now = steady_clock::now();
-    paused_at_ += now - start;  // A step follows each wait, so the waits count towards the timeouts.
+    if (has_input && now - paused_at_ < kInterval) break;  // More frequent steps would slow a fast producer.
+    paused_at_ += now - start;  // Unlike the caller's pauses, the wait counts towards the timeouts.
     CAIRN_RETURN_IF_ERROR(Step(now));
   }
   return ended_.value_or(absl::OkStatus());
@@ -235,19 +236,23 @@ absl::Status Pipeline::OnStreamEnd() {
   if (!session_lost && !IsStaleToken(status.error_message()))
     in_doubt_below_ = std::max(in_doubt_below_, first_ + written_);
   // The session has expired, or was opened without a user before authentication was enabled.
-  if (session_lost && first_ >= in_doubt_below_) {
-    if (absl::Status replaced = ReplaceSession(); !replaced.ok()) ended_ = std::move(replaced);
-    return ended_.value_or(absl::OkStatus());
-  }
+  if (session_lost && first_ >= in_doubt_below_) return ReplaceSession();
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
   const bool retry = ShouldResend(status) || token_.IsNewTokenRejected(status.error_message());
   return retry ? FailOver(status) : End(status);
 }
 
 absl::Status Pipeline::ReplaceSession() {
-  const absl::StatusOr<std::int64_t> session = caller_.OpenSession(options_.call);
+  // A running pipeline outlasts an outage within its patience, also if it needs a session then.
+  CallOptions call = options_.call;
+  call.timeout = std::max(call.timeout, options_.patience);
+  call.dial_timeout = std::max(call.dial_timeout, options_.patience);
+  const absl::StatusOr<std::int64_t> session = caller_.OpenSession(call);
   paused_at_ = steady_clock::now();
-  if (!session.ok()) return session.status();
+  if (!session.ok()) {
+    ended_ = session.status();
+    return *ended_;
+  }
   session_ = *session;
   before_session_ = first_ - 1;
   return absl::OkStatus();
@@ -255,13 +260,13 @@ absl::Status Pipeline::ReplaceSession() {
 
 // An idle stream can break unnoticed, and a command that is written to it is in doubt. If the session has
 // expired too, no member can tell whether the command took effect, and the pipeline would end. So a session
-// that may be about to expire is replaced before the next command is written. If that fails, the old one is
-// still worth trying.
-void Pipeline::ReplaceIdleSession() {
+// that may be about to expire is replaced before the next command is written.
+absl::Status Pipeline::ReplaceIdleSession() {
   // A session outlives its last request by three quarters of its TTL.
-  if (steady_clock::now() - last_answer_ < Caller::kMinSessionTtl * 2 / 3 || !ReplaceSession().ok()) return;
+  if (steady_clock::now() - last_answer_ < Caller::kMinSessionTtl * 2 / 3) return absl::OkStatus();
   if (stream_ != nullptr) stream_->Close(queue_);
   stream_.reset();
+  return ReplaceSession();
 }
 
 absl::Status Pipeline::End(const grpc::Status& status) {

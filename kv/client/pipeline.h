@@ -88,7 +88,7 @@ class Pipeline {
   // REQUIRES: no pending command can have taken effect.
   absl::Status ReplaceSession();
   // REQUIRES: no command is pending.
-  void ReplaceIdleSession();
+  absl::Status ReplaceIdleSession();
   absl::Status End(const grpc::Status& status);
   absl::Status FailOver(const grpc::Status& status);
 

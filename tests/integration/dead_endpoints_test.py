@@ -212,9 +212,10 @@ class DeadEndpointsTest(unittest.TestCase):
             wait_for(lambda: ctl(cluster.endpoints, "get", "count"), "the first line")
             time.sleep(45)  # The session's TTL is 30 s.
             cluster.nodes[0].kill()
+            os.write(loader.process.stdin.fileno(), b"count\t\n")
+            time.sleep(6)  # Longer than a command's timeout.
             cluster.nodes[0].start()
-            cluster.wait_ready()
-            loader.process.communicate(b"count\t\n", timeout=60)
+            loader.process.communicate(timeout=60)
             self.assertEqual(loader.process.returncode, 0, loader.output())
         self.assertEqual(version_of(cluster.endpoints, "count"), 2)
 
