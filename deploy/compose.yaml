@@ -2,7 +2,7 @@
 name: cairn
 
 x-member: &member
-  image: localhost/cairn:0.7.0
+  image: localhost/cairn:0.8.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
@@ -14,12 +14,15 @@ x-member: &member
   environment:
     ETCD_DATA_DIR: /var/lib/cairn/data
     ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+    # Otherwise a web page could reach the published ports, under a name of its own that resolves to 127.0.0.1.
+    ETCD_HOST_WHITELIST: localhost,127.0.0.1,n1,n2,n3
     ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
     ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
     ETCD_INITIAL_CLUSTER_TOKEN: cairn-compose
     ETCD_QUOTA_BACKEND_BYTES: ${ETCD_QUOTA_BACKEND_BYTES:-0}
   healthcheck:
-    test: [CMD, cairnctl, endpoint, health]
+    # Not `endpoint health`, which fails during an alarm, when clients must still reach the members to free space.
+    test: [CMD, cairnctl, get, health]
     interval: 5s
     timeout: 10s
     start_period: 30s

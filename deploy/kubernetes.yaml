@@ -22,6 +22,22 @@ spec:
   ports:
     - {name: client, port: 2379}
 ---
+# Neither port asks for credentials, so only members reach the peer port, and only labelled pods the client port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: cairn
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: cairn}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2379}, {port: 2380}]
+      from: [{podSelector: {matchLabels: {app.kubernetes.io/name: cairn}}}]
+    - ports: [{port: 2379}]
+      from: [{podSelector: {matchLabels: {cairn-client: "true"}}}]
+    - ports: [{port: 2381}]
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -68,7 +84,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: cairn}
       containers:
         - name: cairnd
-          image: localhost/cairn:0.7.0
+          image: localhost/cairn:0.8.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

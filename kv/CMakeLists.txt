@@ -69,6 +69,7 @@ cairn_library(cairn_maintenance
           datadir/identity.cc datadir/locked_directory.cc datadir/member_folder.cc datadir/repair_files.cc datadir/seen_peers.cc
           datadir/storage_guard.cc
           membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
+          membership/lone_founder.cc
           membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/plan.cc
           membership/publisher.cc membership/stored_member.cc
           supervisor/controller.cc supervisor/health_policy.cc supervisor/joiner.cc supervisor/leader_duties.cc
@@ -102,7 +103,8 @@ cairn_library(cairn_node
           etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc
           node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
           node/node_tls.cc
-          node/parts/archive.cc node/parts/backups.cc node/parts/initial_version.cc node/parts/jobs.cc node/parts/part.cc
+          node/parts/archive.cc node/parts/backups.cc node/parts/clock_comparison.cc
+          node/parts/initial_version.cc node/parts/jobs.cc node/parts/part.cc
           node/parts/prefix_quotas.cc node/parts/quiet_range_exchange.cc node/parts/repair.cc node/parts/root_password.cc
           node/parts/takeover.cc node/parts/tracing.cc
           node/resources/memory_budgets.cc

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "cmd/cairn-bench/subcommands.h"
+#include "kv/config/hide_passwords.h"
 #include "raft/transport/grpc/grpc_log.h"
 
 namespace cairn::bench {
@@ -62,6 +63,7 @@ int Main(int argc, char** argv) {
 }  // namespace cairn::bench
 
 int main(int argc, char** argv) {
+  cairn::kv::HidePasswords(argc, argv);
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   return cairn::bench::Main(argc, argv);
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "cmd/cairn-torture/verbs.h"
+#include "kv/config/hide_passwords.h"
 
 namespace cairn::torture {
 namespace {
@@ -56,6 +57,7 @@ int Main(int argc, char** argv) {
 }  // namespace cairn::torture
 
 int main(int argc, char** argv) {
+  cairn::kv::HidePasswords(argc, argv);
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   return cairn::torture::Main(argc, argv);
 }

@@ -19,6 +19,7 @@
 #include "cmd/cairnctl/contexts/select_cluster.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/environment.h"
+#include "kv/config/hide_passwords.h"
 #include "raft/base/status.h"
 #include "raft/transport/grpc/grpc_log.h"
 
@@ -120,6 +121,7 @@ int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
 }  // namespace cairn::ctl
 
 int main(int argc, char** argv) {
+  cairn::kv::HidePasswords(argc, argv);
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   return cairn::ctl::Run(cairn::kv::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
 }

@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +21,7 @@
 #include "cmd/cairnd/stop_signal.h"
 #include "kv/config/environment.h"
 #include "kv/config/flags.h"
+#include "kv/config/hide_passwords.h"
 #include "kv/config/make_settings.h"
 #include "kv/config/program_name.h"
 #include "kv/datadir/data_directory.h"
@@ -115,15 +115,7 @@ int Run(const Settings& settings, const FlagValues& flags, const std::optional<L
 
 absl::StatusOr<Settings> SettingsOfStart(const FlagValues& flags) {
   CAIRN_ASSIGN_OR_RETURN(Settings settings, MakeSettings(flags, &DataDirectory::HoldsMember));
-  absl::Status enforced = CheckAuthVariables(settings);
-  if (enforced.ok()) return settings;
-  // Earlier releases started with these variables, so they stop only a member that founds a cluster. A
-  // self-managed one learns later whether it does.
-  std::error_code error;
-  if (!settings.joins && !settings.self_managed &&
-      !std::filesystem::exists(settings.data_directory + "/identity", error))
-    return enforced;
-  settings.warnings.push_back(fmt::format("the store may be open to anybody: {}", MessageOf(enforced)));
+  CAIRN_RETURN_IF_ERROR(RootPasswordFromVariables(settings).status());
   return settings;
 }
 
@@ -186,6 +178,7 @@ int Main(bool as_etcd, const std::vector<std::string>& arguments, const std::opt
 }  // namespace cairn::kv::node
 
 int main(int argc, char** argv) {
+  cairn::kv::HidePasswords(argc, argv);
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // gRPC's threads may still use OpenSSL during exit.
   namespace kv = cairn::kv;
   return kv::node::Main(kv::ProgramNameOf(argv[0]) == kv::ProgramName::kEtcd, {argv + 1, argv + argc},

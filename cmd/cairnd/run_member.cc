@@ -188,7 +188,7 @@ std::optional<int> MemberRunner::RunOnce() {
   }
   RecordCluster();
   if (const absl::Status own = CheckNotACopy(settings_.data_directory);
-      !own.ok() && !settings_.force_new_cluster)
+      !own.ok() && !settings_.force_new_cluster && rejoin_cause_.status.ok())
     return FailToStart(own);
   const absl::StatusOr<std::optional<AdmittedMember>> admission = Admit();
   if (IsStorageReplaced(admission.status())) return LookAgain(admission.status());
@@ -264,8 +264,8 @@ void MemberRunner::UpdateMemberFolder() {
   if (settings_.as_etcd && member_folder_.WasEmptiedAfterSwap())
     LogWarning(
         "'member' was deleted, which keeps cairn's data; to reset this member, empty all of --data-dir");
-  absl::Status status = SwapMarker(settings_.data_directory).Renew();
-  if (settings_.as_etcd) status.Update(member_folder_.RenewPlaceholder());
+  if (!settings_.as_etcd && !member_folder_.HasRetiredDatabase()) return;
+  const absl::Status status = member_folder_.RenewPlaceholder();
   if (status.ok()) return;
   // The cause may pass: the folder can be moved away during the update.
   folder_backoff_ = std::min<std::chrono::milliseconds>(2 * folder_backoff_, std::chrono::minutes(1));

@@ -21,13 +21,13 @@ Cairnctl::Cairnctl(const TortureCluster& cluster)
     : process_{.command = {cluster.options().cairnctl}, .log = cluster.options().logs + "/cairnctl.log"} {}
 
 Cairnctl::Cairnctl(TortureCluster& cluster, std::size_t node) : Cairnctl(cluster) {
-  // Variables, so that they override the user's own.
-  process_.environment = {"CAIRNCTL_ENDPOINTS=" + cluster.node(node).client_url()};
+  process_.command.push_back("--endpoints=" + cluster.node(node).client_url());
   if (!cluster.options().secure) return;
+  // Variables, so that they override the user's own.
   const std::string certs = cluster.options().directory + "/certs";
   process_.environment.push_back("CAIRNCTL_CACERT=" + certs + "/ca.crt");
-  process_.environment.push_back("CAIRNCTL_CERT=" + certs + "/client.crt");
-  process_.environment.push_back("CAIRNCTL_KEY=" + certs + "/client.key");
+  process_.environment.push_back("CAIRNCTL_CERT=" + certs + "/root.crt");
+  process_.environment.push_back("CAIRNCTL_KEY=" + certs + "/root.key");
 }
 
 ProcessOptions Cairnctl::With(const std::vector<std::string>& arguments) const {
@@ -84,7 +84,8 @@ absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, cons
 absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t node) {
   const std::string path = cluster.node(node).config().directory + ".snapshot";
   const auto start = std::chrono::steady_clock::now();
-  const absl::StatusOr<std::string> saved = Cairnctl(cluster, node).Run({"snapshot", "save", path});
+  const absl::StatusOr<std::string> saved =
+      Cairnctl(cluster, node).Run({"snapshot", "save", "--consistency=s", path});
   if (!saved.ok()) return absl::UnavailableError(saved.status().message());
   CAIRN_ASSIGN_OR_RETURN(SavedSnapshot snapshot, VerifySnapshot(cluster, path));
   snapshot.node = node;

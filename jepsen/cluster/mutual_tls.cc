@@ -10,8 +10,8 @@ namespace cairn::jepsen {
 absl::StatusOr<MutualTls> PrepareMutualTls(const std::string& directory, const std::string& host) {
   CAIRN_RETURN_IF_ERROR(kv::tls::WriteClusterCertificates(directory, {host}, /*days=*/365).status());
   const kv::client::TlsOptions client{.ca_file = directory + "/ca.crt",
-                                      .cert_file = directory + "/client.crt",
-                                      .key_file = directory + "/client.key"};
+                                      .cert_file = directory + "/root.crt",
+                                      .key_file = directory + "/root.key"};
   MutualTls result;
   CAIRN_ASSIGN_OR_RETURN(result.client, kv::client::LoadTls(client));
   for (const char* prefix : {"--", "--peer-"}) {

@@ -38,8 +38,17 @@ class Nemesis {
   virtual absl::Status End(TortureCluster& cluster) = 0;
   // After End(): how the cluster dealt with the fault, where there are several correct ways.
   virtual std::string outcome() const { return ""; }
-  // After End(): if the cluster was restored, a revision that is not below its first one.
-  virtual std::optional<std::int64_t> restored_revision() const { return std::nullopt; }
+  // After End(): if the cluster was restored or forced, a revision that is not below its first one.
+  std::optional<std::int64_t> first_revision() const { return first_revision_; }
+
+ protected:
+  absl::Status SetFirstRevision(const absl::StatusOr<std::int64_t>& revision) {
+    if (revision.ok()) first_revision_ = *revision;
+    return revision.status();
+  }
+
+ private:
+  std::optional<std::int64_t> first_revision_;
 };
 
 // At most one fault per layer is active; faults of different layers may overlap.

@@ -122,14 +122,15 @@ absl::Status FaultSchedule::Begin(const NemesisKind& kind) {
 }
 
 absl::Status FaultSchedule::End(Fault& fault) {
-  const Nanoseconds start = parts_.recorder.Now();
+  // A fault that already has a first revision has recovered within Begin().
+  const Nanoseconds start = fault.nemesis->first_revision() ? fault.start : parts_.recorder.Now();
   absl::Status status = Annotate(fault.nemesis->End(parts_.cluster), fault.kind->name);
   const Nanoseconds end = parts_.recorder.Now();
   if (status.ok()) fault.record.outcome = fault.nemesis->outcome();
   parts_.log.Write(fault.kind->name, fault.record, fault.start, end);
   if (fault.kind->layer == Layer::kNewCluster) {
     for (const std::unique_ptr<Workload>& workload : parts_.workloads)
-      workload->OnNewCluster({.start = start, .end = end, .compacted = fault.nemesis->restored_revision()});
+      workload->OnNewCluster({.start = start, .end = end, .compacted = fault.nemesis->first_revision()});
   }
   return status;
 }

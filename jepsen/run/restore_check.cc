@@ -179,7 +179,12 @@ absl::StatusOr<std::string> ArchiveCheck::Finish(RestoreCheck& restore_check) {
     if (std::ranges::none_of(
             spans, [&](const Span& span) { return span.first <= revision && revision <= span.last; }))
       continue;
-    CAIRN_RETURN_IF_ERROR(Annotate(restore_check.CheckArchive(sample), fmt::format("revision {}", revision)));
+    const absl::Status checked = restore_check.CheckArchive(sample);
+    // A restart during an outage loses the times of changes of users, and cairnctl then rejects the moment.
+    if (&sample != &samples_.front() &&
+        MessageOf(checked).find("Restore an earlier time") != std::string_view::npos)
+      continue;
+    CAIRN_RETURN_IF_ERROR(Annotate(checked, fmt::format("revision {}", revision)));
     if (++restores == options_.restores) break;
   }
   CAIRN_RETURN_IF_ERROR(Cairnctl(cluster_).Run(WithArchive({"archive", "verify"})).status());

@@ -98,7 +98,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDigest(ApplyContext& contex
   if (report.version() == kDigestVersion) {
     context.digest_reports.push_back({.member = raft::NodeId{report.member_id()},
                                       .index = raft::Index{report.index()},
-                                      .digest = report.digest()});
+                                      .digest = report.digest(),
+                                      .unconfirmed_copy = report.unconfirmed_copy()});
   }
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

@@ -77,6 +77,7 @@ class StoreDatabase final : public KvDatabase {
   [[nodiscard]] std::optional<std::uint64_t> DigestAt(raft::Index index) const override {
     return store_->generation()->digests().At(index);
   }
+  [[nodiscard]] bool is_unconfirmed_copy() const override { return store_->is_unconfirmed_copy(); }
   LeaseState leases() override {
     const std::shared_ptr<Generation> generation = store_->generation();
     return {

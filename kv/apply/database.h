@@ -122,6 +122,8 @@ class KvDatabase {
   // The digest after entry `index`. Nullopt if the entry is not applied yet, is too old, or precedes the last
   // restart or snapshot install.
   [[nodiscard]] virtual std::optional<std::uint64_t> DigestAt(raft::Index index) const = 0;
+  // As in StoreDirectory. Call it after reading a digest, since it is set before a snapshot is installed.
+  [[nodiscard]] virtual bool is_unconfirmed_copy() const = 0;
 
   // The tables belong to the current generation; a snapshot install replaces them. Thread-safe; cheap.
   virtual LeaseState leases() = 0;

@@ -19,6 +19,7 @@ struct DigestReport {
   raft::NodeId member;
   raft::Index index;
   std::uint64_t digest = 0;
+  bool unconfirmed_copy = false;  // See StoreDirectory::is_unconfirmed_copy().
 
   friend bool operator==(const DigestReport&, const DigestReport&) = default;
 };
@@ -26,20 +27,25 @@ struct DigestReport {
 // Detects whether this member's state has diverged. The digest that a majority of voters reports for an index
 // is taken as correct.
 //
-// The leader reports its digest periodically. A follower reports only on a mismatch, and then all members
-// report. Reports are log entries, so all members see them in the same order. Thread-safe.
+// The leader and unconfirmed copies report their digests periodically. All members report after a mismatch or
+// a copy's report. Reports are log entries, so all members see them in the same order. Thread-safe.
 class DivergenceDetector {
  public:
   explicit DivergenceDetector(raft::NodeId self) : self_(self) {}
 
-  // Records an applied report. `own` is this member's digest at the same index, if it is still known.
-  void OnReport(const DigestReport& report, std::optional<std::uint64_t> own,
-                const raft::MemberConfig& config);
+  // This member's state at the index of a report.
+  struct OwnState {
+    std::optional<std::uint64_t> digest = {};  // If it is still known.
+    bool unconfirmed_copy = false;
+  };
+  // Records an applied report. Returns whether a majority has confirmed `own`.
+  bool OnReport(const DigestReport& report, const OwnState& own, const raft::MemberConfig& config);
+  void OnMembership(const raft::MemberConfig& config);  // Drops the reports of former members.
 
   struct Findings {
     // Describes the mismatch if this member differs from the majority. The other fields are then unset.
     std::optional<std::string> minority;
-    // Set if digests differ and this member has not reported its own.
+    // Set if digests differ or a copy awaits its confirmation, and this member has not reported its own.
     std::optional<DigestReport> to_report;
     // Digests differ and none has a majority. Missing reports may still decide.
     bool undecided = false;
@@ -48,11 +54,12 @@ class DivergenceDetector {
 
  private:
   struct Round {
-    std::map<raft::NodeId, std::uint64_t> reported;
-    std::optional<std::uint64_t> own;
+    std::map<raft::NodeId, DigestReport> reported;
+    OwnState own;
     bool decided = false;
 
     [[nodiscard]] bool HasMismatch() const;
+    [[nodiscard]] bool HasUnconfirmedCopy() const;
     [[nodiscard]] std::optional<std::uint64_t> MajorityDigest(const raft::MemberConfig& config) const;
   };
 

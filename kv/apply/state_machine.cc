@@ -108,6 +108,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyEntry(const raft:
     }
     case raft::EntryKind::kMembership: {
       CAIRN_ASSIGN_OR_RETURN(Members members, MembersAfter(writer_->members(), entry.payload.bytes()));
+      if (options_.detector != nullptr) options_.detector->OnMembership(members.config);
       writer_->SetMembers(std::move(members));
       break;
     }
@@ -187,8 +188,9 @@ absl::Status KvStateMachine::Commit() {
 void KvStateMachine::DeliverDigestReports() {
   for (const DigestReport& report : std::exchange(digest_reports_, {})) {
     if (options_.detector == nullptr) continue;
-    const std::optional<std::uint64_t> own = store_.generation()->digests().At(report.index);
-    options_.detector->OnReport(report, own, writer_->members().config);
+    const DivergenceDetector::OwnState own{.digest = store_.generation()->digests().At(report.index),
+                                           .unconfirmed_copy = store_.is_unconfirmed_copy()};
+    if (options_.detector->OnReport(report, own, writer_->members().config)) store_.ConfirmCopy();
   }
 }
 

@@ -214,6 +214,8 @@ using nlohmann::json;
 
 // JSON cannot hold a name that is not UTF-8. Such a token has this claim and no "username".
 constexpr const char* kEncodedUserClaim = "username_base64";
+constexpr const char* kClusterClaim = "cairn_cluster";
+constexpr const char* kPasswordClaim = "cairn_password";
 // etcd up to 3.5 rejects a token that was issued in the future; later versions ignore "iat".
 constexpr std::chrono::seconds kIssuerClockSkew{60};
 constexpr double kMaxClaimNumber = 9e18;
@@ -246,6 +248,13 @@ std::optional<std::string> UserClaim(const json& claims) {
   return FromBase64Url(encoded->get<std::string>());
 }
 
+std::optional<JwtScope> ScopeClaims(const json& claims) {
+  const json cluster = claims.value(kClusterClaim, json(""));
+  const json password = claims.value(kPasswordClaim, json(""));
+  if (!cluster.is_string() || !password.is_string()) return std::nullopt;
+  return JwtScope{.cluster = cluster.get<std::string>(), .password = password.get<std::string>()};
+}
+
 std::string DumpClaims(const json& claims) {
   return DumpJson(claims, {.invalid_utf8 = json::error_handler_t::ignore});
 }
@@ -257,10 +266,13 @@ absl::StatusOr<JwtSigner> JwtSigner::Open(const JwtOptions& options) {
   return JwtSigner(std::move(key));
 }
 
-absl::StatusOr<std::string> JwtSigner::Sign(const Principal& principal,
+absl::StatusOr<std::string> JwtSigner::Sign(const Principal& principal, const JwtScope& scope,
                                             std::chrono::sys_seconds expiry) const {
   if (!key_.can_sign()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
-  json claims = {{"revision", principal.login_revision}, {"exp", expiry.time_since_epoch().count()}};
+  json claims = {{"revision", principal.login_revision},
+                 {"exp", expiry.time_since_epoch().count()},
+                 {kClusterClaim, scope.cluster},
+                 {kPasswordClaim, scope.password}};
   if (ParseJson(DumpClaims(principal.user)) == principal.user) {
     claims["username"] = principal.user;
   } else {
@@ -299,9 +311,11 @@ std::optional<JwtSigner::Claims> JwtSigner::ParseClaims(std::string_view text) {
   const auto expiry = TimeClaim(claims, "exp", std::chrono::sys_seconds::max());
   const auto not_before = TimeClaim(claims, "nbf", std::chrono::sys_seconds::min());
   const auto issued = TimeClaim(claims, "iat", std::chrono::sys_seconds());
-  if (!expiry || !not_before || !issued) return std::nullopt;
+  std::optional<JwtScope> scope = ScopeClaims(claims);
+  if (!expiry || !not_before || !issued || !scope) return std::nullopt;
   const auto login_revision = static_cast<std::uint64_t>(std::min(revision->get<double>(), kMaxClaimNumber));
   return Claims{.principal = {.user = *std::move(user), .login_revision = login_revision},
+                .scope = *std::move(scope),
                 .not_before = std::max(*not_before, *issued - kIssuerClockSkew),
                 .expiry = *expiry};
 }

@@ -36,11 +36,19 @@ class JwtKey {
   bool can_sign_ = false;
 };
 
-// JSON Web Tokens (RFC 7519) with etcd's claims: username, revision and exp. Thread-safe.
+// What a JWT was issued for. A restored copy has the original's key, users and auth revisions, so etcd's
+// claims do not tell their tokens apart. An empty field is not checked, as in the tokens of other issuers.
+struct JwtScope {
+  std::string cluster = {};
+  std::string password = {};  // A digest of the user's salted hash, for clusters that have the same ID.
+};
+
+// JSON Web Tokens (RFC 7519) with etcd's claims (username, revision and exp) and a JwtScope. Thread-safe.
 class JwtSigner {
  public:
   struct Claims {
     Principal principal;
+    JwtScope scope = {};
     // Valid from `not_before` on, and before `expiry`.
     std::chrono::sys_seconds not_before = std::chrono::sys_seconds::min();
     std::chrono::sys_seconds expiry = std::chrono::sys_seconds::max();
@@ -48,7 +56,7 @@ class JwtSigner {
 
   static absl::StatusOr<JwtSigner> Open(const JwtOptions& options);
 
-  [[nodiscard]] absl::StatusOr<std::string> Sign(const Principal& principal,
+  [[nodiscard]] absl::StatusOr<std::string> Sign(const Principal& principal, const JwtScope& scope,
                                                  std::chrono::sys_seconds expiry) const;
   // Checks the signature and its method, but not the times.
   [[nodiscard]] std::optional<Claims> Verify(std::string_view token) const;

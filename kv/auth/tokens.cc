@@ -1,5 +1,6 @@
 #include "kv/auth/tokens.h"
 
+#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
@@ -22,6 +23,17 @@ std::uint64_t LoginIndexOf(std::string_view token) {
   return std::from_chars(token.data() + kSecretLetters + 1, end, index).ptr == end ? index : 0;
 }
 
+// The hash has a random salt that the token's holder does not know, so the digest does not help to guess.
+std::string PasswordScopeOf(std::string_view password_hash) {
+  return absl::WebSafeBase64Escape(Tokens::DigestOf(password_hash));
+}
+
+bool HasPasswordScope(const State& state, const Principal& principal, std::string_view scope) {
+  if (scope.empty()) return true;
+  const User* const user = state.users.Find(principal.user);
+  return user != nullptr && PasswordScopeOf(user->password_hash) == scope;
+}
+
 }  // namespace
 
 Tokens::Time Tokens::Time::Now() {
@@ -29,8 +41,15 @@ Tokens::Time Tokens::Time::Now() {
           .wall = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now())};
 }
 
-absl::StatusOr<std::string> Tokens::Issue(const Principal& principal, Time now) const {
-  if (jwt_) return jwt_->Sign(principal, now.wall + ttl_);
+void Tokens::SetCluster(raft::ClusterId cluster) { cluster_ = fmt::format("{:x}", cluster.value()); }
+
+absl::StatusOr<std::string> Tokens::Issue(const Principal& principal, std::string_view password_hash,
+                                          Time now) const {
+  if (jwt_) {
+    const JwtScope scope{.cluster = cluster_,
+                         .password = password_hash.empty() ? "" : PasswordScopeOf(password_hash)};
+    return jwt_->Sign(principal, scope, now.wall + ttl_);
+  }
   std::string secret(kSecretLetters, '\0');
   for (char& letter : secret) {
     while ((letter < 'a' || letter > 'z') && (letter < 'A' || letter > 'Z')) {
@@ -74,29 +93,34 @@ void Tokens::Insert(Entry entry) {
   by_digest_.emplace(position->digest, position);
 }
 
-std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t index, Time now) {
+std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t index, const State& state,
+                                        Time now) {
   const absl::MutexLock lock(&mu_);
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end() || found->second->index != index) return std::nullopt;
   Entry& entry = *found->second;
   if (now.steady - entry.used > ttl_ || now.wall >= entry.expiry) return std::nullopt;
+  if (!HasPasswordScope(state, entry.principal, entry.password)) return std::nullopt;
   entry.used = now.steady;
   by_use_.splice(by_use_.end(), by_use_, found->second);
   return entry.principal;
 }
 
-std::optional<Principal> Tokens::Find(std::string_view token, Time now) {
+std::optional<Principal> Tokens::Find(std::string_view token, const State& state, Time now) {
   // Simple tokens are accepted in JWT mode too, so that a cluster can switch member by member.
   if (const std::uint64_t index = LoginIndexOf(token); index != 0)
-    return Lookup(DigestOf(token.substr(0, kSecretLetters)), index, now);
+    return Lookup(DigestOf(token.substr(0, kSecretLetters)), index, state, now);
   if (!jwt_) return std::nullopt;
   std::string digest = DigestOf(token);
-  if (std::optional<Principal> cached = Lookup(digest, 0, now)) return cached;
+  if (std::optional<Principal> cached = Lookup(digest, 0, state, now)) return cached;
   const std::optional<JwtSigner::Claims> claims = jwt_->Verify(token);
   if (!claims || now.wall < claims->not_before || now.wall >= claims->expiry) return std::nullopt;
+  if (!claims->scope.cluster.empty() && claims->scope.cluster != cluster_) return std::nullopt;
+  if (!HasPasswordScope(state, claims->principal, claims->scope.password)) return std::nullopt;
   const absl::MutexLock lock(&mu_);
   Insert({.digest = std::move(digest),
           .principal = claims->principal,
+          .password = claims->scope.password,
           .used = now.steady,
           .expiry = claims->expiry});
   return claims->principal;

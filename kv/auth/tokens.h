@@ -14,7 +14,9 @@
 #include <utility>
 
 #include "kv/auth/jwt_signer.h"
+#include "kv/auth/state.h"
 #include "kv/model/command.h"
+#include "raft/base/types.h"
 
 namespace cairn::kv::auth {
 
@@ -34,15 +36,19 @@ class Tokens {
 
   Tokens(std::chrono::seconds ttl, std::optional<JwtSigner> jwt) : ttl_(ttl), jwt_(std::move(jwt)) {}
 
+  void SetCluster(raft::ClusterId cluster);  // Call before the first request.
+
   [[nodiscard]] bool uses_jwt() const { return jwt_.has_value(); }
   // A JWT, or the secret of a simple token, which is valid once its login is applied. May take milliseconds.
-  [[nodiscard]] absl::StatusOr<std::string> Issue(const Principal& principal, Time now) const;
+  // `password_hash` is the one that the password has matched, or empty if etcd has checked the password.
+  [[nodiscard]] absl::StatusOr<std::string> Issue(const Principal& principal, std::string_view password_hash,
+                                                  Time now) const;
   static std::string DigestOf(std::string_view secret);
   static std::string SimpleToken(std::string_view secret, std::uint64_t index);
 
   void AddLogin(std::uint64_t index, std::string secret_digest, Principal principal, Time now);
 
-  std::optional<Principal> Find(std::string_view token, Time now);
+  std::optional<Principal> Find(std::string_view token, const State& state, Time now);
   // Whether `token` is a simple token whose login this member may still have to apply.
   [[nodiscard]] bool MayBePending(std::string_view token) const;
 
@@ -50,17 +56,19 @@ class Tokens {
   struct Entry {
     std::string digest;
     Principal principal;
+    std::string password = {};  // JwtScope::password.
     std::uint64_t index = 0;
     std::chrono::steady_clock::time_point used;
     std::chrono::sys_seconds expiry = std::chrono::sys_seconds::max();
   };
 
-  std::optional<Principal> Lookup(const std::string& digest, std::uint64_t index, Time now)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  std::optional<Principal> Lookup(const std::string& digest, std::uint64_t index, const State& state,
+                                  Time now) ABSL_LOCKS_EXCLUDED(mu_);
   void Insert(Entry entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::chrono::seconds ttl_;
   const std::optional<JwtSigner> jwt_;
+  std::string cluster_;  // JwtScope::cluster.
   mutable absl::Mutex mu_;
   std::uint64_t newest_index_ ABSL_GUARDED_BY(mu_) = 0;
   std::list<Entry> by_use_ ABSL_GUARDED_BY(mu_);  // Least recently used first.

@@ -143,11 +143,6 @@ absl::Status ApplyRestoreFlags(const FlagValues& flags, Settings& settings) {
   if (flags.Has("restore-bump-revision")) restore.revision_bump = flags.Number("restore-bump-revision", 0);
   if (restore.revision_bump.value_or(0) < 0)
     return absl::InvalidArgumentError("--restore-bump-revision must not be negative");
-  if (!settings.joins && !settings.found_before) {
-    settings.warnings.emplace_back(
-        "--restore-from wants --found-before, or the loss of all disks brings this backup back; remove it "
-        "once the cluster runs");
-  }
   settings.restore = std::move(restore);
   return absl::OkStatus();
 }

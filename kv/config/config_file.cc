@@ -104,8 +104,10 @@ class ConfigReader {
     // etcd reads these settings only within their section, so that value takes precedence.
     for (const auto& [name, setting] : in_sections_) {
       const auto outside = file_.settings.find(name);
-      if (outside != file_.settings.end() && outside->second.value != setting.value)
+      if (outside != file_.settings.end() && outside->second.value != setting.value) {
         Warn(outside->second.line, fmt::format("{} is overridden by line {}", name, setting.line));
+        NoteOverridden(name, outside->second, setting.line);
+      }
       file_.settings[name] = setting;
     }
     return std::move(file_);
@@ -114,6 +116,33 @@ class ConfigReader {
  private:
   void Warn(int line, std::string_view text) {
     file_.warnings.push_back(fmt::format("line {}: {}", line, text));
+  }
+
+  void NoteOverridden(const std::string& name, const ConfigFile::Setting& setting, int by_line) {
+    file_.ignored.push_back(
+        {.name = name,
+         .value = setting.value,
+         .reason = fmt::format("{} in line {} is overridden by line {}", name, setting.line, by_line)});
+  }
+
+  // An unknown key with a mapping is probably a misspelt section.
+  absl::Status NoteUnknown(const std::string& name, const YamlNode& value, int line) {
+    const std::string reason = fmt::format("{} in line {} is unknown", name, line);
+    const auto text = [](const YamlNode& node) {
+      return node.items.empty() ? node.text : node.items.front()->text;
+    };
+    if (value.kind != YamlNode::Kind::kMapping) {
+      file_.ignored.push_back({.name = name, .value = text(value), .reason = reason});
+      return absl::OkStatus();
+    }
+    const std::string_view section = name.starts_with("peer") ? kPeerSection : kClientSection;
+    for (std::size_t i = 0; i + 1 < value.items.size(); i += 2) {
+      if (++keys_ > kMaxConfigKeys) return ErrorInLine(line, "too many keys");
+      file_.ignored.push_back({.name = FlagOfKey(section, value.items[i]->text),
+                               .value = text(*value.items[i + 1]),
+                               .reason = reason});
+    }
+    return absl::OkStatus();
   }
 
   // The first mapping of a list wins.
@@ -128,7 +157,7 @@ class ConfigReader {
                          int line) {
     const std::string name = FlagOfKey(section, key);
     auto& settings = section.empty() ? file_.settings : in_sections_;
-    settings.erase(name);
+    if (const auto earlier = settings.extract(name)) NoteOverridden(name, earlier.mapped(), line);
     if (name == "client-cert-allowed-cn") {
       if (value.empty()) return absl::OkStatus();
       return ErrorInLine(line,
@@ -137,7 +166,7 @@ class ConfigReader {
     const FlagSpec* const flag = FindFlag(name);
     if (flag == nullptr || name == "help" || name == "version" || name == "config-file") {
       Warn(line, "ignoring the unknown setting " + name);
-      return absl::OkStatus();
+      return NoteUnknown(name, value, line);
     }
     if (value.empty()) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(std::string text, FlagText(*flag, value));

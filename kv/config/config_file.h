@@ -9,6 +9,14 @@
 
 namespace cairn::kv {
 
+// A setting that was given, but has no effect because it is unknown or overridden.
+struct IgnoredSetting {
+  std::string name;  // Spelt like a flag.
+  std::string value;
+  std::string reason;  // A clause that names the setting as it was given.
+  bool is_beside_file = false;
+};
+
 // etcd's YAML configuration file, translated to flags.
 struct ConfigFile {
   struct Setting {
@@ -17,6 +25,7 @@ struct ConfigFile {
   };
   std::map<std::string, Setting> settings;  // Keyed by flag name.
   std::vector<std::string> warnings;
+  std::vector<IgnoredSetting> ignored;
 };
 
 // Any error rejects the whole file, as InvalidArgument with the cause and, if known, the line.

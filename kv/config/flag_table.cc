@@ -27,7 +27,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
 
     // HTTP on the client URLs.
     {"host-whitelist", kText, "NAME,...", "*", "accepted values of the HTTP Host header"},
-    {"cors", kText, "ORIGIN,...", "*", "origins allowed to read HTTP responses (CORS)"},
+    {"cors", kText, "ORIGIN,...", "none", "origins of other web pages that may call this member; * for all"},
     {"enable-grpc-gateway", kSwitch, "true|false", "true", "serve the JSON gateway below /v3"},
 
     {"listen-client-http-urls", kText, "URLS", "none", "serve HTTP here, and only gRPC on the client URLs"},
@@ -99,7 +99,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "appended to the SRV service names, for several clusters in one domain"},
     {"force-new-cluster", kSwitch, "", "",
      "after quorum is lost for good: keep the data and remove all other members; acts once"},
-    {"force-new-cluster-bump-amount", kNumber, "REVISIONS", "0",
+    {"force-new-cluster-bump-amount", kNumber, "REVISIONS", "10^12, or 0 if the member was alone",
      "with --force-new-cluster: raise the revision by this much and compact all history"},
     {"strict-reconfig-check", kSwitch, "true|false", "true",
      "reject a membership change unless a majority of the resulting voters has started"},

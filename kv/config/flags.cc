@@ -1,6 +1,7 @@
 #include "kv/config/flags.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
@@ -13,6 +14,7 @@
 
 #include "kv/config/config_file.h"
 #include "kv/config/flag_syntax.h"
+#include "kv/config/settings_text.h"
 #include "kv/config/urls.h"
 #include "raft/base/assert.h"
 #include "raft/base/join_text.h"
@@ -85,6 +87,27 @@ constexpr auto kLenientFlags = std::to_array<std::string_view>(
 // Go reads a number with a leading zero as octal, in flags and in YAML.
 std::optional<std::int64_t> ParseLeadingZeroOctal(const std::string& text) {
   return text.size() > 1 && text.front() == '0' ? ParseNumber("0o" + text) : std::nullopt;
+}
+
+// Empty if it is unset.
+std::string VariableOf(Environment environment, std::string_view name) {
+  const auto found = std::ranges::find(environment, name, &Environment::value_type::first);
+  return found == environment.end() ? "" : found->second;
+}
+
+// As in Bitnami's image, the file that NAME_FILE names takes precedence. Nullopt if the value is empty.
+std::optional<bool> SwitchVariable(Environment environment, const std::string& name) {
+  std::string text = VariableOf(environment, name);
+  if (const std::string file = VariableOf(environment, name + "_FILE"); !file.empty())
+    text = ReadSettingsFile(file).value_or(text);
+  text = absl::AsciiStrToLower(std::string(TrimQuotes(text)));
+  if (text.empty()) return std::nullopt;
+  return text == "yes" || text == "true" || text == "1";
+}
+
+// The variable's name without its prefix, spelt like a flag.
+std::string FlagOfVariable(const std::string& variable) {
+  return absl::StrReplaceAll(absl::AsciiStrToLower(variable.substr(variable.find('_') + 1)), {{"_", "-"}});
 }
 
 }  // namespace
@@ -178,11 +201,7 @@ class FlagParser {
       const std::optional<std::string_view> given = scanner.TakeValue(flag->value_optional());
       if (!given) return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
       std::string value(*given);
-      if (!scanner.has_inline_value() && value.starts_with("--") &&
-          FindFlag(value.substr(2, value.find('=') - 2)) != nullptr) {
-        result_.warnings_.push_back(
-            fmt::format("{} is taken as the value of --{}, not as a flag", value, name));
-      }
+      if (!scanner.has_inline_value()) NoteSwallowedFlag(value, name);
       if (result_.Text(flag->name, value) != value)
         result_.notices_.push_back(fmt::format("--{} is repeated; the last value counts", flag->name));
       CAIRN_RETURN_IF_ERROR(Set(*flag, std::move(value), fmt::format("--{}", flag->name)));
@@ -202,9 +221,11 @@ class FlagParser {
       // Not an error: the variable may belong to etcdctl, a test script or a later version.
       if (flag == table.end()) {
         result_.warnings_.push_back(fmt::format("the environment variable {} matches no flag", variable));
+        NoteIgnored(environment, variable, "matches no flag");
       } else if (result_.Has(flag->name)) {
         result_.notices_.push_back(
             fmt::format("the environment variable {} is overridden by --{}", variable, flag->name));
+        NoteIgnored(environment, variable, fmt::format("is overridden by --{}", flag->name));
       } else {
         CAIRN_RETURN_IF_ERROR(Set(*flag, value, variable));
       }
@@ -232,27 +253,36 @@ class FlagParser {
   // Empty if there is none to read.
   [[nodiscard]] std::string ConfigFilePath(Environment environment) const {
     if (result_.Switch("help") || result_.Switch("version")) return "";
-    std::string path = result_.Text("config-file", "");
-    for (const auto& [variable, value] : environment) {
-      if (path.empty() && variable == "ETCD_CONFIG_FILE") path = value;
-    }
-    return path;
+    const std::string path = result_.Text("config-file", "");
+    return path.empty() ? VariableOf(environment, "ETCD_CONFIG_FILE") : path;
   }
 
   // As in etcd, the file is the only source.
   absl::Status ReplaceWithFile(const std::string& path, Environment environment, const ConfigSource& read) {
     CAIRN_ASSIGN_OR_RETURN(const std::string text, read(path));
     CAIRN_ASSIGN_OR_RETURN(ConfigFile file, ParseConfigFile(text));
+    const FlagValues replaced = std::exchange(result_, {});
+    result_.ignored_ = replaced.ignored_;
+    const std::string beside = "is ignored beside " + path;
     std::vector<std::string> ignored;
-    for (const auto& [name, value] : result_.values_) {
-      if (name != "config-file") ignored.push_back("--" + name);
+    for (const auto& [name, value] : replaced.values_) {
+      if (name == "config-file") continue;
+      ignored.push_back("--" + name);
+      result_.ignored_.push_back(
+          {.name = name, .value = value, .reason = fmt::format("--{} {}", name, beside)});
     }
     for (const auto& [variable, value] : environment) {
-      if (variable.starts_with(kEnvironmentPrefix) && variable != "ETCD_CONFIG_FILE" && !value.empty() &&
-          !variable.starts_with(kPasswordVariable))
-        ignored.push_back(variable);
+      if (!variable.starts_with(kEnvironmentPrefix) || variable == "ETCD_CONFIG_FILE" || value.empty() ||
+          variable.starts_with(kPasswordVariable))
+        continue;
+      ignored.push_back(variable);
+      NoteIgnored(environment, variable, beside);
     }
-    result_ = {};
+    for (IgnoredSetting& each : result_.ignored_) each.is_beside_file = true;
+    for (IgnoredSetting& each : file.ignored) {
+      each.reason = fmt::format("{}: {}", path, each.reason);
+      result_.ignored_.push_back(std::move(each));
+    }
     if (file.settings.empty()) file.warnings.emplace_back("the file has no settings; using the defaults");
     for (const std::string& warning : file.warnings)
       result_.warnings_.push_back(fmt::format("{}: {}", path, warning));
@@ -267,7 +297,15 @@ class FlagParser {
     return absl::OkStatus();
   }
 
-  FlagValues Finish() && {
+  FlagValues Finish(Environment environment) && {
+    for (const auto& [variable, value] : environment) {
+      if (variable.starts_with("CAIRN_") || variable.starts_with("CAIRND_"))
+        NoteIgnored(environment, variable, "lacks the prefix ETCD_");
+    }
+    const std::string password(kPasswordVariable);
+    result_.has_password_variable_ =
+        !VariableOf(environment, password).empty() || !VariableOf(environment, password + "_FILE").empty();
+    result_.allows_open_store_ = SwitchVariable(environment, "ALLOW_NONE_AUTHENTICATION");
     // An empty cluster token is significant, because member IDs are derived from it.
     std::erase_if(result_.values_, [](const auto& flag) {
       return flag.second.empty() && flag.first != "initial-cluster-token";
@@ -277,6 +315,28 @@ class FlagParser {
   }
 
  private:
+  // An unquoted variable that is empty makes a flag take the next one as its value.
+  void NoteSwallowedFlag(const std::string& value, std::string_view taken_by) {
+    FlagScanner scanner(std::span(&value, 1), FlagDialect::kServer);
+    if (!scanner.Next() || !scanner.is_flag() || FindFlag(scanner.name()) == nullptr) return;
+    const std::string name(scanner.name());
+    const std::string reason =
+        fmt::format("--{} is taken as the value of --{}, not as a flag", name, taken_by);
+    result_.warnings_.push_back(reason);
+    result_.ignored_.push_back(
+        {.name = name, .value = std::string(scanner.TakeValue(true).value_or("")), .reason = reason});
+  }
+
+  void NoteIgnored(Environment environment, const std::string& variable, std::string_view why) {
+    // Bitnami's image reads a switch from the file that NAME_FILE names.
+    const std::string of_file = variable.ends_with("_FILE") ? variable.substr(0, variable.rfind('_')) : "";
+    const FlagSpec* const flag = FindFlag(FlagOfVariable(of_file));
+    if (flag != nullptr && flag->is_switch() && SwitchVariable(environment, of_file) == false) return;
+    result_.ignored_.push_back({.name = FlagOfVariable(variable),
+                                .value = VariableOf(environment, variable),
+                                .reason = fmt::format("the environment variable {} {}", variable, why)});
+  }
+
   absl::Status Set(const FlagSpec& flag, std::string value, std::string_view given_as) {
     const auto invalid = [&](std::string_view what) {
       const std::string problem = fmt::format("{} is '{}', which is not {}", given_as, value, what);
@@ -334,7 +394,7 @@ absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, En
     CAIRN_RETURN_IF_ERROR(Annotate(parser.ReplaceWithFile(path, environment, read), "--config-file " + path));
   }
   CAIRN_RETURN_IF_ERROR(parser.ResolveAliases());
-  return std::move(parser).Finish();
+  return std::move(parser).Finish(environment);
 }
 
 }  // namespace cairn::kv

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,12 +45,21 @@ class FlagValues {
   [[nodiscard]] const std::vector<std::string>& notices() const { return notices_; }
   // Log messages about probable mistakes.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  [[nodiscard]] const std::vector<IgnoredSetting>& ignored() const { return ignored_; }
+
+  // Two variables of Bitnami's image, which also apply beside a configuration file: whether
+  // ETCD_ROOT_PASSWORD or its _FILE form is set, and ALLOW_NONE_AUTHENTICATION.
+  [[nodiscard]] bool has_password_variable() const { return has_password_variable_; }
+  [[nodiscard]] std::optional<bool> allows_open_store() const { return allows_open_store_; }
 
  private:
   friend class FlagParser;
   std::map<std::string, std::string, std::less<>> values_;
   std::vector<std::string> notices_;
   std::vector<std::string> warnings_;
+  std::vector<IgnoredSetting> ignored_;
+  bool has_password_variable_ = false;
+  std::optional<bool> allows_open_store_;
 };
 
 using Environment = std::span<const std::pair<std::string, std::string>>;

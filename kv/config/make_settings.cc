@@ -12,6 +12,7 @@
 #include "kv/config/bootstrap_settings.h"
 #include "kv/config/flag_syntax.h"
 #include "kv/config/flags.h"
+#include "kv/config/ignored_settings.h"
 #include "kv/config/security_settings.h"
 #include "kv/config/settings.h"
 #include "kv/config/telemetry_settings.h"
@@ -103,13 +104,8 @@ absl::Status ApplyHttpFlags(const FlagValues& flags, Settings& settings) {
   if (!flags.Text("listen-client-http-urls", "").empty()) {
     CAIRN_ASSIGN_OR_RETURN(settings.listen_client_http_urls, UrlsOf(flags, "listen-client-http-urls", ""));
   }
-  const auto list = [&flags](std::string_view flag) -> std::vector<std::string> {
-    const std::string text = flags.Text(flag, "");
-    if (text.empty()) return {"*"};
-    return SplitAtCommas(text);
-  };
-  settings.http_hosts = list("host-whitelist");
-  settings.http_origins = list("cors");
+  settings.http_hosts = SplitAtCommas(flags.Text("host-whitelist", "*"));
+  settings.http_origins = SplitAtCommas(flags.Text("cors", ""));
   settings.quota_metrics = flags.Switch("quota-metrics");
   settings.gateway = flags.Switch("enable-grpc-gateway", true);
   return absl::OkStatus();
@@ -129,6 +125,7 @@ void ApplyRestartFlags(const FlagValues& flags, Settings& settings) {
   std::ranges::sort(settings.advertise_peer_urls);
   settings.force_new_cluster = settings.has_force_flag;
   settings.previous_etcd_version = flags.Text("previous-etcd-version", "");
+  settings.serves_v2 = flags.Switch("enable-v2");
 }
 
 absl::Status ApplyInitialMembers(const FlagValues& flags, bool has_data, Settings& settings) {
@@ -181,10 +178,9 @@ absl::Status ApplyBootstrapFlags(const FlagValues& flags, bool has_data, Setting
     if (flag.kind == FlagKind::kRejected && flags.Has(flag.name))
       return InvalidSetting("--{} is rejected: {}", flag.name, flag.help);
   }
-  if (settings.has_force_flag && !settings.force_new_cluster) {
-    settings.warnings.push_back(
-        fmt::format("--force-new-cluster has no effect: {} holds no data", settings.data_directory));
-  }
+  if (const std::string proxy = flags.Text("proxy", "off"); proxy != "off" && !has_data)
+    return InvalidSetting("--proxy is '{}', but cairn is no v2 proxy; give its clients the members' URLs",
+                          proxy);
   CAIRN_ASSIGN_OR_RETURN(settings.advertise_peer_urls,
                          AdvertisedUrls(flags, kAdvertisePeer, settings.listen_peer_urls, settings.warnings));
   std::ranges::sort(settings.advertise_peer_urls);
@@ -203,10 +199,11 @@ absl::Status ApplyMembershipFlags(const FlagValues& flags, bool has_data, Settin
     return InvalidSetting("--leader-priority is {}; it must be 0 or more", settings.leader_priority);
   settings.strict_reconfig_check = flags.Switch("strict-reconfig-check", true);
   settings.has_force_flag = flags.Switch("force-new-cluster");
-  settings.force_revision_bump = flags.Number("force-new-cluster-bump-amount", 0);
-  if (settings.force_revision_bump < 0)
-    return InvalidSetting("--force-new-cluster-bump-amount is {}; it must be 0 or more",
-                          settings.force_revision_bump);
+  if (flags.Has("force-new-cluster-bump-amount")) {
+    const std::int64_t bump = flags.Number("force-new-cluster-bump-amount", 0);
+    if (bump < 0) return InvalidSetting("--force-new-cluster-bump-amount is {}; it must be 0 or more", bump);
+    settings.force_revision_bump = bump;
+  }
   settings.self_managed = flags.Switch("self-managed");
   settings.join_secret_file = flags.Text("join-secret-file", "");
   if (!settings.self_managed && !settings.join_secret_file.empty())
@@ -443,10 +440,37 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
+// REQUIRES: the member has no data.
+absl::Status CheckFirstStart(const FlagValues& flags, const Settings& settings,
+                             const std::function<bool(const std::string&)>& has_data) {
+  if (settings.joins) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(CheckIgnoredBeforeFounding(flags, settings, has_data));
+  // A self-managed member learns later whether it founds a cluster.
+  return settings.self_managed ? absl::OkStatus() : CheckMayFoundCluster(settings);
+}
+
 }  // namespace
+
+absl::Status CheckMayFoundCluster(const Settings& settings) {
+  if (settings.has_force_flag) {
+    return InvalidSetting(
+        "--force-new-cluster needs a member's data, but {} holds none; correct --data-dir, "
+        "or remove the flag to found an empty cluster",
+        settings.data_directory);
+  }
+  // Nothing on an empty disk tells the first start from the loss of all disks, after which a setting that was
+  // left in place would serve the old backup as current.
+  if (settings.restore && !settings.found_before) {
+    return InvalidSetting(
+        "no member has data, and --restore-from needs --found-before. If this backup is the one to restore "
+        "now, set that to a time shortly ahead, such as the output of 'date -u -d +1hour +%FT%TZ'");
+  }
+  return CheckOpenStoreAllowed(settings);
+}
 
 absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
                                       const std::function<bool(const std::string&)>& has_data) {
+  CAIRN_RETURN_IF_ERROR(CheckIgnoredSecurity(flags));
   Settings settings;
   settings.name = flags.Text("name", "default");
   settings.data_directory = flags.Text("data-dir", settings.name + ".cairn");
@@ -459,7 +483,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyHttpFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyTlsFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyAuthFlags(flags, settings));
-  CAIRN_RETURN_IF_ERROR(ApplyMembershipFlags(flags, has_data && has_data(settings.data_directory), settings));
+  const bool restarts = has_data && has_data(settings.data_directory);
+  CAIRN_RETURN_IF_ERROR(ApplyMembershipFlags(flags, restarts, settings));
   CAIRN_RETURN_IF_ERROR(ApplyTimingFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyLimitFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyDiskFlags(flags, settings));
@@ -475,6 +500,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   ApplyConnectionFlags(flags, settings);
   ApplyTracingFlags(flags, settings);
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
+  FindOpenAccess(flags, settings);
+  if (!restarts) CAIRN_RETURN_IF_ERROR(CheckFirstStart(flags, settings, has_data));
   return settings;
 }
 

@@ -12,4 +12,7 @@ namespace cairn::kv {
 absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
                                       const std::function<bool(const std::string&)>& has_data = nullptr);
 
+// Fails if a member without data must not found a cluster with these settings.
+absl::Status CheckMayFoundCluster(const Settings& settings);
+
 }  // namespace cairn::kv

@@ -140,9 +140,10 @@ absl::Status CheckCombination(const FlagValues& flags, const PortFlags& names, b
     if (given(flag) && !given(needed))
       return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, needed));
   }
-  // As in etcd, the system's CAs apply if there is no CA file. With automatic TLS they would reject every
-  // member.
-  const bool verifies = given(names.ca) || (given(names.require) && given(names.certificate));
+  // The system's CAs apply if there is no CA file. They sign for anybody, so only allowed names make them a
+  // restriction. With automatic TLS they would reject every member.
+  const bool allows_names = given(names.allowed_cn) || given(names.allowed_host);
+  const bool verifies = given(names.ca) || (given(names.require) && given(names.certificate) && allows_names);
   for (const std::string_view flag : {names.require, names.crl, names.allowed_cn, names.allowed_host}) {
     if (given(flag) && !verifies)
       return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, names.ca));
@@ -234,6 +235,27 @@ absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings) {
     return absl::InvalidArgumentError("--self-signed-cert-validity is a number of years from 1 to 100");
   settings.self_signed_days = 365 * static_cast<int>(years);
   return absl::OkStatus();
+}
+
+void FindOpenAccess(const FlagValues& flags, Settings& settings) {
+  if (!settings.root_password_file.empty() || flags.has_password_variable() ||
+      flags.allows_open_store() == true)
+    return;
+  const std::optional<tls::Policy>& tls = settings.client_tls;
+  const bool verifies = tls && (tls->client_cert_auth || !tls->ca_file.empty());
+  settings.forbids_open_store = flags.allows_open_store() == false && !verifies;
+  if (!settings.follow || settings.follow->cert_file.empty()) return;
+  for (const auto* urls : {&settings.listen_client_http_urls, &settings.listen_client_urls}) {
+    for (const Url& url : *urls) {
+      if (url.path.empty() && !(url.tls && verifies)) settings.open_follower_url = url.text;
+    }
+  }
+}
+
+absl::Status CheckOpenStoreAllowed(const Settings& settings) {
+  if (!settings.forbids_open_store) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "ALLOW_NONE_AUTHENTICATION forbids a store without a password; set ETCD_ROOT_PASSWORD, or unset it");
 }
 
 }  // namespace cairn::kv

@@ -14,4 +14,9 @@ absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings);
 // REQUIRES: `settings` has its data directory and all URLs.
 absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings);
 
+// Sets `forbids_open_store` and `open_follower_url`. REQUIRES: the other settings are complete.
+void FindOpenAccess(const FlagValues& flags, Settings& settings);
+// Fails if `forbids_open_store` is set: a new cluster would never serve.
+absl::Status CheckOpenStoreAllowed(const Settings& settings);
+
 }  // namespace cairn::kv

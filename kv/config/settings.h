@@ -129,6 +129,11 @@ struct Settings {
   int self_signed_days = 365;
   AuthOptions auth;
   std::string root_password_file;
+  // Both are unset if there is a password for root. ALLOW_NONE_AUTHENTICATION=no, without client
+  // certificates.
+  bool forbids_open_store = false;
+  // A client URL that needs no certificate, while this member presents one to the etcd that it follows.
+  std::string open_follower_url;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; includes this member. Empty on a restart.
   std::string cluster_token;
@@ -138,7 +143,7 @@ struct Settings {
   bool joins = false;  // --initial-cluster-state existing: this member was added to a running cluster.
   bool has_force_flag = false;     // --force-new-cluster is given, whether or not it has an effect.
   bool force_new_cluster = false;  // The flag has yet to take effect.
-  std::int64_t force_revision_bump = 0;
+  std::optional<std::int64_t> force_revision_bump;
   bool strict_reconfig_check = true;
   bool self_repair = true;
   // If set, `initial_cluster` is read at every start, and `joins` is also set if it lacks this member.
@@ -150,6 +155,7 @@ struct Settings {
   std::int64_t leader_priority = 0;
   std::string previous_etcd_version;  // Empty if unknown. Only a conversion reads it.
   std::string trusted_etcd_member;    // A name or a hexadecimal ID. Empty: none.
+  bool serves_v2 = false;             // etcd would serve its v2 API with these flags.
 
   std::chrono::milliseconds heartbeat_interval{50};
   std::chrono::milliseconds election_timeout{300};

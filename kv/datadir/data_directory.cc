@@ -11,6 +11,7 @@
 
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/locked_directory.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -108,6 +109,10 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const Options
   std::unique_ptr<DataDirectory> directory(new DataDirectory());
   CAIRN_ASSIGN_OR_RETURN(directory->data_, LockedDirectory::Open(requested.path, "--data-dir"));
   CAIRN_RETURN_IF_ERROR(directory->LoadOrCreateIdentity(requested));
+  // The data directory itself may be the operator's, and RocksDB creates its files readable for all. A copy
+  // or an earlier release may have left these folders open.
+  for (const char* const name : {"store", "log", "member", LockedDirectory::kFormerMember})
+    files::MakePrivate(requested.path + "/" + name);
   return directory;
 }
 
@@ -197,13 +202,20 @@ std::string CopiedIdentityOf(const DirectoryOwner& identity) {
 }
 
 absl::Status CopyError(const std::string& directory, raft::NodeId member, std::string_view evidence) {
-  return absl::FailedPreconditionError(fmt::format(
-      "{0} is a copy of the data directory of member {1:x}: {2}. To make a separate cluster of it, start it "
-      "once with --force-new-cluster. If it is the member's own, delete {0}/{3}",
-      directory, member.value(), evidence, kCopyFile));
+  return absl::FailedPreconditionError(
+      fmt::format("{0} is not the current data directory of member {1:x}: {2}. To make a separate cluster of "
+                  "it, start it once with --force-new-cluster. If it is the member's own, delete {0}/{3}",
+                  directory, member.value(), evidence, kCopyFile));
 }
 
 }  // namespace
+
+absl::Status MarkAsCopy(const DataDirectory& directory, std::string_view evidence) {
+  const absl::Status error = CopyError(directory.path(), directory.identity().member, evidence);
+  const absl::Status marked = WriteFields(directory.path(), kCopyFile,
+                                          CopiedIdentityOf(directory.identity()) + std::string(evidence));
+  return marked.ok() ? error : Annotate(marked, evidence);
+}
 
 absl::Status CheckNotACopy(const std::string& directory) {
   const absl::StatusOr<std::string> fields = ReadFields(directory, kCopyFile);

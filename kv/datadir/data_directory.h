@@ -71,9 +71,10 @@ class DataDirectory {
   bool is_new_ = false;
 };
 
-// FailedPrecondition if release 0.5.0 has marked the directory with the file `copy`, unless it has got
-// another identity since (docs/formats/data-directory.md). Its service may still be enabled, and an upgrade
-// must not start it.
+// Marks a directory that must not stand for its member with the file `copy` (docs/formats/data-directory.md),
+// and returns the error with which it stops.
+absl::Status MarkAsCopy(const DataDirectory& directory, std::string_view evidence);
+// FailedPrecondition if the directory is marked, unless it has got another identity since.
 absl::Status CheckNotACopy(const std::string& directory);
 
 }  // namespace cairn::kv

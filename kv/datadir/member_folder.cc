@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include <array>
 #include <filesystem>
 #include <optional>
 
@@ -20,6 +19,7 @@ namespace {
 
 constexpr char kEtcdDatabase[] = "member/snap/db";
 constexpr std::string_view kPlaceholderStart = "format 1\nplaceholder ";
+constexpr char kRetiredField[] = "\nretired";  // In the conversion record, while `member` has etcd's files.
 constexpr char kPlaceholderNote[] =
     "This is a data directory of cairn, which etcd cannot use. The data is beside 'member', not in it.\n"
     "To back it up or to go back to etcd, run 'etcdctl snapshot save', and restore into a new directory.";
@@ -27,15 +27,17 @@ constexpr char kPlaceholderNote[] =
 struct Placeholder {
   std::uint64_t incarnation = 0;
   std::uint64_t serial = 0;
+  std::string note = {};
 };
 
 std::optional<Placeholder> ReadPlaceholder(const std::string& directory, const char* name) {
   const std::string fields = ReadFields(directory, name).value_or("");
   std::string_view rest = fields;
   Placeholder found;
-  if (TakeField(rest, "placeholder", 16, found.incarnation) && TakeField(rest, "serial", 10, found.serial))
-    return found;
-  return std::nullopt;
+  if (!TakeField(rest, "placeholder", 16, found.incarnation) || !TakeField(rest, "serial", 10, found.serial))
+    return std::nullopt;
+  found.note = rest;
+  return found;
 }
 
 }  // namespace
@@ -110,8 +112,10 @@ absl::Status MemberFolder::CheckUnchanged() const {
   if (HasEtcdDatabase())
     return converted ? absl::OkStatus() : Changed("has files of etcd, which ran or was restored there");
   const std::optional<Placeholder> recorded = ReadPlaceholder(data_, kEtcdGuardFile);
-  // Nothing is recorded while etcd's files are there, so deleting those to free their space is no change.
-  if (recorded && !(Has(kEtcdDatabase) && Has("member/wal"))) return Changed("or a part of it was deleted");
+  // Deleting etcd's files to free their space is no change.
+  const bool had_etcd_files = ReadFields(data_, kConversionRecord).value_or("").ends_with(kRetiredField);
+  if (recorded && !had_etcd_files && !(Has(kEtcdDatabase) && Has("member/wal")))
+    return Changed("or a part of it was deleted");
   if (!HasPlaceholder()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
   const std::optional<Placeholder> found = ReadPlaceholder(data_ + "/member/snap", "db");
@@ -126,13 +130,23 @@ absl::Status MemberFolder::RenewPlaceholder() const {
   // Under a running member this is no reset, but an operator who frees the space of etcd's files again.
   if (!WasDeletedAfterSwap()) CAIRN_RETURN_IF_ERROR(CheckUnchanged());
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
-  return !owner || HasEtcdDatabase() ? absl::OkStatus() : WritePlaceholder(owner->identity.incarnation);
+  if (!owner || HasEtcdDatabase()) return absl::OkStatus();
+  const std::string note = ReadPlaceholder(data_, kEtcdGuardFile).value_or(Placeholder()).note;
+  return WritePlaceholder(owner->identity.incarnation, HasRetiredDatabase() ? note : "");
 }
 
-absl::Status MemberFolder::WritePlaceholder(raft::Incarnation incarnation) const {
+absl::Status MemberFolder::RetireEtcdDatabase(std::string_view note) const {
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
+  if (!owner) return absl::FailedPreconditionError(data_ + " has no identity file");
+  CAIRN_RETURN_IF_ERROR(files::Rename(data_ + "/" + kEtcdDatabase, data_ + "/" + kRetiredEtcdDatabase));
+  CAIRN_RETURN_IF_ERROR(files::Sync(data_ + "/member/snap"));  // Before another file takes the name.
+  return WritePlaceholder(owner->identity.incarnation, fmt::format("{}\n{}", kPlaceholderNote, note));
+}
+
+absl::Status MemberFolder::WritePlaceholder(raft::Incarnation incarnation, std::string_view note) const {
   const std::uint64_t serial = ReadPlaceholder(data_, kEtcdGuardFile).value_or(Placeholder()).serial + 1;
-  const std::string fields =
-      fmt::format("placeholder {:016x}\nserial {}\n{}", incarnation.value(), serial, kPlaceholderNote);
+  const std::string fields = fmt::format("placeholder {:016x}\nserial {}\n{}", incarnation.value(), serial,
+                                         note.empty() ? kPlaceholderNote : note);
   files::Announce(data_);
   CAIRN_RETURN_IF_ERROR(raft::MakeDirectories(data_ + "/member/wal"));
   CAIRN_RETURN_IF_ERROR(raft::MakeDirectories(data_ + "/member/snap"));
@@ -142,7 +156,9 @@ absl::Status MemberFolder::WritePlaceholder(raft::Incarnation incarnation) const
   if (!Has(kConversionRecord)) return absl::OkStatus();
   // From now on every database of etcd counts as a change, and an earlier release accepts the placeholder.
   CAIRN_ASSIGN_OR_RETURN(const std::string written, files::ReadAll(data_ + "/" + kEtcdDatabase));
-  return WriteFields(data_, kConversionRecord, fmt::format("database {:016x}", Checksum(written)));
+  return WriteFields(
+      data_, kConversionRecord,
+      fmt::format("database {:016x}{}", Checksum(written), HasRetiredDatabase() ? kRetiredField : ""));
 }
 
 namespace {
@@ -172,12 +188,6 @@ std::uint64_t ModifiedSeconds(const std::string& path) {
   return stat(path.c_str(), &info) == 0 ? static_cast<std::uint64_t>(info.st_mtime) : 0;
 }
 
-bool SetModifiedSeconds(const std::string& path, std::uint64_t seconds) {
-  const std::array<timespec, 2> times = {
-      {{.tv_sec = 0, .tv_nsec = UTIME_OMIT}, {.tv_sec = static_cast<time_t>(seconds), .tv_nsec = 0}}};
-  return utimensat(AT_FDCWD, path.c_str(), times.data(), 0) == 0 && files::Sync(path).ok();
-}
-
 }  // namespace
 
 bool SwapMarker::ShowsReplacement() const {
@@ -194,26 +204,6 @@ bool SwapMarker::ShowsReplacement() const {
 std::optional<std::uint64_t> SwapMarker::MarkedDatabase() const {
   const std::optional<SwapFields> found = ReadSwapFields(folder(), kSwapMarkerFile);
   return found ? std::optional(found->database) : std::nullopt;
-}
-
-absl::Status SwapMarker::Renew() const {
-  const std::optional<SwapFields> recorded = ReadSwapFields(data_, kConversionRecord);
-  const bool has_files = MemberFolder(data_).HasEtcdDatabase();
-  if (!recorded || (has_files && ShowsReplacement())) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, LockedDirectory::OwnerOf(data_));
-  if (!owner) return absl::OkStatus();
-  std::uint64_t modified = ModifiedSeconds(database());
-  if (modified > 0 && modified != recorded->modified) --modified;  // Earlier than that of any copy.
-  const std::string fields =
-      fmt::format("database {:016x}\nincarnation {:016x}\nserial {}\nmodified {}", recorded->database,
-                  owner->identity.incarnation.value(), recorded->serial + 1, modified);
-  // In this order, a crash never leaves a folder that looks replaced.
-  if (has_files) {
-    CAIRN_RETURN_IF_ERROR(WriteFields(folder(), kSwapMarkerFile, fields));
-    // Only a file's owner can set its time. Without that, the times are not compared.
-    if (SetModifiedSeconds(database(), modified)) SetModifiedSeconds(marker(), modified);
-  }
-  return WriteFields(data_, kConversionRecord, fields);
 }
 
 }  // namespace cairn::kv

@@ -17,8 +17,12 @@ bool Quarantine::CheckIntact() {
 }
 
 void Quarantine::PersistFinding() {
-  if (!corruption_state_.is_corrupt() || std::exchange(persisted_, true)) return;
+  if (!corruption_state_.is_corrupt() || persisted_) return;
   const DamageFinding finding{.kind = corruption_state_.kind(), .text = corruption_state_.finding()};
+  // Until the finding is recorded, a restart would end the quarantine. So each call tries again.
+  const absl::Status recorded = RecordFinding(options_.directory, finding);
+  persisted_ = recorded.ok();
+  if (std::exchange(logged_, true)) return;
   const std::string_view consequence =
       options_.is_only_voter() && finding.kind == kv::CorruptionKind::kDamage
           ? "the data of this member is damaged, and no other member has a copy: "
@@ -31,11 +35,8 @@ void Quarantine::PersistFinding() {
             "on, while the other members keep serving; put a new "
             "member in its place ('cairnctl member replace')";
   LogError(consequence, {{"finding", finding.text}});
-  if (const absl::Status recorded = RecordFinding(options_.directory, finding); !recorded.ok()) {
-    LogWarning(
-        "could not record the corruption; after a restart this member serves until it detects it again",
-        {{"reason", std::string(MessageOf(recorded))}});
-  }
+  if (!recorded.ok())
+    LogWarning("cannot record the corruption yet", {{"reason", std::string(MessageOf(recorded))}});
 }
 
 }  // namespace cairn::kv

@@ -31,6 +31,7 @@ class Quarantine {
  private:
   const kv::CorruptionState& corruption_state_;
   const Options options_;
+  bool logged_ = false;
   bool persisted_ = false;
 };
 

@@ -13,14 +13,12 @@ void StateComparison::Step(Clock::time_point now) {
   if (findings.minority) corruption_state_.MarkCorrupt(CorruptionKind::kDivergence, *findings.minority);
   if (in_flight_->load()) return;
   if (ReportCorruptionState() || corruption_state_.is_corrupt()) return;
+  if (!findings.undecided) undecided_since_.reset();
   if (findings.to_report) return Report(*findings.to_report);
-  if (!findings.undecided) {
-    undecided_since_.reset();
-    return ReportAsLeader(now);
-  }
+  if (!findings.undecided) return ReportPeriodically(now);
   if (!undecided_since_) undecided_since_ = now;
   if (now - *undecided_since_ >= options_.timeout && RaiseCorrupt()) return;
-  ReportAsLeader(now);  // A returning member may no longer have the digest of the disputed index.
+  ReportPeriodically(now);  // A returning member may no longer have the digest of the disputed index.
 }
 
 bool StateComparison::ReportCorruptionState() {
@@ -44,15 +42,17 @@ bool StateComparison::RaiseCorrupt() {
   return true;
 }
 
-void StateComparison::ReportAsLeader(Clock::time_point now) {
+void StateComparison::ReportPeriodically(Clock::time_point now) {
   if (now < next_report_) return;
   next_report_ = now + options_.interval;
   const StateDigest digest = state_.digest();
-  // Skip the report if the only new entry is the previous report.
-  if (last_reported_ && digest.index <= Next(*last_reported_)) return;
-  if (!group_.status().is_leader()) return;
+  const bool is_copy = state_.is_unconfirmed_copy();
+  // The leader skips its report if the only new entry is the previous report.
+  const bool has_changed = !last_reported_ || digest.index > Next(*last_reported_);
+  if (is_copy ? !group_.has_leader() : !has_changed || !group_.status().is_leader()) return;
   last_reported_ = digest.index;
-  Report({.member = options_.self, .index = digest.index, .digest = digest.value});
+  Report(
+      {.member = options_.self, .index = digest.index, .digest = digest.value, .unconfirmed_copy = is_copy});
 }
 
 void StateComparison::Report(const DigestReport& report) {
@@ -61,6 +61,7 @@ void StateComparison::Report(const DigestReport& report) {
   message.set_index(report.index.value());
   message.set_digest(report.digest);
   message.set_version(kDigestVersion);
+  message.set_unconfirmed_copy(report.unconfirmed_copy);
   Propose(CommandKind::kReportDigest, message.SerializeAsString());
 }
 

@@ -19,7 +19,8 @@ namespace cairn::kv {
 
 struct StateComparisonOptions {
   raft::NodeId self;
-  // Time between the leader's reports while there are writes. Bounds how long a diverged member serves.
+  // Time between the reports of an unconfirmed copy, and of the leader while there are writes. Bounds how
+  // long a diverged member serves.
   std::chrono::milliseconds interval{1000};
   // How long to wait for missing reports when digests differ and none has a majority.
   std::chrono::milliseconds timeout{5000};
@@ -36,6 +37,7 @@ class StateComparison {
   struct State {
     std::function<StateDigest()> digest;
     std::function<std::shared_ptr<const Alarms>()> alarms;  // As applied on this member.
+    std::function<bool()> is_unconfirmed_copy = [] { return false; };
   };
 
   // The arguments must outlive all proposals (ReplicaRuntime::Stop).
@@ -55,7 +57,7 @@ class StateComparison {
   bool ReportCorruptionState();
   bool RaiseCorrupt();
   void Report(const DigestReport& report);
-  void ReportAsLeader(Clock::time_point now);
+  void ReportPeriodically(Clock::time_point now);
   void Propose(CommandKind kind, const std::string& body);
 
   raft::Group& group_;

@@ -82,13 +82,17 @@ absl::Status RecordForceFlag(const std::string& directory, bool has_flag) {
   return is_present() ? absl::UnavailableError("cannot remove " + path) : files::Sync(directory);
 }
 
-absl::Status CheckBump(KvDatabase& database, std::int64_t bump) {
-  if (bump == 0) return absl::OkStatus();
-  if (EtcdIsAuthority(database.follow().phase)) {
+// Other members may have given out later revisions, which must not get a second meaning.
+absl::StatusOr<std::int64_t> ChooseBump(KvDatabase& database, const Settings& settings, bool had_others) {
+  const bool follows = EtcdIsAuthority(database.follow().phase);
+  const std::int64_t bump = settings.force_revision_bump.value_or(had_others && !follows ? kRevisionBump : 0);
+  if (bump == 0) return bump;
+  if (follows) {
     return absl::FailedPreconditionError(
         "this member follows etcd and must keep its revisions; leave out --force-new-cluster-bump-amount");
   }
-  return RaiseRevision(database.reader().current_revision(), bump).status();
+  CAIRN_RETURN_IF_ERROR(RaiseRevision(database.reader().current_revision(), bump).status());
+  return bump;
 }
 
 // The bump takes a log index of its own, so that the log restarts after it even if the process dies next. A
@@ -126,7 +130,9 @@ absl::Status ForceNewCluster(DataDirectory& directory, const Settings& settings)
       raft::RestoredState log,
       raft::Reconcile(std::move(opened.contents), database->state_machine().recovered(), *opened.log));
   const raft::EntryId last = log.entries.empty() ? log.base.last : log.entries.back().id;
-  if (const raft::EntryId known = ReadLineage(directory).committed; !raft::AtLeastAsUpToDate(last, known)) {
+  const raft::EntryId known = ReadLineage(directory).committed;
+  const bool lacks_entries = !raft::AtLeastAsUpToDate(last, known);
+  if (lacks_entries) {
     if (last.index == raft::Index{}) {
       return absl::FailedPreconditionError(
           "this member is empty, and another one had the cluster's data; use that one, or restore a backup");
@@ -135,18 +141,20 @@ absl::Status ForceNewCluster(DataDirectory& directory, const Settings& settings)
         "the new cluster lacks entries that another member has committed",
         {{"last_index", fmt::to_string(last.index)}, {"committed_index", fmt::to_string(known.index)}});
   }
-  CAIRN_RETURN_IF_ERROR(CheckBump(*database, settings.force_revision_bump));
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::int64_t bump,
+      ChooseBump(*database, settings, lacks_entries || !database->members()->IsOnlyVoter(self)));
 
   // Change the ID first: once uncommitted entries are applied, no member of the old cluster may connect
   // again, including those unknown to this member.
   CAIRN_RETURN_IF_ERROR(directory.ChangeCluster(raft::ClusterId{RandomNonZero()}));
   const std::shared_ptr<const Members> before = database->members();
   // The bump precedes the change of members, so that no crash leaves a member that serves without it.
-  if (settings.force_revision_bump > 0) {
+  if (bump > 0) {
     CAIRN_RETURN_IF_ERROR(ApplyRestOfLog(log, self, database->state_machine()));
     CAIRN_RETURN_IF_ERROR(database->Close());
     database.reset();
-    CAIRN_ASSIGN_OR_RETURN(log.applied, BumpClosedStore(directory.store_path(), settings.force_revision_bump,
+    CAIRN_ASSIGN_OR_RETURN(log.applied, BumpClosedStore(directory.store_path(), bump,
                                                         raft::Term{log.hard_state.term.value() + 1}));
     CAIRN_ASSIGN_OR_RETURN(database, KvDatabase::Open(directory.store_path(), {}, {}));
   }

@@ -38,6 +38,8 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> DialMember(const std::string& pee
   CAIRN_ASSIGN_OR_RETURN(const raft::PeerUrl url, raft::ParsePeerUrl(peer_url));
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Peer traffic bypasses HTTP proxies.
+  // gRPC would share another caller's connection, so that a probe could not tell whether a new one succeeds.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return client::MakeCheckedChannel(url.host_and_port(), raft::CredentialsOf(url, tls), arguments);
 }
 

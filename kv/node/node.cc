@@ -6,6 +6,7 @@
 #include <optional>
 #include <ranges>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "kv/etcd/format/export_store.h"
 #include "kv/lease/lessor.h"
 #include "kv/membership/force_new_cluster.h"
+#include "kv/membership/lone_founder.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/peer_caller.h"
@@ -110,6 +112,7 @@ class RunningNode final : public Node {
 
   absl::Status OpenStore();
   absl::Status CheckMembership();
+  absl::Status CheckFounding();
   void MakeReplica(raft::RestoredState restored);
   absl::Status MakeParts();
   absl::Status StartServers();
@@ -135,6 +138,7 @@ class RunningNode final : public Node {
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<StorageGuard> storage_guard_;
   std::optional<MembershipMonitor> membership_;
+  std::optional<LoneFounder> lone_founder_;
   Lessor lessor_{[this] { return database().leases(); }};
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<MemberChanges> member_changes_;
@@ -164,12 +168,14 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound(), admission));
   storage_guard_.emplace(storage_.directory().Pin(), on_fatal_);
   CAIRN_RETURN_IF_ERROR(ApplyForceFlag(storage_.directory(), settings_));
+  auth_.SetCluster(storage_.identity().cluster);
   CAIRN_RETURN_IF_ERROR(OpenStore());
   CAIRN_ASSIGN_OR_RETURN(raft::LogContents log, storage_.OpenLog(LogSegmentBytesOf(resources_)));
   auth_.IgnoreLoginsUpTo(log.last());
   CAIRN_ASSIGN_OR_RETURN(raft::RestoredState restored, storage_.Replay(std::move(log)));
   CAIRN_RETURN_IF_ERROR(CheckMembership());
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
+  lone_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
   MakeReplica(std::move(restored));
   CAIRN_RETURN_IF_ERROR(MakeParts());
   MakeTransport();
@@ -188,6 +194,11 @@ absl::Status RunningNode::OpenStore() {
 absl::Status RunningNode::CheckMembership() {
   CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());
   return CheckNotAnotherMember(*database().members(), storage_.identity().member, settings_);
+}
+
+absl::Status RunningNode::CheckFounding() {
+  const std::string evidence = lone_founder_->evidence();
+  return evidence.empty() ? absl::OkStatus() : MarkIdentityLost(MarkAsCopy(storage_.directory(), evidence));
 }
 
 void RunningNode::MakeReplica(raft::RestoredState restored) {
@@ -231,6 +242,7 @@ absl::Status RunningNode::MakeParts() {
                                                       .run = raft::RunId{RandomNonZero()}});
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> supervision, MakeSupervision(context, *member_changes_));
   parts_.push_back(std::move(supervision));
+  parts_.push_back(MakeClockComparison(context));
   parts_.push_back(MakeTracing(context));
   parts_.push_back(MakeJobs(context, auth_, *member_changes_, clock_->Now()));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> takeover, MakeTakeover(context, *hub_));
@@ -286,6 +298,8 @@ void RunningNode::MakeTransport() {
     return from == From::kMember ? storage_.seen_peers().Record(member, incarnation)
                                  : storage_.seen_peers().Replace(member, incarnation);
   };
+  hooks.on_hello = [this](const raft::Hello& hello) { lone_founder_->OnHello(hello, *database().members()); };
+  hooks.tag_of = [this](raft::NodeId id) { return lone_founder_->TagOf(id, *database().members()); };
   hooks.admits_run = context_->admits_run;
   hooks.was_removed = [this](raft::NodeId member) { return database().members()->WasRemoved(member); };
   hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
@@ -328,6 +342,7 @@ ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
         if (!value) return std::nullopt;
         return StateDigest{.index = index, .value = *value};
       },
+      .is_unconfirmed_copy = [store] { return store->is_unconfirmed_copy(); },
       .open_snapshot = std::bind_front(OpenSnapshot, std::ref(*store)),
       .defragment =
           [this] { return storage_.Defragment([this] { archive_.ReleaseHistory(absl::Seconds(3)); }); },
@@ -376,6 +391,9 @@ absl::Status RunningNode::StartServers() {
        .accept = std::bind_front(&raft::Transport::Accept, transport_.get())});
   if (!peer_server.ok()) return CannotListen(peer_server.status(), "peer port", "listen-peer-urls");
   peer_server_ = *std::move(peer_server);
+  if (lone_founder_->ShouldListen(*database().members()))
+    std::this_thread::sleep_for(LoneFounder::kListenTime);
+  CAIRN_RETURN_IF_ERROR(CheckFounding());
   replica_->Start(*transport_);
   for (const auto& part : parts_) part->Start();
   storage_.StartScrub();
@@ -390,6 +408,7 @@ absl::Status RunningNode::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
   jobs_.Enter("recording the membership");
   CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
+  CAIRN_RETURN_IF_ERROR(CheckFounding());
   const raft::TransportStats transport = transport_->stats();
   jobs_.Enter("reloading the TLS files");
   if (tls_.Step(now)) transport_->RedialTls();

@@ -19,6 +19,7 @@ namespace cairn::kv::node {
 class NodeAuth {
  public:
   absl::Status Open(const Settings& settings);
+  void SetCluster(raft::ClusterId cluster) { tokens_->SetCluster(cluster); }
 
   // Replaying the log, which ends with `last`, must not revive tokens that had expired before the restart.
   void IgnoreLoginsUpTo(raft::EntryId last) { replayed_ = last; }
@@ -58,14 +59,9 @@ class RootGroup final : public raft::DelegatingGroup {
   const KvDatabase& database_;
 };
 
-// The environment variables with which Bitnami's image of etcd asks for authentication. They are no flags, so
-// they also apply beside --config-file, and no password is in Settings. No error contains a password.
-
 // Root's password from ETCD_ROOT_PASSWORD_FILE or ETCD_ROOT_PASSWORD; nullopt if neither is set, or if
-// --root-password-file is. Fails if the member cannot enable authentication with it.
+// --root-password-file is. Fails if the member cannot enable authentication with it. These variables of
+// Bitnami's image also apply beside --config-file. No password is in Settings, or in an error.
 absl::StatusOr<std::optional<std::string>> RootPasswordFromVariables(const Settings& settings);
-
-// Fails if a variable asks for authentication that the member will not enforce.
-absl::Status CheckAuthVariables(const Settings& settings);
 
 }  // namespace cairn::kv::node

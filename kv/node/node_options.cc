@@ -86,6 +86,11 @@ ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
   options.tls_threads = std::clamp<std::size_t>(cores / 4, 1, 8);
   options.http_hosts = settings.http_hosts;
   options.http_origins = settings.http_origins;
+  // The origins of this member's own status page.
+  for (const std::vector<std::string>& urls :
+       {settings.advertise_client_urls, TextsOf(settings.listen_client_urls),
+        TextsOf(settings.listen_client_http_urls)})
+    options.http_origins.insert(options.http_origins.end(), urls.begin(), urls.end());
   options.gateway = settings.gateway;
   options.ping_interval_min = settings.keepalive_min_time;
   options.keepalive_interval = settings.keepalive_interval;

@@ -2,6 +2,7 @@
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -10,7 +11,9 @@
 #include "kv/tls/certificate_directory.h"
 #include "kv/tls/dial_credentials.h"
 #include "kv/tls/dial_protocol.h"
+#include "kv/tls/pem.h"
 #include "kv/tls/policy.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
@@ -60,6 +63,25 @@ constexpr std::chrono::hours kExpiryWarningInterval{12};
 
 bool ExpiresSoon(std::time_t expiry) { return absl::FromTimeT(expiry) - absl::Now() < absl::Hours(30 * 24); }
 
+// Empty if the file is unusable, which opening the port reports.
+tls::Certificates AuthoritiesOf(const std::optional<tls::Policy>& policy) {
+  if (!policy || policy->ca_file.empty()) return {};
+  return tls::ParseCertificates(files::ReadAll(policy->ca_file).value_or("")).value_or(tls::Certificates());
+}
+
+// Whether the peer port trusts a CA of the clients, or its issuer, and allows every name.
+bool SharesAuthorityWithClients(const Settings& settings) {
+  const std::optional<tls::Policy>& peer = settings.peer_tls;
+  if (!peer || !peer->allowed_common_names.empty() || !peer->allowed_hosts.empty()) return false;
+  const tls::Certificates of_peers = AuthoritiesOf(peer);
+  return std::ranges::any_of(AuthoritiesOf(settings.client_tls), [&](const auto& of_clients) {
+    return std::ranges::any_of(of_peers, [&](const auto& each) {
+      return X509_cmp(each.get(), of_clients.get()) == 0 ||
+             X509_check_issued(each.get(), of_clients.get()) == X509_V_OK;
+    });
+  });
+}
+
 absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::string>& advertised,
                               int days) {
   tls::Policy pair;
@@ -95,10 +117,6 @@ void WarnOfSetup(const tls::CredentialsSource& source) {
   for (const auto& [file, count] : current->damaged_blocks()) {
     LogWarning("skipping PEM blocks that are truncated or damaged",
                {{"port", source.port()}, {"file", file}, {"blocks", fmt::to_string(count)}});
-  }
-  if (policy.client_cert_auth && policy.ca_file.empty()) {
-    LogWarning("without a CA file, a certificate from any of the system's CAs is accepted",
-               {{"port", source.port()}});
   }
 }
 
@@ -151,6 +169,13 @@ bool Reload(tls::CredentialsSource* source) {
 
 }  // namespace
 
+bool ClientsMayPassAsPeers(const Settings& settings) {
+  if (!settings.peer_tls || !SharesAuthorityWithClients(settings)) return false;
+  const auto files = tls::ReadPolicyFiles(*settings.peer_tls);
+  const auto credentials = files.ok() ? tls::Credentials::Parse(*settings.peer_tls, *files) : files.status();
+  return !credentials.ok() || !(*credentials)->has_member_name();
+}
+
 absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
   NodeTls node;
   if (settings.client_tls) {
@@ -161,8 +186,10 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
     WarnOfPlainListeners(settings.listen_client_http_urls);
   }
   if (settings.peer_tls) {
-    CAIRN_ASSIGN_OR_RETURN(node.peer_, OpenSource("peer", *settings.peer_tls, settings.advertise_peer_urls,
-                                                  settings.self_signed_days));
+    tls::Policy policy = *settings.peer_tls;
+    policy.excludes_clients = SharesAuthorityWithClients(settings);
+    CAIRN_ASSIGN_OR_RETURN(
+        node.peer_, OpenSource("peer", policy, settings.advertise_peer_urls, settings.self_signed_days));
     WarnOfPlainListeners(settings.listen_peer_urls);
   }
   std::shared_ptr<tls::CredentialsSource> dialling = node.peer_;

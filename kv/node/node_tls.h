@@ -71,4 +71,7 @@ class NodeTls {
   std::chrono::steady_clock::time_point warn_at_;
 };
 
+// Whether both ports trust one CA, and no name tells the members' certificates from the clients'.
+bool ClientsMayPassAsPeers(const Settings& settings);
+
 }  // namespace cairn::kv::node

@@ -14,6 +14,7 @@
 #include "kv/store/table_files.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
+#include "raft/base/probe.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -338,6 +339,7 @@ absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> Store::ReceiveSnapshot(const
 }
 
 absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
+  CAIRN_RETURN_IF_ERROR(store_directory_.MarkUnconfirmedCopy());
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<Generation> fresh, MakeCurrent(std::move(sink)));
   const std::shared_ptr<Generation> old = generation();
   SetGeneration(std::move(fresh));

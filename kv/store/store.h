@@ -88,6 +88,10 @@ class Store {
   // Replaces the state with the snapshot, durably. On error the old state stays in use. Applier only.
   absl::Status Install(std::unique_ptr<raft::SnapshotSink> sink);
 
+  // As in StoreDirectory.
+  [[nodiscard]] bool is_unconfirmed_copy() const { return store_directory_.is_unconfirmed_copy(); }
+  void ConfirmCopy() { store_directory_.ConfirmCopy(); }  // Applier only.
+
   // Ends the background work and flushes.
   absl::Status Close();
 

@@ -223,7 +223,7 @@ absl::StatusOr<Joiner::Plan> Joiner::PlanJoin(const ProbeRound& cluster, Space s
 //
 // 1. If its own cluster has a leader, it joins, and never founds.
 // 2. If a member with data has called since the round began, the round says nothing about it. It asks again.
-// 3. A restore without a deadline is rejected wherever it would found the cluster.
+// 3. Settings that are wrong for a founding are rejected wherever it would found the cluster.
 // 4. If CheckMayFound() allows it, it founds, unless another member restores the data.
 // 5. Otherwise it waits. The remaining cases only choose the reason that tells the operator most.
 absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono::milliseconds waited,
@@ -241,16 +241,12 @@ absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono
   }
   if (!std::ranges::includes(std::views::keys(round), urls()))
     return absl::UnavailableError("a member with data has made contact");
-  // Nothing on an empty disk tells the first start from the loss of all disks, after which a setting that was
-  // left in place would serve the old backup as current. A cluster that exists has called within two probes.
-  if (options_.restores_without_deadline && waited >= 2 * Timing::kProbe &&
-      CheckMayFound(own(), round, Timing::kFoundingWait).ok()) {
-    return absl::PermissionDeniedError(
-        "no member has data, and --restore-from needs --found-before. If this backup is the one to restore "
-        "now, "
-        "set that to a time shortly ahead, such as the output of 'date -u -d +1hour +%FT%TZ'");
-  }
+  // A cluster that exists has called within two probes.
+  if (!options_.may_found.ok() && waited >= 2 * Timing::kProbe &&
+      CheckMayFound(own(), round, Timing::kFoundingWait).ok())
+    return absl::PermissionDeniedError(options_.may_found.message());
   const absl::Status may_found = CheckMayFound(own(), round, waited);
+  if (may_found.ok() && !options_.may_found.ok()) return absl::UnavailableError(options_.may_found.message());
   if (may_found.ok() && !options_.restorer.empty())
     return absl::UnavailableError(options_.restorer + " restores the cluster's data");
   if (may_found.ok()) return Plan{.evidence = "all listed members are empty, and no other has called"};

@@ -36,8 +36,8 @@ class Joiner {
     raft::Lineage former_lineage = {};  // The lineage of the former member's files; empty if unknown.
     std::vector<Directory> directories = {};
     std::string restorer = {};  // Another founder that restores the cluster, so that this one only joins.
-    std::string missed_deadline = {};  // --found-before, if that is why it may not found.
-    bool restores_without_deadline = false;
+    std::string missed_deadline = {};           // --found-before, if that is why it may not found.
+    absl::Status may_found = absl::OkStatus();  // An error: its settings are wrong for a founding.
   };
 
   struct Space {

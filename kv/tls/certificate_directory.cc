@@ -10,7 +10,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
-#include <optional>
 
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -134,9 +133,9 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
   if (hosts.empty()) return absl::InvalidArgumentError("no host is given");
   CAIRN_RETURN_IF_ERROR(CheckHosts(hosts));
   std::map<std::string, CertificateRequest> requests;
-  requests["root"] = requests["client"] = {.common_name = "root", .use = Use::kClient, .days = days};
-  for (const std::string& host : hosts) {  // A host called root takes that file name.
-    if (host == "ca" || host == "client")
+  requests["root"] = {.common_name = "root", .use = Use::kClient, .days = days};
+  for (const std::string& host : hosts) {
+    if (host == "ca" || host == "root")
       return absl::InvalidArgumentError(
           fmt::format("the file name '{}' is reserved; give the host's full name", host));
     requests[host] = {.common_name = std::string(kMemberCommonName),
@@ -152,7 +151,6 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
   CAIRN_ASSIGN_OR_RETURN(const KeyPair authority,
                          has_authority ? files.Read("ca") : IssueCertificate(new_authority, nullptr));
   if (!has_authority) missing.emplace_back("ca", authority);
-  std::optional<KeyPair> root;  // Issued once for both of its names.
   for (const auto& [name, request] : requests) {
     CAIRN_ASSIGN_OR_RETURN(const bool exists, files.Has(name));
     if (exists && !has_authority) {
@@ -160,10 +158,7 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
           "{}.crt exists without its CA, {}.crt; use another directory", files.Stem(name), files.Stem("ca")));
     }
     if (exists) continue;
-    const bool is_root = request.use == Use::kClient;
-    CAIRN_ASSIGN_OR_RETURN(
-        KeyPair pair, is_root && root ? absl::StatusOr<KeyPair>(*root) : files.Issue(request, authority));
-    if (is_root) root = pair;
+    CAIRN_ASSIGN_OR_RETURN(KeyPair pair, files.Issue(request, authority));
     missing.emplace_back(name, std::move(pair));
   }
   return files.Write(missing);
@@ -174,8 +169,7 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
   CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, days));
   CAIRN_RETURN_IF_ERROR(CheckPairName(user));
   CAIRN_RETURN_IF_ERROR(CheckHosts(hosts));
-  if (user == "ca" || user == "client")
-    return absl::InvalidArgumentError(fmt::format("the file name '{}' is reserved", user));
+  if (user == "ca") return absl::InvalidArgumentError(fmt::format("the file name '{}' is reserved", user));
   if (user == kMemberCommonName)
     return absl::InvalidArgumentError(
         fmt::format("'{}' is the name of members, and would open the peer port", user));

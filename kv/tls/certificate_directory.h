@@ -20,8 +20,8 @@ using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
 // Writes STEM.key (mode 0600) and then STEM.crt, each atomically. Replaces existing files.
 absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair);
 
-// Writes those pairs that `directory` lacks: `ca`, one named after each host, and `root` and `client`, which
-// are both for the user root. Overwrites nothing.
+// Writes those pairs that `directory` lacks: `ca`, one named after each host, and `root`, for the user
+// root. Overwrites nothing.
 WrittenPaths WriteClusterCertificates(const std::string& directory, const std::vector<std::string>& hosts,
                                       int days);
 

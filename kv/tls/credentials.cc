@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "kv/tls/certificate_directory.h"
 #include "kv/tls/names.h"
 #include "kv/tls/pem.h"
 #include "kv/tls/policy.h"
@@ -155,15 +156,16 @@ absl::StatusOr<Identity> Credentials::LoadIdentity(const FileContents& files,
 
 absl::Status Credentials::LoadIdentities(const FileContents& files) {
   if (!policy_.certificate_file.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(const Identity own,
-                           LoadIdentity(files, policy_.certificate_file, policy_.key_file));
+    CAIRN_ASSIGN_OR_RETURN(Identity own, LoadIdentity(files, policy_.certificate_file, policy_.key_file));
     if (!own.InstallIn(*context_)) return Unusable(policy_.certificate_file);
     outbound_ = own.ToKeyPair();
+    outbound_chain_ = std::move(own.chain);
   }
   if (!policy_.outbound_certificate_file.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(const Identity second,
+    CAIRN_ASSIGN_OR_RETURN(Identity second,
                            LoadIdentity(files, policy_.outbound_certificate_file, policy_.outbound_key_file));
     outbound_ = second.ToKeyPair();
+    outbound_chain_ = std::move(second.chain);
   }
   return absl::OkStatus();
 }
@@ -222,7 +224,24 @@ std::optional<PathRejection> Credentials::VerifyClient(const PresentedChain& pre
   const TrustVerdict verdict = trust().Verify(presented, Purpose::kClient, check);
   if (verdict.rejection) return verdict.rejection;
   if (std::optional<PathRejection> revoked = CheckRevocation(presented, verdict.path)) return revoked;
-  return CheckAllowedNames(*presented.front());
+  return policy_.excludes_clients ? CheckIsMember(*presented.front()) : CheckAllowedNames(*presented.front());
+}
+
+bool Credentials::has_member_name() const {
+  return !outbound_chain_.empty() && CommonNameOf(*outbound_chain_.front()) == kMemberCommonName;
+}
+
+// Another issuer may use other names, as while the members move to a new CA.
+std::optional<PathRejection> Credentials::CheckIsMember(const X509& leaf) const {
+  if (outbound_chain_.empty()) return std::nullopt;
+  const X509& own = *outbound_chain_.front();
+  const bool lacks_name =
+      has_member_name() && CommonNameOf(leaf) != kMemberCommonName && X509_issuer_name_cmp(&leaf, &own) == 0;
+  const bool lacks_purpose = AllowsPurpose(own, Purpose::kServer) && !AllowsPurpose(leaf, Purpose::kServer);
+  if (!lacks_name && !lacks_purpose) return std::nullopt;
+  return PathRejection{
+      .error = X509_V_ERR_CERT_REJECTED,
+      .reason = "it is a client's; if a member uses it, list the members' names in --peer-cert-allowed-cn"};
 }
 
 absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::string& host,

@@ -70,6 +70,8 @@ class Credentials {
 
   [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] const KeyPair& outbound() const { return outbound_; }  // Empty if there is no certificate.
+  // Whether the certificate that it presents is one that `cairnctl cert init` issued for a member.
+  [[nodiscard]] bool has_member_name() const;
   // The earliest certificate expiry in each file, by path.
   [[nodiscard]] const std::map<std::string, std::time_t>& expiries() const { return expiries_; }
   // How many PEM blocks were skipped, by path; only files that have some.
@@ -90,6 +92,7 @@ class Credentials {
   [[nodiscard]] std::optional<PathRejection> CheckRevocation(const PresentedChain& by_serial,
                                                              const Path& path) const;
   [[nodiscard]] std::optional<PathRejection> CheckAllowedNames(const X509& leaf) const;
+  [[nodiscard]] std::optional<PathRejection> CheckIsMember(const X509& leaf) const;
   static int VerifyInHandshake(X509_STORE_CTX* chain, void* credentials);
 
   const Policy policy_;
@@ -97,6 +100,7 @@ class Credentials {
   std::optional<TrustStore> trust_;  // Loaded from the CA file, if any.
   Revocations revocations_;
   KeyPair outbound_;
+  Certificates outbound_chain_;
   std::map<std::string, std::time_t> expiries_;
   std::map<std::string, int> damaged_blocks_;
 };

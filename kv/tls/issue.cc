@@ -107,7 +107,8 @@ bool IsIssuedByOneOf(X509& certificate, const Certificates& authorities) {
   return issued;
 }
 
-// A copy of `old` with a new serial number and new dates, signed by `signer`.
+// A copy of `old` with new dates, signed by `signer`. Only a CA gets a new serial number: a revocation list
+// names a certificate by that number, so a new one would make a revoked key valid again.
 absl::StatusOr<Owned<X509>> Reissued(const X509& old, const Signer& signer, int days) {
   Owned<X509> renewed(X509_new());
   X509* const raw = renewed.get();
@@ -120,8 +121,10 @@ absl::StatusOr<Owned<X509>> Reissued(const X509& old, const Signer& signer, int 
     if (OBJ_obj2nid(X509_EXTENSION_get_object(extension)) != NID_authority_key_identifier)
       made = X509_add_ext(raw, extension, -1) == 1;
   }
-  if (made && &old != signer.certificate)
-    made = AddExtension(raw, signer.certificate, NID_authority_key_identifier, "keyid,issuer");
+  if (made && &old != signer.certificate) {
+    made = ASN1_STRING_copy(X509_get_serialNumber(raw), X509_get0_serialNumber(&old)) == 1 &&
+           AddExtension(raw, signer.certificate, NID_authority_key_identifier, "keyid,issuer");
+  }
   if (!made || X509_sign(raw, signer.key.get(), nullptr) <= 0)
     return absl::InternalError("cannot renew a certificate: " + TakeOpenSslError());
   return renewed;

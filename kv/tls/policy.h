@@ -24,6 +24,9 @@ struct Policy {
   std::vector<std::string> allowed_hosts;
   bool self_signed = false;           // The member generates its certificate and does not verify servers.
   bool check_client_address = false;  // Hosts in a client certificate must match the source address.
+  // Without allowed names: the CA also signs clients, so a certificate must be of the same kind as the port's
+  // own.
+  bool excludes_clients = false;
   Version min_version = Version::k12;
   Version max_version = Version::k13;
   std::vector<std::string> cipher_suites;  // IANA names. As in etcd they restrict TLS 1.2 only.

@@ -29,7 +29,7 @@ absl::Status Failed(std::string_view doing, const std::string& path) {
 
 // The result of close() is ignored: durability comes from Sync().
 UniqueFd OpenFile(const std::string& path, int flags) {
-  return UniqueFd(::open(path.c_str(), flags | O_CLOEXEC, 0644));
+  return UniqueFd(::open(path.c_str(), flags | O_CLOEXEC, 0600));
 }
 
 std::atomic<Observer*> global_observer = nullptr;
@@ -135,9 +135,14 @@ absl::Status Replace(const std::string& directory, const std::string& name, std:
 absl::Status MakeDirectory(const std::string& path) {
   CAIRN_RETURN_IF_ERROR(Observe("make", path));
   std::error_code error;
-  std::filesystem::create_directories(path, error);
+  if (std::filesystem::create_directories(path, error)) MakePrivate(path);
   if (error) return absl::InternalError(fmt::format("cannot make {}: {}", path, error.message()));
   return absl::OkStatus();
+}
+
+void MakePrivate(const std::string& path) {
+  if (struct stat info{}; ::stat(path.c_str(), &info) == 0 && (info.st_mode & (S_IRWXG | S_IRWXO)) != 0)
+    ::chmod(path.c_str(), info.st_mode & (S_IRWXU | S_ISGID));
 }
 
 void RemoveTree(const std::string& path) {

@@ -31,7 +31,9 @@ absl::Status Sync(const std::string& path);
 absl::Status Rename(const std::string& from, const std::string& to);
 // Replaces the file atomically; durable when OK is returned.
 absl::Status Replace(const std::string& directory, const std::string& name, std::string_view content);
-absl::Status MakeDirectory(const std::string& path);  // OK if it is there.
+absl::Status MakeDirectory(const std::string& path);  // OK if it is there. A new one is private.
+// Takes all permissions from the group and from others, if the file exists and the file system allows it.
+void MakePrivate(const std::string& path);
 // Best effort.
 void RemoveTree(const std::string& path);
 absl::StatusOr<std::uint64_t> Size(const std::string& path);  // NotFound if it is not there.

@@ -60,11 +60,9 @@ void Exchange::StartTimer(std::chrono::milliseconds timeout) {
 void Exchange::OnOpened() {
   StartTimer(environment_.options.hello_timeout);
   if (dialled()) {
-    Write({.hello = MakeHello(environment_.self, *peer_),
-           .rejected = {},
-           .messages = {},
-           .ping = {},
-           .pong = {}});
+    Hello hello = MakeHello(environment_.self, *peer_);
+    if (environment_.hooks.tag_of) hello.receiver_tag = environment_.hooks.tag_of(*peer_);
+    Write({.hello = std::move(hello), .rejected = {}, .messages = {}, .ping = {}, .pong = {}});
   } else {
     host_.OnAccepted(shared_from_this());
   }
@@ -130,6 +128,7 @@ bool Exchange::MaybeDeferRead(const Frame& frame, std::size_t bytes) {
 
 void Exchange::HandleHello(const Frame& frame) {
   const Hello& hello = *frame.hello;
+  if (environment_.hooks.on_hello) environment_.hooks.on_hello(hello);
   if (dialled() && hello.member != *peer_) {
     return Reject(absl::FailedPreconditionError(fmt::format(
         "member {:x} responds at the URL of member {:x}: check the peer URLs", hello.member, *peer_)));

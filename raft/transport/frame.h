@@ -26,7 +26,8 @@ struct Hello {
   // These two fields are for TransportHooks::admits_run, and 0 from earlier releases.
   Index last = {};  // Of the sender's log.
   std::uint64_t token_checksum = 0;
-  bool knows_calls = false;  // See PeerPort::Link.
+  bool knows_calls = false;        // See PeerPort::Link.
+  std::uint64_t receiver_tag = 0;  // From TransportHooks::tag_of.
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -94,6 +94,12 @@ struct TransportHooks {
   std::function<absl::Status(NodeId member, Incarnation incarnation, IncarnationFrom from)>
       record_incarnation;
 
+  // Sees each hello, also of another cluster, before it is checked. May be empty. Runs on a peer stream's
+  // thread; must not block.
+  std::function<void(const Hello& hello)> on_hello = nullptr;
+  // What the owner calls a member, for the hello with which it is dialled. As above.
+  std::function<std::uint64_t(NodeId member)> tag_of = nullptr;
+
   // Whether the handshake with a process of this cluster may go on. If not, the side that dialled tries
   // again. `dialled`: this member has reached it at its URL. May be empty. Runs on a peer stream's thread;
   // must not block.

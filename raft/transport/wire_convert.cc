@@ -85,6 +85,7 @@ void ToWire(const Hello& hello, wire::Hello& out) {
   out.set_last_index(hello.last.value());
   out.set_token_checksum(hello.token_checksum);
   out.set_knows_calls(hello.knows_calls);
+  out.set_receiver_tag(hello.receiver_tag);
   if (hello.lineage != Lineage()) ToWire(hello.lineage, *out.mutable_lineage());
 }
 
@@ -99,7 +100,8 @@ Hello FromWire(const wire::Hello& in) {
           .paces = in.paces(),
           .last = Index{in.last_index()},
           .token_checksum = in.token_checksum(),
-          .knows_calls = in.knows_calls()};
+          .knows_calls = in.knows_calls(),
+          .receiver_tag = in.receiver_tag()};
 }
 
 void ToWire(const EntryId& id, wire::EntryId& out) {

@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import tempfile
+import time
 import unittest
 
 from etcd3 import etcdrpc
@@ -135,26 +136,79 @@ class ArchiveTest(ArchiveCase):
             self.assertEqual(self.at(node, "--user=root:pw user list"), users)
             self.assertEqual(self.at(node, "--user=root:pw lease list").count(lease), leases)
 
-    def test_undo_rejects_a_time_that_the_clock_of_the_archive_contradicts(self):
+    def test_a_revision_has_the_users_from_just_before_the_next(self):
+        [old] = self.start(self.members(1)).nodes
+        wait_for_newest_version(old)
+        self.archived()
+        for command in ("user add gone --no-password", "put k good", "user delete gone", "put k mistake",
+                        "user add late --no-password"):
+            self.at(old, command)
+        self.stop(old)
+        [new] = self.members(1).nodes
+        self.restore(new, "--to=2")
+        self.start(new.cluster)
+        self.assertEqual((self.at(new, "get k"), self.at(new, "user list")), ("k\ngood\n", ""))
+
+    def test_a_leader_with_a_slow_clock_archives_the_time_of_the_majority(self):
         cluster = self.members(3)
-        right, _, slow = cluster.nodes
-        self.start(cluster, cluster.nodes[:2])
-        slow.extra = ["--election-timeout=50000"]  # The archive has the leader's clock.
-        with shifted_clock(cluster.directory, -3600):
+        slow = cluster.nodes[0]
+        slow.extra = ["--leader-priority=1"]
+        with shifted_clock(cluster.directory, -10):
             slow.start()
-        cluster.wait_ready()
-        wait_for(lambda: self.at(slow, "put k good") and re.search(r"\d\d:\d\d:\d\d", self.at(slow, "history k")), "a stamp")
-        good = read_all(right).header.revision
+        self.start(cluster, cluster.nodes[1:])
+        wait_for(lambda: cluster.leader() is slow, "its leadership", 60)
         self.archived()
+        self.at(slow, "put k good")
+        time.sleep(0.3)  # A corrected clock is only as exact as the calls that measured it.
         moment = now()
+        time.sleep(0.3)
+        self.at(slow, "put k mistake")
         self.archived()
-        self.at(slow, "put k mistake")  # By its stamp, this precedes the moment.
-        self.archived()
-        for command in (f"undo k --yes --to {moment}", f"diff k --from {moment}"):
-            self.assertIn(f"a clock was wrong: it can mean revisions {good} to {good + 1}",
-                          self.at(right, f"{command} {self.flag}", code=1))
-        self.at(right, f"undo k --yes --to {good} {self.flag}")
-        self.assertEqual(read_all(right).kvs[0].value, b"good")
+        self.assertIn('"good" -> "mistake"', self.at(slow, f"diff k --from {moment} {self.flag}"))
+        self.assertIn("restoring revision 2 ", self.restore(self.members(1).nodes[0], "--to", moment))
+
+    def test_a_restore_does_not_pass_over_a_history_that_it_cannot_read(self):
+        for encrypted in (False, True):
+            cluster = self.members(1)
+            (cluster.directory / "key").write_text("5a" * 32)
+            cluster.extra += [f"--archive-key-file={cluster.directory}/key"] * encrypted
+            self.start(cluster)
+            wait_for(lambda: len(list(self.archive.glob("*/bases/*.db"))) == 1 + encrypted, "a base backup")
+            self.stop(cluster.nodes[0])
+        [node] = self.members(1).nodes
+        advice = re.search(r"may have another history.*(--archive-history \w+)", self.restore(node, code=1))[1]
+        self.restore(node, *advice.split())
+
+    def test_a_restore_of_the_newest_state_does_not_stop_at_a_gap(self):
+        [node] = self.start(self.members(1)).nodes
+        [history] = self.archived()
+        self.stop(node)
+        node.cluster.extra.remove(self.flag)
+        self.start(node.cluster)
+        for command in ("put k 1", "put k 2", "compaction --physical 3"):
+            self.at(node, command)
+        self.stop(node)
+        bases = self.archive / history["id"] / "bases"
+        away = bases.rename(self.archive.with_name("away"))
+        bases.write_text("not a directory")
+        node.extra = [self.flag]
+        self.start(node.cluster)
+        wait_for(lambda: "archive-gap" in self.doctor(node), "the gap")
+        self.stop(node)
+        bases.unlink()
+        away.rename(bases)
+        [target] = self.members(1).nodes
+        self.assertIn("--to 1 restores the state before that gap", self.restore(target, code=1))
+        self.restore(target, "--to=1")
+
+    def test_status_fails_while_the_leader_cannot_write(self):
+        [node] = self.start(self.members(1)).nodes
+        [history] = self.archived()
+        (self.archive / history["id"] / "changes").mkdir(exist_ok=True)
+        (self.archive / history["id"] / "changes" / "00000000").write_text("not a directory")
+        self.at(node, "put k 1")
+        wait_for(lambda: node.metric("cairn_archive_failures_total"), "a failure")
+        self.assertIn("Problem: the leader cannot write", self.at(node, "archive status", code=6))
 
     def test_a_restart_continues_a_history_and_other_clusters_get_their_own(self):
         cluster = self.members(1)
@@ -209,7 +263,7 @@ class ArchiveTest(ArchiveCase):
         base.unlink()
         self.assertIn(f"{base.name} is missing", self.run_ctl("archive", "verify", self.flag, code=6))
 
-    def test_a_restore_to_a_moment_of_an_outage_names_the_users_whose_changes_have_no_time(self):
+    def test_a_restore_rejects_a_moment_of_an_outage_in_which_users_changed_at_unknown_times(self):
         [node] = self.start(self.members(1)).nodes
         wait_for_newest_version(node)
         self.archived()
@@ -230,20 +284,17 @@ class ArchiveTest(ArchiveCase):
         self.start(node.cluster)
         self.archived()
 
-        def restored(*flags):
+        for flags, users in ((["--to", before], ["leaves", "stays"]), ([], ["stays"]), (["--to=3"], ["stays"])):
             [target] = self.members(1).nodes
             target.cluster.extra.remove(self.flag)
-            return target, self.restore(target, *flags)
-
-        for moment in (idle, "3"):
-            self.assertIn("permissions may work again: user leaves. Repeat", restored("--to", moment)[1])
-        advised = re.search(r"or restore with --to (\S+)", restored("--to", "3")[1])[1]
-        for flags, users in ((["--to", before], ["leaves", "stays"]), (["--to", advised], ["stays"]), ([], ["stays"])):
-            target, output = restored(*flags)
-            self.assertNotIn("may work again", output)
+            for moment in (idle, "2"):
+                self.assertIn("could work again: user leaves. Restore an earlier time, or --to 3,",
+                              self.restore(target, "--to", moment, code=1))
+            self.restore(target, *flags)
             self.start(target.cluster)
             self.assertEqual(self.at(target, "user list").split(), users)
-            target.kill()
+        self.at(target, f"undo k --to=2 --yes {self.flag} --archive-history {self.archived()[0]['id']}")
+        self.assertEqual(self.at(target, "get k"), "k\n1\n")
 
     def doctor(self, node):
         return ctl("--endpoints", node.client, "doctor", "-w", "json").stdout

@@ -10,7 +10,7 @@ from self_managed import findings, run, wait_until_ready
 
 PASSWORD = "s3cret pw"
 ROOT = f"--user=root:{PASSWORD}"
-UNENFORCEABLE = (("ETCD_ROOT_PASSWORD", PASSWORD * 9, []), ("ALLOW_NONE_AUTHENTICATION", "no", []),
+UNENFORCEABLE = (("ETCD_ROOT_PASSWORD", PASSWORD * 9, []),
                  ("ETCD_CFG_CLIENT_CERT_AUTH", "true", []), ("ETCD_CFG_PEER_CLIENT_CERT_AUTH", "true", []),
                  ("ETCD_ROOT_PASSWORD", PASSWORD, ["--self-managed"]))
 
@@ -50,27 +50,42 @@ class AuthVariablesTest(unittest.TestCase):
                 node.run([node.cluster.binary, f"--config-file={config}"])
                 self.assert_needs_the_password(node)
 
-    def test_what_cannot_be_enforced_stops_only_a_first_start(self):
+    def test_what_cannot_be_enforced_stops_every_start(self):
         node = self.unstarted()
         for name, value, node.extra in UNENFORCEABLE:
             with variables(**{name: value}):
                 code, said = node.start_refused()
-            # A self-managed member first learns that it would found the cluster.
-            self.assertEqual((code, (node.data / "identity").exists()), (1 if node.extra else 2, False))
+            self.assertEqual((code, (node.data / "identity").exists()), (2, False))
             self.assertIn(name, said.splitlines()[-1])
         node.extra = []
         with variables(ALLOW_NONE_AUTHENTICATION="Yes", ETCD_ROOT_PASSWORD="", ETCD_CFG_CLIENT_CERT_AUTH="false"):
             node.start()
         wait_until_ready(node)
-        warned = node.log_text().count("may be open to anybody")
+        node.kill()
         for name, value, node.extra in UNENFORCEABLE:
-            node.kill()
             with variables(**{name: value}):
-                node.start()
-            wait_until_ready(node)
-            run(node, "put", "k", "v")
-        self.assertEqual(node.log_text().count("may be open to anybody") - warned, len(UNENFORCEABLE))
+                self.assertIn(name, node.start_refused()[1])
         self.assertNotIn("s3cret", node.log_text())
+
+    def test_a_store_that_must_not_be_open_serves_only_while_authentication_is_on(self):
+        node = self.unstarted()
+        for node.extra in (["--self-managed"], []):
+            with variables(ALLOW_NONE_AUTHENTICATION="no"):
+                self.assertIn("ALLOW_NONE_AUTHENTICATION", node.start_refused()[1])
+        for has_auth in (False, True):
+            node.start()
+            wait_until_ready(node)
+            for words in [("user", "add", f"root:{PASSWORD}"), ("auth", "enable")] * has_auth:
+                run(node, *words)
+            node.kill()
+            with variables(ALLOW_NONE_AUTHENTICATION="no"):
+                node.start()
+            if has_auth:
+                self.assert_needs_the_password(node)
+                run(node, ROOT, "auth", "disable", code=1)  # It takes effect, so the member no longer responds.
+            wait_for(lambda: node.log_text().count("serving no clients while") > has_auth, "the reason")
+            self.assertIn("not available until", run(node, "get", "k", "--command-timeout=1s", code=1))
+            node.kill()
 
     def test_the_password_applies_to_a_store_in_use_and_before_the_last_founder_starts(self):
         with Cluster(cairnd_from_environment(), 1) as cluster:

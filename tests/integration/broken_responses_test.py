@@ -71,6 +71,17 @@ class BrokenResponsesTest(unittest.TestCase):
         with Http2Mock([START, second], first_calls=[opened]) as mock:
             self.assertIn(b"repeated or skipped", ctl(mock.address, "put", "--from-file=-", stdin=b"k\tv\n", code=1))
 
+    def test_a_lease_whose_keys_are_partly_deleted_is_a_failure_without_a_limit(self):
+        two_keys = [START, message(BODY + b"\x18\x09\x2a\x01a\x2a\x01b"), OK]
+        opened = [START, message(BODY + b"\x10\x01\x18\x3c"), OK]
+        one_deleted = [START, message(BODY + b"\x10\x01\x1a\x04\x22\x02\x10\x01"), OK]
+        no_space = [headers(FIELDS | {b"grpc-status": b"8", b"grpc-message": b"etcdserver: mvcc: database space exceeded"},
+                            end=True)]
+        for flags, code, text in (("", 1, "deleted 1 key, but not the other 1"), ("--limit 2", 0, "1\n")):
+            with self.subTest(flags), Http2Mock(no_space, first_calls=[two_keys, opened, no_space, one_deleted]) as mock:
+                result = run(mock, f"del --lease 1 {flags}", "30s")
+                self.assertEqual((result.returncode, text in result.stdout + result.stderr), (code, True), result)
+
     def test_a_watch_resumes(self):
         created = message(BODY + b"\x18\x01")
         for end in (message(b"\xff"), headers({b"a": b"b"}, end=True), OK):

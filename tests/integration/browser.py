@@ -23,7 +23,8 @@ def start_browser(home=None):
     options = webdriver.ChromeOptions()
     options.accept_insecure_certs = True  # It does not know the tests' CA.
     for flag in ("headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
-                 "disable-component-update", "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                 "disable-component-update", "no-proxy-server",
+                 "host-resolver-rules=MAP rebound.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                  *(["no-sandbox"] if os.geteuid() == 0 else [])):
         options.add_argument(f"--{flag}")
     choose_any = {"https://127.0.0.1:*,*": {"setting": {"filters": [{}]}}}

@@ -1,6 +1,7 @@
 """ls, readable values, conditional puts and edit, in a pipe and on a terminal, against cairn and etcd."""
 
 import collections
+import hashlib
 import json
 import pathlib
 import random
@@ -97,6 +98,36 @@ class CairnTest(EverydayTest):
         self.sh("cairnctl lease grant 900 --id 7f; cairnctl put k v --lease 7f")
         self.assertRegex(self.sh("cairnctl get k --pretty"), r"^k \(lease 0+7f, (8\d\d|900)s left\)\n    v\n$")
         self.assertIn("7f, ended)", self.sh("cairnctl lease revoke 7f; cairnctl get k --pretty --rev 2"))
+
+    def test_no_endpoint_is_healthy_during_an_alarm(self):
+        self.serve(2479, "--quota-backend-bytes 500000")
+        self.environment["CAIRNCTL_ENDPOINTS"] = "127.0.0.1:2479"
+        self.sh("cairnctl put large", code=1, stdin=b"v" * 1_000_000)
+        self.assertRegex(self.sh("! cairnctl endpoint health"), r"is unhealthy: .*Active Alarm\(s\): NOSPACE")
+        self.sh("cairnctl get health; cairnctl alarm disarm; cairnctl endpoint health")
+
+    def test_a_backup_goes_into_a_pipe_and_leaves_no_file(self):
+        self.sh("cairnctl put k v; mkdir job; ln -s /proc/self/fd/1 job/stdout; ln -s /proc/self/fd/3 job/third; mkfifo job/fifo")
+        for script in ("- | cat >../saved", "stdout | cat >../saved", "stdout >../saved", "third 3>../saved",
+                       "fifo & timeout 20 cat fifo >../saved; wait $!"):
+            with self.subTest(script):
+                self.sh(f"rm -f saved; cd job; cairnctl snapshot save {script}")
+                self.assertEqual(self.sh("find job -type f"), "")
+                saved = (self.directory / "saved").read_bytes()
+                self.assertEqual(hashlib.sha256(saved[:-32]).digest(), saved[-32:])
+        self.assertIn("terminal", self.terminal("! cairnctl snapshot save -").finish())
+        self.assertIn("needs a file", self.sh("cairnctl snapshot export saved --output -", code=128))
+
+    def test_passwords_leave_the_process_list(self):
+        self.sh("cairnctl user add root:s3cret; cairnctl auth enable")
+        others = "--dest-user d:s3cret --dest-password=s3cret --new-user-password s3cret user add al:s3cret"
+        for login in ("--user root:s3cret", "--user=root:s3cret", "--user root --password s3cret",
+                      "--password=s3cret --user root"):
+            listed, passed = self.sh(f"""cairnctl {login} lock l -- sh -c 'cat /proc/$PPID/cmdline; echo; echo "$@"' - {others}"""
+                                     ).splitlines()
+            self.assertIn("root", listed)
+            self.assertNotIn("s3cret", listed)
+            self.assertEqual(passed, others)
 
     def test_del_takes_a_lease_apart(self):
         self.sh("cairnctl lease grant 900 --id 7f")

@@ -18,21 +18,33 @@ class ClusterChoiceTest(EverydayTest):
         self.addCleanup(self.sh, "cairnctl cluster down")
         return self.sh(f"cairnctl cluster up {flags}")
 
-    def test_flags_and_variables_win_over_contexts(self):
+    def test_flags_win_over_contexts(self):
         self.serve_named(2379, 2479, 2579)
         self.sh("for p in 2479 2579; do cairnctl context add c$p --endpoints 127.0.0.1:$p & done; wait")
         self.sh(f"ln -s {isolated.CAIRNCTL} etcdctl")
         for script, port in ((WHERE, 2379), (f"cairnctl context use c2479; {WHERE}", 2479), (f"{WHERE} --context c2579", 2579),
-                             (f"CAIRNCTL_CONTEXT=c2579 {WHERE}", 2579), (f"ETCDCTL_ENDPOINTS=127.0.0.1:2379 {WHERE}", 2379),
+                             (f"CAIRNCTL_CONTEXT=c2579 {WHERE}", 2579), (f"ETCDCTL_ENDPOINTS=127.0.0.1:2479 {WHERE}", 2479),
                              (f"{WHERE} --context c2579 --endpoints 127.0.0.1:2379", 2379), ("./etcdctl get where", 2379),
                              ("ETCDCTL_CONTEXT=c2579 ./etcdctl get where", 2379)):
             self.assertEqual(self.sh(script).split()[-1], str(port), script)
-        self.assertRegex(self.sh(f"CAIRNCTL_ENDPOINTS=127.0.0.1:2379 CAIRNCTL_CONTEXT=c2579 {WHERE} 2>&1"), "overrides.*\n2379")
         self.assertRegex(self.sh("cairnctl context list"), r"^\* c2479 .*:2479\n  c2579 ")
         for script in (f"{WHERE} --context typo", f"{WHERE} --context ''", "cairnctl context use typo"):
             self.assertIn("no context", self.sh(script, code=128))
         for script in ("cairnctl context use --none", "cairnctl context use c2479; cairnctl context remove c2479"):
             self.assertEqual(self.sh(f"{script}; {WHERE}").split()[-1], "2379")
+
+    def test_a_variable_that_contradicts_the_chosen_cluster_does_not_win(self):
+        self.serve_named(2379, 2479)
+        self.sh("""cairnctl context add production --endpoints 127.0.0.1:2379
+            cairnctl context add staging --endpoints 127.0.0.1:2479""")
+        self.assertIn("unset it", self.sh("CAIRNCTL_CONTEXT=production cairnctl context use staging", code=128))
+        self.assertEqual(self.sh(f"ETCDCTL_DISCOVERY_SRV=db.test {WHERE} --endpoints 127.0.0.1:2479"), "2479\n")
+        for choice in ("export CAIRNCTL_CONTEXT=staging", "cairnctl context use staging >&2"):
+            for variable in ("ETCDCTL_ENDPOINTS=127.0.0.1:2379", "CAIRNCTL_ENDPOINTS=127.0.0.1:2379",
+                             "ETCDCTL_DISCOVERY_SRV=db.test"):
+                for command in ("del where", "export ''", "snapshot save backup"):
+                    self.assertIn('context "staging" is in use', self.sh(f"{choice}; {variable} cairnctl {command}", code=128))
+                self.assertEqual(self.sh(f"{choice}; {variable} {WHERE} --endpoints 127.0.0.1:2379"), "2379\n")
 
     def test_a_typed_context_wins_over_all_variables(self):
         self.serve_named(2379, 2479)
@@ -76,12 +88,16 @@ class ClusterChoiceTest(EverydayTest):
             self.assertEqual(file.read_bytes(), good + line)
         self.sh(f"cairnctl version; {WHERE} --endpoints 127.0.0.1:2379")
 
-    def test_the_local_cluster_is_found_without_its_first_node(self):
+    def test_the_local_cluster_is_used_only_while_its_first_node_runs(self):
         self.assertEqual(re.findall(r"(\w+) at \S+ runs cairn \d", self.up()), ["node1", "node2", "node3"])
         self.assertEqual(len(self.sh("cairnctl endpoint status").splitlines()), 1)
         self.assertEqual(self.sh("cairnctl put where local 2>&1"), "OK\n")
-        self.assertIn("goes to the test cluster", self.sh("cairnctl cluster kill 1; cairnctl put where local 2>&1"))
-        self.assertEqual(self.sh(WHERE), "local\n")
+        self.sh("cairnctl cluster kill 1")
+        for command in ("put where other", "export ''", "endpoint health", "snapshot save backup"):
+            self.assertIn("127.0.0.1:2379", self.sh(f"! cairnctl {command} --command-timeout 2s 2>&1"))
+        self.assertFalse((self.directory / "backup").exists())
+        self.assertIn("cluster env", self.terminal(f"! {WHERE} --command-timeout 2s").finish())
+        self.assertEqual(self.sh(f'eval "$(cairnctl cluster env)"; {WHERE}'), "local\n")
         self.serve_named(2379)
         self.assertEqual(self.sh(WHERE), "2379\n")
 

@@ -341,8 +341,18 @@ class CairnctlLockTest(unittest.TestCase):
         under.key()
         self.out("lease", "revoke", self.keys("revoked/")[0].split("/")[1])
         code, error = under.end(None)
-        self.assertEqual((code, under.lines[-1]), (0, "went on"))
+        self.assertEqual((code, under.lines[-1]), (1, "went on"))
         self.assertRegex(error, r"\Awarning: revoked/[0-9a-f]+ is not held any more")
+
+    def test_a_holder_whose_key_was_deleted_fails(self):
+        script = f'{CAIRNCTL} --endpoints {self.cluster.endpoints} del "$ETCD_LOCK_KEY"'
+        code, error = self.hold("lock", "deleted", "--", "sh", "-c", script).end(None)
+        self.assertEqual((code, "was lost" in error), (1, True), error)
+        for command in (["lock", "deleted"], ["elect", "deleted", "me"]):
+            holder = self.hold(*command)
+            self.out("del", holder.key())
+            code, error = holder.end()
+            self.assertEqual((code, "was lost" in error), (1, True), error)
 
     def test_a_holder_who_overslept_cannot_write(self):
         sleeper = self.hold("lock", "fence", "--ttl", "2")
@@ -459,11 +469,13 @@ class CairnctlCommandsTest(unittest.TestCase):
         for text in (clean, clean[:-1], "\ufeff" + clean, clean.replace("\n", "\r\n"), f"\n{clean}\t\n\n"):
             self.assertEqual(load(text.encode()), (['"é" '.encode(), b""], ""), repr(text))
         for data, cause in ((clean.encode("utf-16"), "UTF-16"), (clean.encode("latin-1"), "not UTF-8"),
-                            (clean.replace("\n", "\r").encode(), "carriage return"), (b'k\t"{""a"":1}"', "spreadsheet")):
+                            (clean.replace("\n", "\r").encode(), "carriage return"), (b'k\t"{""a"":1}"', "spreadsheet"),
+                            (b"k\tv\tnote", "columns"), (b"k\tv\t\r\n", "columns")):
             stored, error = load(b"saved/first\tv\n" + data, code=128)
             self.assertEqual(stored, [])
             self.assertRegex(error, f"line 2 .*{cause}")
-        self.assertEqual(load(b"saved/a\t\xff\0\r\n", "--raw")[0], [b"\xff\0\r"])
+        self.assertIn("line 2 is a title row", load(b"\r\nKey\tValue\r\nsaved/a\tv\r\n", code=128)[1])
+        self.assertEqual(load(b"saved/a\t\xff\t\0\r\n", "--raw")[0], [b"\xff\t\0\r"])
         self.assertEqual(self.out("txn", stdin="\ufeff\r\nput saved/t v\r\n\r\n\r\n"), "SUCCESS\n\nOK\n")
 
     def test_raw_lines_are_written_while_the_input_pauses(self):

@@ -29,7 +29,7 @@ class SecureCluster(Cluster):
         super().__init__(cairnd_from_environment(), nodes=1)
         self.certs = self.directory / "certs"
         run("cert", "init", "--hosts", "127.0.0.1", "--dir", self.certs).check_returncode()
-        self.files = {"cacert": self.certs / "ca.crt", "cert": self.certs / "client.crt", "key": self.certs / "client.key"}
+        self.files = {"cacert": self.certs / "ca.crt", "cert": self.certs / "root.crt", "key": self.certs / "root.key"}
         for prefix in ("--", "--peer-"):
             self.extra += [f"{prefix}cert-file={self.certs}/127.0.0.1.crt", f"{prefix}key-file={self.certs}/127.0.0.1.key",
                            f"{prefix}trusted-ca-file={self.certs}/ca.crt", f"{prefix}client-cert-auth"]
@@ -63,9 +63,9 @@ class CertTest(unittest.TestCase):
         return {path.name: path.read_bytes() for path in self.directory.glob("certs/*")}
 
     def test_writes_only_what_is_missing(self):
-        self.assertIn("root.crt and client.crt identify the user root", self.init("--hosts", "a,b").stderr)
+        self.assertIn("root.crt identifies the user root", self.init("--hosts", "a,b").stderr)
         first = self.files()
-        self.assertEqual(set(first), {stem + end for stem in ("ca", "root", "client", "a", "b") for end in (".crt", ".key")})
+        self.assertEqual(set(first), {stem + end for stem in ("ca", "root", "a", "b") for end in (".crt", ".key")})
         self.assertEqual({path.stat().st_mode & 0o777 for path in self.directory.glob("certs/*.key")}, {0o600})
         self.assertEqual(self.init("--hosts", "b,c").stdout, "Wrote certs/c.crt\nWrote certs/c.key\n")
         self.assertEqual(self.init("--hosts", "c").stdout, "certs has all certificates already\n")
@@ -73,7 +73,7 @@ class CertTest(unittest.TestCase):
 
     def test_bad_arguments_write_nothing(self):
         for arguments in ([], ["--hosts=a", "b"], ["--hosts=a,,b"], ["--hosts=../a"], ["--hosts=a:2379"], ["--hosts=ca"],
-                          ["--hosts=a", "--days=0"], ["--hosts=a", f"--days={2**32 + 1}"]):
+                          ["--hosts=root"], ["--hosts=a", "--days=0"], ["--hosts=a", f"--days={2**32 + 1}"]):
             with self.subTest(arguments):
                 self.assertEqual(self.init(*arguments).returncode, 128)
                 self.assertEqual(list(self.directory.iterdir()), [])
@@ -89,21 +89,23 @@ class CertTest(unittest.TestCase):
         self.init("--hosts=a")
         self.assertEqual(self.cert("issue", "web").stdout, "Wrote certs/web.crt\nWrote certs/web.key\n")
         before = self.files()
-        for arguments in ([], ["a"], ["web"], ["ca"], ["client"], ["cairn-member"], ["../x"], [""], ["a\nb"], ["x" * 65],
+        for arguments in ([], ["a"], ["web"], ["ca"], ["root"], ["cairn-member"], ["../x"], [""], ["a\nb"], ["x" * 65],
                           ["x", "y"], ["x", "--days=0"], ["x", "--hosts=a:1"]):
             with self.subTest(arguments):
                 self.assertNotEqual(self.cert("issue", *arguments).returncode, 0)
                 self.assertEqual(self.files(), before)
 
-    def test_renew_changes_only_dates_and_serial_numbers(self):
+    def test_renew_changes_only_dates(self):
         def identity(name):
-            return self.openssl("x509", "-in", name, "-noout", "-subject", "-pubkey", "-ext",
+            return self.openssl("x509", "-in", name, "-noout", "-serial", "-subject", "-pubkey", "-ext",
                                 "subjectAltName,extendedKeyUsage,keyUsage,basicConstraints").stdout
 
         def lasts(name):
             return self.openssl("x509", "-in", name, "-checkend", str(300 * 86400)).returncode == 0
 
         self.init("--hosts=a", "--days=1")
+        for end in ("crt", "key"):  # As earlier releases wrote them.
+            shutil.copy(self.directory / f"certs/root.{end}", self.directory / f"certs/client.{end}")
         self.cert("issue", "web", "--days=1")
         self.init("--hosts=a", "--dir=other")
         shutil.copy(self.directory / "other/a.crt", self.directory / "certs/foreign.crt")
@@ -161,7 +163,7 @@ class TlsTest(unittest.TestCase):
 
     def test_unusable_files_are_named(self):
         for changes, text in (({"cacert": self.cluster.certs / "none"}, "none: No such file"),
-                              ({"key": self.other.files["key"]}, "client.key: the key does not match"),
+                              ({"key": self.other.files["key"]}, "root.key: the key does not match"),
                               ({"cacert": ""}, "empty string is passed to --cacert")):
             with self.subTest(text):
                 result = self.cluster.ctl("get", "k", **changes)

@@ -63,8 +63,10 @@ class CairnTest(EverydayTest):
         first, second = leases("all")
         self.assertEqual(first, second)
         self.assertRegex(self.sh(f"cairnctl lease timetolive {first}"), r"TTL\((8\d\d|900)s\)")
-        self.assertEqual([leases(each) for each in ("all --leases drop", "all --leases skip", "without-ttl")],
-                         [[None, None], [], []])
+        self.assertEqual([leases(each) for each in ("all --leases drop", "all --leases skip")], [[None, None], []])
+        for flags in ("", "--dry-run"):
+            self.assertIn("leaves out 1 key", self.sh(f"cairnctl import without-ttl {flags}", code=1))
+        self.assertEqual(self.stored(), {})
 
     def test_import_reads_files_as_people_save_them(self):
         records = [{"key": "a", "value": "first"}, {"key": "é", "value": '}"\\'}, {"value": "last", "key": "a"}]
@@ -78,11 +80,12 @@ class CairnTest(EverydayTest):
         self.sh(f"""cairnctl put lock 1 --ttl 1h; etcdctl() {{ ETCDCTL_API=3 {isolated.ETCDCTL} get '' --prefix -w json "$@"; }}
             etcdctl >dump; etcdctl --keys-only >keys; etcdctl --limit 2 >part; jq -S 'del(.kvs[] | select(.lease))' dump >sorted
             cairnctl lease revoke $(cairnctl lease list | tail -n 1)""")
-        for file in ("dump", "sorted"):
+        self.assertIn("leaves out 1 key", self.sh("cairnctl import dump", code=1))
+        for file in ("dump --leases skip", "sorted"):
             self.sh(f"cairnctl del '' --prefix; cairnctl import {file}")
             self.assertEqual(self.stored(), ODD)
         self.assertIn("--keys-only", self.sh("cat dump keys | cairnctl import", code=3))
-        self.assertIn("--limit", self.sh("cairnctl import part 2>&1"))
+        self.assertIn("--limit", self.sh("cairnctl import part", code=3))
         self.assertIn("incomplete", self.sh("head -c -20 dump | cairnctl import", code=3))
         self.assertIn("line 1, object 2: ", self.sh("""jq -c '.kvs[1].value = "text!"' sorted | cairnctl import""", code=3))
         self.assertEqual(self.stored(), ODD)
@@ -98,9 +101,9 @@ class CairnTest(EverydayTest):
         self.load({b"%04d" % i: b"old" for i in range(1000)})
         self.sh("""cairnctl put 0500 old --ttl 1h; cairnctl export '' >all; cairnctl del '' --prefix
             cairnctl lease grant 900 --id 7f; for key in 0001 0500 0999; do cairnctl put $key live --lease 7f; done""")
-        self.assertIn("! 0500 ", self.sh("cairnctl import all --dry-run"))
+        self.assertIn("! 0500 ", self.sh("! cairnctl import all --dry-run"))
         for flags in ("", "--leases drop"):
-            output = self.sh(f"cairnctl import all {flags} 2>&1")
+            output = self.sh(f"! cairnctl import all {flags} 2>&1")
             self.assertEqual(re.findall(r'"(\d+)" is left out', output), ["0001", "0500", "0999"])
             self.assertIn("Imported 997 keys", output)
             self.assertEqual(collections.Counter(self.stored().values()), {b"old": 997, b"live": 3})
@@ -120,7 +123,7 @@ class CairnTest(EverydayTest):
         rng = random.Random(3)
         self.sh("cairnctl lease grant 900 --id 7f; for key in 1 2 3 4 5 6 7 8 9; do cairnctl put $key live --lease 7f; done")
         records = [{"key": str(rng.randrange(10 if rng.random() < 0.004 else 100_000)), "value": str(i)} for i in range(6000)]
-        self.sh("cairnctl import", stdin=json.dumps(records).encode())
+        self.sh("cairnctl import --leases skip", stdin=json.dumps(records).encode())
         self.assertEqual(self.stored(), {each["key"].encode(): each["value"].encode() for each in records}
                          | {b"%d" % key: b"live" for key in range(1, 10)})
 
@@ -129,7 +132,7 @@ class CairnTest(EverydayTest):
             cairnctl role grant-permission r write blind/ --prefix; cairnctl role grant-permission r readwrite own/ --prefix
             cairnctl role grant-permission r read shown/ --prefix; cairnctl put own/1 live --ttl 1h; cairnctl auth enable""")
         self.environment["CAIRNCTL_USER"] = "al:p"
-        self.sh("cairnctl import", stdin=lines_of(["blind/1", "own/1", "own/2"]))
+        self.sh("cairnctl import", code=1, stdin=lines_of(["blind/1", "own/1", "own/2"]))
         self.assertEqual(self.stored("--user root:r"), {b"blind/1": b"v", b"own/1": b"live", b"own/2": b"v"})
         self.sh("cairnctl import --dry-run", stdin=lines_of(["own/3"]))
         error = self.sh("cairnctl import --dry-run", code=1, stdin=lines_of(["own/3", "shown/1"]))
@@ -147,6 +150,11 @@ class CairnTest(EverydayTest):
             cut = self.sh(f"(cairnctl export '' & echo $! >pid; wait) | {{ read -rN 1; kill -{signal} $(cat pid); cat; }}")
             self.assertEqual(cut.index("\n"), 62)
             self.assertIn("not closed", self.sh("cairnctl import", code=3, stdin=b"{" + cut.encode()))
+
+    def test_an_export_without_keys_differs_from_one_that_never_began(self):
+        self.assertIn("Imported 0 keys", self.sh("cairnctl export '' | tee none | cairnctl import"))
+        self.assertEqual(self.sh("jq .key none; wc -l <none"), "0\n")
+        self.assertIn("empty", self.sh("cairnctl import", code=3))
 
     def test_a_large_export_has_every_key_once(self):
         pairs = {b"%d/%d" % (i % 7, i): b"%d" % i for i in range(40_000)}

@@ -28,7 +28,7 @@ CLIENT = "http://127.0.0.1:2379"
 # Each row is one start. Independent values share a row to save time.
 COMMAND_LINES = [
     "--listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://0.0.0.0:2379 --listen-peer-urls=http://0.0.0.0:2380"
-    " --heartbeat-interval=100 --snapshot-count=0 --max-request-bytes=104857600 --log-outputs=stdout --force-new-cluster",
+    " --heartbeat-interval=100 --snapshot-count=0 --max-request-bytes=104857600 --log-outputs=stdout",
     "--name=n --initial-cluster=n=http://a.test:2380, --initial-advertise-peer-urls=http://127.0.0.1:2380 --max-txn-ops=0"
     " --heartbeat-interval=25 --election-timeout=125 --quota-backend-bytes=0x80000000 --logger=zap --log-outputs=stderr,out.log",
     f"--listen-client-urls={CLIENT},{CLIENT},unix://sock:0 --advertise-client-urls={CLIENT} --name=n"

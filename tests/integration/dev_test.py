@@ -84,7 +84,7 @@ class DevTest(DevFixture):
             run("bash", "-c", f"{export}\n{ROOT}/build/release/bin/cairnctl put {key} v", code=code, timeout=30)
         curl = ["curl", "-fs", "--noproxy", "*", "--cacert", f"{certs}/ca.crt", f"https://127.0.0.1:{self.port}/version"]
         self.assertFalse(succeeds(*curl, timeout=30))
-        run(*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key", timeout=30)
+        run(*curl, "--cert", f"{certs}/demo.crt", "--key", f"{certs}/demo.key", timeout=30)
         self.assertIn("stops it first", self.dev("up", check=False))
 
         self.dev("down")

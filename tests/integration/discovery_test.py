@@ -134,7 +134,8 @@ class DiscoveryTest(isolated.IsolatedTest):
         self.publish((1,))
         self.start(member(CAIRND, 1))
         self.wait_healthy("-d db.test")
-        self.assertIn("skipping http://h1", self.call(f"{CAIRNCTL} -d db.test --insecure-discovery=false get k", code=1))
+        self.assertRegex(self.call(f"{CAIRNCTL} -d db.test --insecure-discovery=false get k", code=1),
+                         "skipping http://h1.*\n.*no usable SRV record")
 
 
 if __name__ == "__main__":

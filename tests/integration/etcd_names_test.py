@@ -92,7 +92,8 @@ class EtcdNamesTest(isolated.IsolatedTest):
                          self.call(f"{ETCDCTL} snapshot status s.db").split()[:2])
         self.call("./etcdutl snapshot restore s.db --name=r --initial-memory-map-size=1")
         self.serve("./etcd --name=r")
-        self.assertEqual(self.call("./etcdctl get k --rev=2"), "k\nv\n")
+        self.assertEqual(self.call("./etcdctl get k"), "k\nv\n")
+        self.assertIn("compacted", self.call("./etcdctl get k --rev=2", code=1))  # So old watches do not resume.
         self.assertIn("msg", json.loads(self.log().splitlines()[0]))
 
     def test_hashkv_equals_etcds(self):

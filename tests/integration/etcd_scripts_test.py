@@ -70,7 +70,7 @@ class EtcdScriptsTest(isolated.IsolatedTest):
         self.shell("rm -r d/member")
         self.assert_rejected("was deleted")
         self.shell("mv old d/member")
-        self.assert_rejected("'member' was replaced")
+        self.assert_rejected("was replaced")
         self.shell("rm -r d/member d/proxy")
         self.serve(f"{ETCDCTL} get k | grep v")
 
@@ -91,14 +91,14 @@ class EtcdScriptsTest(isolated.IsolatedTest):
     def test_putting_back_the_files_of_etcd_stops_the_server(self):
         self.swap(CAIRND)
         self.shell("mkdir -m 700 d; cp -a after d/member")
-        self.assert_rejected("lacks the writes made on cairn")
+        self.assert_rejected("only cairn's placeholder")
         for script in ("cp -a before/. d/member", "cp before/snap/db d/member/snap", "cp -a before d/member/member",
                        "rm -r d/member; cp -a after d/member", "rm -r d/member; cp -a before d/member"):
             self.shell(f"rm -r d; cp -a swapped d; {script}")
-            self.assert_rejected("To keep cairn's: move d/member and d/proxy away")
+            self.assert_rejected("move d/member and d/proxy away")
         self.shell("rm -r d/member d/proxy")
         self.serve(f"{ETCDCTL} get k | grep new", CAIRND)
-        self.shell("cp -a swapped/member d")
+        self.shell("cp -a before d/member")
         self.shell(re.search("To keep etcd's data: .*?`(rm -rf .*?)`", self.call(f"./etcd {FLAGS}", code=1))[1])
         self.serve(f"{ETCDCTL} get k | grep old", ETCD)
 

@@ -100,14 +100,13 @@ RESTORED = COMMON | {
     "experimental-warning-apply-duration": "1s", "experimental-max-learners": "2",
 }
 
-# Self-managed, and no port requires a certificate. The variables demand a password and certificates only of 0.5.0, which ignores
-# them: a later release would not found this cluster. 0.5.0 also ignores the password's variable beside a configuration file.
+# Self-managed, and no port requires a certificate. 0.5.0 ignores the password's variable beside a configuration file.
 SELF_SIGNED = COMMON | {
     "self-managed": "true", "join-secret-file": "{secret}",
     "auto-tls": "true", "peer-auto-tls": "true", "self-signed-cert-validity": "2",
-    "ETCD_ROOT_PASSWORD_FILE": "{password_beside_config}", "ALLOW_NONE_AUTHENTICATION": "{allow}",
+    "ETCD_ROOT_PASSWORD_FILE": "{password_beside_config}", "ALLOW_NONE_AUTHENTICATION": "yes",
     "ETCD_CLIENT_CERT_AUTH_FILE": "{demand_file}",
-    **each("{demand}", "ETCD_CFG_CLIENT_CERT_AUTH ETCD_CFG_CLIENT_CLIENT_CERT_AUTH ETCD_CFG_PEER_CLIENT_CERT_AUTH"),
+    **each("false", "ETCD_CFG_CLIENT_CERT_AUTH ETCD_CFG_CLIENT_CLIENT_CERT_AUTH ETCD_CFG_PEER_CLIENT_CERT_AUTH"),
 }
 
 GROUPS = (MUTUAL_TLS, RESTORED, SELF_SIGNED)

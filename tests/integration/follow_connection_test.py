@@ -6,7 +6,7 @@ import pathlib
 import shutil
 import threading
 import time
-import unittest
+import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
@@ -21,6 +21,7 @@ from users import FAST, enable, login, password
 @unittest.skipUnless(ETCD, "needs etcd")
 class FollowConnection(unittest.TestCase):
     def follow(self, *flags):
+        self.enterContext(unittest.mock.patch.dict(os.environ, ALLOW_NONE_AUTHENTICATION="yes"))
         self.cluster = self.enterContext(Cluster(cairnd_from_environment(), 1, [*FAST, *flags]))
         self.node = self.cluster.nodes[0]
         return Rpc(self.node.client)
@@ -59,14 +60,27 @@ class FollowConnection(unittest.TestCase):
         flags = [flag for flag in follow_flags(etcd) if not flag.startswith("--follow-etcd-key")]
         self.assertEqual(outcome(self.follow(*flags, f"--follow-etcd-key={pipe}").Put, key=b"k"), "OK")
 
-    def test_warns_if_clients_need_no_certificate_here(self):
+    def test_its_certificate_is_lent_to_no_client_without_one(self):
         etcd = self.enterContext(TlsCluster(1, binary=ETCD))
-        self.follow(*follow_flags(etcd))
-        self.assertIn("takeover-open", findings(self.node))
-        self.assertIn(self.node.client, status(self.cluster)["warnings"][0])
-        wait_for(lambda: "require client certificates" in self.node.log_text(), "the warning")
+        unguarded = Cluster(cairnd_from_environment(), 1, follow_flags(etcd))
+        self.addCleanup(unguarded.close)
+        [node] = unguarded.nodes
+        node.start()
+        wait_for(lambda: "require client certificates" in node.log_text(), "the reason")
+        for method in (Rpc(node.client).Put, Rpc(node.client).Range):
+            self.assertIn("not available until", outcome(method, key=b"k"))
         with TlsCluster(1, follow_flags(etcd)) as guarded:
-            self.assertEqual(status(guarded)["warnings"], [])
+            self.assertEqual(status(guarded)["phase"], "following")
+
+    def test_a_fenced_etcd_is_not_loaded_after_the_loss_of_all_data(self):
+        etcd = self.enterContext(Cluster(ETCD, 1, FAST))
+        self.follow(*follow_flags(etcd))
+        cut_over(self.cluster)
+        self.node.kill()
+        shutil.rmtree(self.node.data)
+        self.node.start()
+        wait_for(lambda: "another cluster has taken over" in self.node.log_text(), "the reason")
+        self.assertNotEqual(outcome(Rpc(self.node.client).Range, key=b"k", serializable=True), "OK")
 
     def test_a_new_password_needs_no_restart(self):
         etcd, root = self.etcd_with_auth()

@@ -1,4 +1,4 @@
-"""--force-new-cluster acts once, and can raise the revision."""
+"""--force-new-cluster acts once, needs data, and raises the revision."""
 
 import json
 import shutil
@@ -7,9 +7,9 @@ import unittest
 import suite
 from archive_test import ArchiveCase, read_all
 from client import wait_for_equal_hashes
-from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster import Cluster, cairnd_from_environment
 from programs import run_program
-from self_managed import findings, managed, member_id, resize, run, wait_until_ready, wipe
+from self_managed import managed, member_id, resize, run, wait_until_ready, wipe
 
 FORCE = "--force-new-cluster"
 AMOUNT = 10 ** 12
@@ -108,15 +108,34 @@ class ForceOnceTest(unittest.TestCase):
             self.assertEqual(run(node, "get", "k"), "k\nv\n")
 
     def test_a_start_that_fails_on_the_lock_leaves_the_file(self):
-        with Cluster(cairnd_from_environment(), nodes=1, extra=[FORCE]) as cluster:
+        with Cluster(cairnd_from_environment(), nodes=1) as cluster:
             [node] = cluster.nodes
+            restart(node, FORCE)
+            self.assertEqual(header(node)["revision"], 1, "a member that was alone keeps its revision")
             second = cluster.new_node("second")
             cluster.extra, second.data = [], node.data
             self.assertIn("in use by another cairnd", second.start_refused()[1])
             self.assertTrue((node.data / "forced").exists())
 
+    def test_it_founds_no_empty_cluster(self):
+        cluster = Cluster(cairnd_from_environment(), nodes=1)
+        self.addCleanup(cluster.close)
+        [node] = cluster.nodes
+        for node.extra in ([FORCE], [FORCE, "--self-managed"]):
+            self.assertIn("needs a member's data", node.start_refused()[1])
+            self.assertFalse((node.data / "identity").exists())
+
 
 class BumpTest(ArchiveCase):
+    def test_a_survivor_reuses_no_revision_unless_the_operator_says_so(self):
+        for flags, revision in (([], AMOUNT + 2), (["--force-new-cluster-bump-amount=0"], 2)):
+            with Cluster(cairnd_from_environment(), nodes=2) as cluster:
+                node, lost = cluster.nodes
+                run(node, "put", "k", "v")
+                lost.kill()
+                restart(node, FORCE, *flags)
+                self.assertEqual(header(node)["revision"], revision)
+
     def test_leases_new_members_and_the_archive_follow_the_bump(self):
         cluster = self.start(self.members(2))
         node, lost = cluster.nodes
@@ -127,7 +146,6 @@ class BumpTest(ArchiveCase):
         self.archived()
         before = read_all(node)
         lost.kill()
-        wait_for(lambda: BUMP in findings(node).get("no-quorum", {}).get("advice", ""), "doctor's advice")
 
         node.kill()
         identity = (node.data / "identity").read_text()

@@ -44,7 +44,7 @@ class FoundingTest(ArchiveCase):
         first.start()
         second.start()  # A quorum, but the third member's version is unknown.
         wait_for(lambda: "does not respond to say" in first.log_text(), "the reason")
-        wait_for_reason(first, "--root-password-file")
+        wait_for_reason(first, "until authentication is enabled")
 
         def attempt(words):
             return run_program(CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words, code=None).stderr
@@ -52,7 +52,7 @@ class FoundingTest(ArchiveCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for error in pool.map(attempt, (["put", "k", "v"], ["get", "k", "--consistency=s"], ["user", "add", "root:other"],
                                             ["get", "k", ROOT])):
-                self.assertIn("until --root-password-file", error)
+                self.assertIn("until authentication is enabled", error)
         third.start()
         for node in cluster.nodes:
             wait_until_ready(node)

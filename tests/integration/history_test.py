@@ -1,6 +1,7 @@
 """`cairnctl history`, `diff` and `undo`, and the times and users behind them."""
 
 import base64
+import datetime
 import json
 import os
 import pathlib
@@ -10,14 +11,16 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import CAIRNCTL, Background, ctl
-from programs import environment, run_program
+from programs import environment, run, run_program
 from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, password, prefix
+from wrong_clock import shifted_clock
 
 APP = ("app/", "--prefix")
 
@@ -28,6 +31,10 @@ def history(node, *arguments):
 
 def keys_of(items):
     return [base64.b64decode(item["key"]).decode() for item in items]
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
 
 
 def suggested(output):
@@ -206,24 +213,45 @@ class UndoTest(HistoryCase):
         good = self.put(d="1", e="1")
         self.wipe()
         self.rpc.LeaseRevoke(ID=ended)
-        code, output = self.undo_after(lambda: (self.put(d="newer"), self.rpc.LeaseRevoke(ID=ending)), "--to", good)
+        code, output = self.undo_after(lambda: (self.put(d="newer"), self.rpc.LeaseRevoke(ID=ending)), "--to", good,
+                                       "--include-leased")
         self.assertEqual((code, self.state()), (1, {"c": "1", "d": "newer", "e": "1"}))
         self.assertEqual(re.findall(rb"! app/(.) is skipped: (its lease|it has changed)", output),
                          [(b"a", b"its lease"), (b"b", b"its lease"), (b"d", b"it has changed")])
         self.assertEqual(self.rpc.Range(key=b"app/c").kvs[0].lease, alive)
 
-    def test_live_leases_and_values_that_stay_are_reported(self):
+    def test_keys_of_live_leases_stay_unless_they_are_included(self):
         self.start()
-        ended, alive = (self.rpc.LeaseGrant(TTL=600).ID for _ in range(2))
+        a, b = (self.rpc.LeaseGrant(TTL=600).ID for _ in range(2))
+        self.put(a, leader="a", claim="a", status="old", overwritten="a")
+        good = self.put(config="good")
+        self.put(config="bad", overwritten="bad")
+        self.put(a, status="new")
+        for key in (b"app/leader", b"app/claim"):
+            self.rpc.DeleteRange(key=key)
+        self.put(b, leader="b", member="b")
+        self.assertIn(b"4 of 6 keys could not be taken back", self.ctl("undo", *APP, "--to", good, "--yes", code=1))
+        self.assertEqual(self.state(), {"config": "good", "overwritten": "a", "status": "new", "leader": "b", "member": "b"})
+        skipped = json.loads(self.ctl("undo", *APP, "--to", good, "--dry-run", "--include-locks", "-w=json"))["skipped"]
+        self.assertEqual([each["reason"] for each in skipped], ["leased"] * 4)
+        self.ctl("undo", *APP, "--to", good, "--yes", "--include-leased")
+        self.assertEqual(self.state(), self.state(good))
+
+    def test_a_value_that_stays_because_its_lease_has_ended_is_a_failure(self):
+        self.start()
+        ended = self.rpc.LeaseGrant(TTL=600).ID
         good = self.put(ended, a="1")
         self.put(a="bad")
-        self.put(alive, lock="")
-        code, output = self.undo_after(lambda: None, "--to", good)
-        self.assertRegex(output, rb"from live leases \(1\).*\n.*to live leases \(1\).*\nWrite these")
-        self.put(a="bad")
         self.rpc.LeaseRevoke(ID=ended)
-        self.assertEqual(code, 0)
         self.assertIn(b"1 of 1 keys", self.ctl("undo", *APP, "--to", good, "--yes", code=1))
+
+    def test_the_events_of_a_kubernetes_namespace_come_back_with_their_lease(self):
+        self.start()
+        key = b"/registry/events/shop/a"
+        good = self.rpc.Put(key=key, lease=self.rpc.LeaseGrant(TTL=600).ID).header.revision
+        self.rpc.DeleteRange(key=key)
+        self.ctl("undo", "--kubernetes-namespace=shop", f"--to={good}", "--yes")
+        self.assertEqual(self.rpc.Range(key=key).count, 1)
 
     def test_locks_are_neither_revived_nor_taken_from_their_holders(self):
         self.start()
@@ -235,7 +263,8 @@ class UndoTest(HistoryCase):
         self.put(**{"a": "2", "leader/c": "without its lease"})
         self.rpc.Unlock(key=released)
         self.rpc.Lock(name=b"app/lock", lease=11)
-        skipped = json.loads(self.ctl("undo", *APP, "--to", good, "--yes", "-w=json"))["skipped"]
+        skipped = json.loads(self.ctl("undo", *APP, "--to", good, "--dry-run", "-w=json"))["skipped"]
+        self.assertIn(b"2 of 4 keys", self.ctl("undo", *APP, "--to", good, "--yes", "--include-leased", code=1))
         self.assertEqual(self.state(), {"a": "1", "leader/c": "me", "lock/b": ""})
         self.assertEqual([each["reason"] for each in skipped], ["lock"] * 2)
         self.ctl("undo", *APP, "--to", good, "--yes", "--include-locks")
@@ -270,7 +299,7 @@ class UndoTest(HistoryCase):
             good = self.rpc.Txn(success=puts).header.revision
         self.wipe()
         self.rpc.LeaseRevoke(ID=299)
-        result = json.loads(self.ctl("undo", *APP, f"--to={good}", "--yes", "-w", "json"))
+        result = json.loads(self.ctl("undo", *APP, f"--to={good}", "--yes", "--include-leased", "-w", "json"))
         self.assertEqual((result["written"], result["transactions"], keys_of(result["skipped"])), (299, 3, ["app/299"]))
 
     def test_resuming_keeps_what_changed_in_between(self):
@@ -323,6 +352,56 @@ class UndoTest(HistoryCase):
             self.assertEqual(keys_of(json.loads(self.ctl("diff", *APP, f"--from={target}", "-w=json"))["differences"]), differing)
             self.assertEqual(json.loads(self.ctl("undo", *APP, f"--to={target}", "--yes", "-w=json"))["written"], len(differing))
             self.assertEqual(self.state(), self.state(target))
+
+
+class WrongClockTest(HistoryCase):
+    def start_with_slow_clock(self, nodes):
+        """Only the first member's clock is slow."""
+        self.cluster = Cluster(cairnd_from_environment(), nodes, FAST)
+        self.addCleanup(self.cluster.close)
+        self.node, *others = self.cluster.nodes
+        with shifted_clock(self.cluster.directory, -5):
+            self.node.start()
+        for node in others:
+            node.start()
+        self.cluster.wait_ready()
+        self.rpc = Rpc(self.node.client)
+
+    def make_mistake(self):
+        """Returns a time between a good value and a bad one. By the slow clock, both precede it."""
+        self.put(a="good")
+        time.sleep(0.3)  # A corrected clock is only as exact as the calls that measured it.
+        moment = now()
+        time.sleep(0.3)
+        self.put(a="mistake")
+        return moment
+
+    def wait_for_finding(self, text):
+        command = [CAIRNCTL, "--endpoints", self.node.client, "doctor", "-w", "json"]
+        wait_for(lambda: re.search(f"(?s)clock-differs.*{text}", run(*command, code=None)), "doctor's finding")
+
+    def test_a_member_gives_its_writes_the_time_of_the_majority(self):
+        self.start_with_slow_clock(3)
+        self.wait_for_finding("s behind the majority")
+        wait_for(lambda: [node.metric("cairn_clock_differs") for node in self.cluster.nodes] == [1, 0, 0], "the metric")
+        self.assertIn("the clock differs from the peers' clocks", self.node.log_text())
+        self.ctl("undo", *APP, "--yes", "--to", self.make_mistake())
+        self.assertEqual(self.state(), {"a": "good"})
+
+    def test_without_a_majority_writes_get_no_time(self):
+        self.start_with_slow_clock(2)
+        wait_for(lambda: self.node.metric("cairn_clock_differs"), "the metric")
+        self.wait_for_finding("no majority")
+        self.assertIn(b"have no time", self.ctl("undo", *APP, "--yes", "--to", self.make_mistake(), code=1))
+        self.assertIn(b"not a duration", self.ctl("undo", *APP, "--yes", "--to=1s", code=1))
+
+    def test_a_time_is_rejected_if_the_clock_of_cairnctl_changes_its_meaning(self):
+        self.start_with_slow_clock(1)
+        moment = self.make_mistake()
+        for command in (("undo", "--yes", "--to"), ("diff", "--from"), ("history", "--from"), ("history", "--to")):
+            self.assertIn(b"is ambiguous", self.ctl(*command, moment, *APP, code=1))
+        self.assertEqual(self.ctl("diff", *APP, "--from=1ms"), b"")
+        self.assertEqual(self.ctl("diff", *APP, "--from", now()), b"")
 
 
 class ArchivedHistoryTest(HistoryCase):

@@ -5,6 +5,7 @@ import hmac
 import http.client
 import json
 import os
+import pathlib
 import shutil
 import signal
 import tempfile
@@ -200,6 +201,48 @@ class Login(unittest.TestCase):
                                (f"ES256,priv-key={keys.issue('x')[1]},pub-key={keys.file}", "does not belong")):
             node.extra = ["--auth-token=jwt,sign-method=" + options]
             self.assertIn(cause, node.start_refused()[1])
+
+    def test_a_token_opens_no_other_copy_of_the_cluster(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "key").write_bytes(os.urandom(32))
+        node = self.start()
+        enable(node)
+        node.kill()
+        shutil.copytree(node.data, folder / "original")
+
+        def start(flags, clone=True):
+            if node.process:
+                node.kill()
+            if clone:
+                shutil.rmtree(node.data)
+                shutil.copytree(folder / "original", node.data)
+            node.extra = [*FAST, *flags]
+            node.start()
+            self.cluster.wait_ready()
+
+        for flags in ([], [f"--auth-token=jwt,sign-method=HS256,priv-key={folder}/key"]):
+            # A clone has the original's cluster ID. Each gives root another password, at the same auth revision.
+            start(flags)
+            login(node, "root").UserChangePassword(name="root", password="drill")
+            of_clone = [("token", Rpc(node.client).Authenticate(name="root", password="drill").token)]
+            self.assertEqual(outcome(Rpc(node.client, of_clone).Put, key=b"k"), "OK")
+            start(flags)
+            login(node, "root").UserChangePassword(name="root", password=password("root"))
+            self.assertEqual(outcome(Rpc(node.client, of_clone).Put, key=b"k"), BAD_TOKEN)
+
+            # A restore has the original's passwords.
+            original = login(node, "root")
+            run_program(CAIRNCTL, "--endpoints", node.client, "--user", "root:" + password("root"), "snapshot", "save",
+                        folder / "backup")
+            start(flags, clone=False)
+            self.assertEqual(outcome(Rpc(node.client, original.metadata).Put, key=b"k"), "OK" if flags else BAD_TOKEN)
+            node.kill()
+            shutil.rmtree(node.data)
+            run_program(CAIRNCTL, "snapshot", "restore", folder / "backup", "--data-dir", node.data, "--name", node.name,
+                        "--initial-cluster", self.cluster.founders, "--initial-cluster-token", "integration",
+                        "--initial-advertise-peer-urls", node.peer_url)
+            start(flags, clone=False)
+            self.assertEqual(outcome(Rpc(node.client, original.metadata).Put, key=b"k"), BAD_TOKEN)
 
     def test_certificates(self):
         cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=FAST, client_name="root"))

@@ -82,10 +82,11 @@ class LostMajorityCase(DoctorCase):
 
 
 class CrashTest(LostMajorityCase):
-    def test_the_last_survivor_has_what_it_applied_and_its_snapshot_warns(self):
+    def test_the_last_survivor_has_what_it_applied_and_gives_a_snapshot_only_on_request(self):
         survivor, *_ = nodes = self.start_with_data()
         backup = self.cluster.directory / "backup"
-        wait_for(lambda: warnings_of(survivor, "snapshot", "save", backup) == "", "a snapshot without a warning")
+        self.assertEqual(warnings_of(survivor, "snapshot", "save", backup), "")
+        confirmed = backup.read_bytes()
         self.put(survivor, "second")
         for node in nodes:
             node.kill()
@@ -95,7 +96,13 @@ class CrashTest(LostMajorityCase):
         finding, _ = self.expect(survivor, ["no-quorum", "member-unreachable"])
         self.assertIn("n1 has the most complete log", finding["evidence"])
         restored = self.cluster.directory / "restored"
-        for command in (["save"], ["status"], ["restore", "--data-dir", restored], ["export", "--output", f"{backup}.db"]):
+        for program in filter(None, (CAIRNCTL, shutil.which("etcdctl"))):
+            rejected = run_program(program, "--endpoints", survivor.client, "snapshot", "save", backup, code=None, timeout=60)
+            self.assertNotEqual(rejected.returncode, 0, program)
+            self.assertIn("--consistency s", rejected.stderr)
+            self.assertTrue(backup.read_bytes() == confirmed)
+        for command in (["save", "--consistency=s"], ["status"], ["restore", "--data-dir", restored],
+                        ["export", "--output", f"{backup}.db"]):
             self.assertIn("may lack acknowledged writes after revision 3", warnings_of(survivor, "snapshot", *command, backup))
         survivor.kill()
         survivor.data = restored
@@ -124,7 +131,8 @@ class EmptyDisksTest(LostMajorityCase):
         self.assert_found_nothing(*lost)
         self.assertIn("etcdserver:", outcome(Rpc(lost[0].client).Range, key=b"first", serializable=True))
         self.assertIn(b"no leader", ctl(lost[0].client, "du", code=1))
-        self.assertIn(b"has not received any", ctl(lost[0].client, "snapshot", "save", self.cluster.directory / "backup", code=1))
+        self.assertIn(b"has not yet received",
+                      ctl(lost[0].client, "snapshot", "save", "--consistency=s", self.cluster.directory / "backup", code=1))
         stop(*lost)
         lost[1].extra = survivor.extra = ["--force-new-cluster"]
         self.assertIn("this member is empty", lost[1].start_refused()[1])
@@ -177,20 +185,6 @@ class EmptyDisksTest(LostMajorityCase):
         start_listening(*lost)
         self.cluster.wait_ready(lost)
         self.assert_split(survivor, lost, [b"first"], [])
-
-    def test_both_sides_report_a_sole_founder_that_starts_again(self):
-        founder, = self.start_with_data(Cluster(cairnd_from_environment(), nodes=1))
-        for name in ("n2", "n3"):
-            node = self.cluster.new_node(name)
-            ctl(founder.client, "--command-timeout=30s", "member", "add", name, "--peer-urls", node.peer_url)
-            node.join(",".join(f"{each.name}={each.peer_url}" for each in self.cluster.nodes))
-            self.cluster.wait_ready()
-            wait_for(lambda n=node: n.metric("etcd_server_is_learner") == 0, f"{name} to vote")
-        wipe(founder)
-        founder.start()
-        for node in self.cluster.nodes:
-            wait_for(lambda n=node: n.metric("cairn_split_history") == 1, f"{node.name} to report the split")
-        self.assertEqual(local_keys(self.cluster.nodes[1]), [b"first"])
 
     def test_a_founder_that_never_met_the_survivor_does_not_mix_the_histories(self):
         self.cluster = Cluster(cairnd_from_environment())

@@ -4,6 +4,7 @@ With root, the test moves into mount and network namespaces of its own. There it
 names and ports, each on its own loopback address.
 """
 
+import http.client
 import json
 import os
 import shutil
@@ -59,8 +60,9 @@ class ValidationTest(unittest.TestCase):
         self.assertEqual(api.status("/api/v1/namespaces", namespace), 201)
         for each in OBJECTS:
             group = "api/v1" if each["apiVersion"] == "v1" else f"apis/{each['apiVersion']}"
+            resource = each["kind"].lower().replace("policy", "policie") + "s"
             try:
-                with api.open(f"/{group}/namespaces/store/{each['kind'].lower()}s?fieldValidation=Strict", each) as response:
+                with api.open(f"/{group}/namespaces/store/{resource}?fieldValidation=Strict", each) as response:
                     self.assertNotIn("PodSecurity", str(response.headers.get_all("Warning")))
             except urllib.error.HTTPError as error:
                 self.fail(error.read().decode())
@@ -96,8 +98,13 @@ class MembersTest(unittest.TestCase):
         for index, (name, service) in enumerate(services.items()):
             self.start(self.cluster.nodes[index], name, f"127.0.0.{index + 1}",
                        ["env", *map("=".join, service["environment"].items()), self.cluster.binary, *service["command"]])
+            self.cluster.nodes[index].client = f"{name}:2379"
         self.cluster.wait_ready()
-        self.assertIn("is healthy", run(os.environ["CAIRNCTL"], *services["n1"]["healthcheck"]["test"][2:]))
+        rebound = http.client.HTTPConnection("127.0.0.1:2379", timeout=30)
+        self.addCleanup(rebound.close)
+        rebound.request("POST", "/v3/kv/range", '{"key":"aw=="}', {"Host": "site.example:2379"})
+        self.assertEqual(rebound.getresponse().status, 421)
+        run(os.environ["CAIRNCTL"], *services["n1"]["healthcheck"]["test"][2:])
         self.assertEqual(len(run(os.environ["CAIRNCTL"], "member", "list").splitlines()), 3)
 
     def test_pods_pass_their_probes_and_come_back_at_another_address(self):

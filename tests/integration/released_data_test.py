@@ -136,7 +136,7 @@ class ReleasedDataTest(unittest.TestCase):
             shutil.copy(RELEASES[0].with_name("d90cad2-copy"), node.data / "copy")
             code, log = node.start_refused()
             self.assertEqual(code, 1)
-            self.assertRegex(log, "is a copy of .* runs at http://127.0.0.1:39247")
+            self.assertRegex(log, "is not the current data directory of .* runs at http://127.0.0.1:39247")
             if forces:
                 node.extra = ["--force-new-cluster"]
             else:

@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import time
 
 import suite
 import users
@@ -12,7 +13,8 @@ from ctl import CAIRNCTL
 from damage_test import flip, tables
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
-from programs import run
+from programs import run, run_program
+from self_managed import member_id
 
 
 def stop(node):
@@ -65,6 +67,7 @@ class RepairTest(DoctorCase):
         damaged = table.read_bytes()
         victim.start()
         self.assert_repaired(victim)
+        wait_for(lambda: not (victim.data / "store/UNCONFIRMED").exists(), "the others to confirm the copy")
         self.assertEqual((victim.data / "store/damaged" / table.name).read_bytes(), damaged)
         [finding] = self.expect(other, ["self-repair"])
         self.assertIn(table.name, finding["evidence"])
@@ -120,6 +123,37 @@ class RepairTest(DoctorCase):
         wait_for(lambda: ctl(leader, "put", "other", "1") and "has the digest" in victim.log_text(), "the divergence to be found")
         self.assert_repaired(victim)
         self.assertEqual(ctl(victim, "get", "key", "--print-value-only"), "right\n")
+
+    def test_a_diverged_leader_and_its_copy_do_not_outvote_the_correct_member(self):
+        nodes = self.start_filled(extra=["--election-timeout", "3000"])
+        correct = self.cluster.leader()
+        diverged, copy = (node for node in nodes if node is not correct)
+        stop(copy)
+        time.sleep(2)  # The leader's last digest report.
+        stop(diverged)
+        # Only the leader's log gets this entry. The other store has another one there, which only a snapshot can pass on.
+        run_program(CAIRNCTL, "--endpoints", correct.client, "--command-timeout=1s", "put", "key", "right", code=None)
+        correct.kill()
+        run(os.environ["APPLY_ALONE"], diverged.data / "store", "key", "wrong", "600000")  # Time must not fall after "right".
+        for node in (diverged, copy):
+            node.start()
+        wait_for(lambda: self.cluster.healthy(copy), "the snapshot", seconds=60)
+        self.assertEqual(ctl(copy, "get", "key", "--print-value-only"), "wrong\n")
+        stop(copy)
+        for node in (copy, correct):
+            node.start()
+        wait_for(lambda: "has the digest" in correct.log_text() or
+                 "CORRUPT" in run_program(CAIRNCTL, "--endpoints", correct.client, "alarm", "list", code=None).stdout,
+                 "the divergence to be found", seconds=60)
+        self.assertNotIn("has the digest", correct.log_text())
+        checked = run_program(CAIRNCTL, "--endpoints", ",".join(node.client for node in nodes), "check", code=6).stdout
+        self.assertRegex(checked, f"{copy.client}.*none has a majority.*only a copy")
+
+        for node in (copy, diverged):
+            ctl(correct, "member", "remove", member_id(node))
+        ctl(correct, "alarm", "disarm")
+        ctl(correct, "put", "other", "1")
+        self.assertNotEqual(ctl(correct, "get", "key", "--print-value-only"), "wrong\n")
 
     def test_without_a_majority_nothing_is_deleted(self):
         victim, absent, _ = self.start_filled()

@@ -106,7 +106,7 @@ class SnapshotFormatTest(unittest.TestCase):
             exports.append(output.read_bytes())
         self.assertTrue(exports[0] == exports[1])
 
-    def test_cairnctl_under_the_name_etcdctl_saves_and_restores_as_etcdctl_does(self):
+    def test_cairnctl_under_the_name_etcdctl_saves_etcds_format_and_restores_with_a_higher_revision(self):
         link = self.cluster.directory / "etcdctl"
         link.symlink_to(CAIRNCTL)
         ctl(self.cluster, "user", "add", "root:secret")
@@ -116,7 +116,7 @@ class SnapshotFormatTest(unittest.TestCase):
         ctl(self.cluster, "--user=root:secret", "snapshot", "save", file, program=link)
         self.assertEqual(status(file, ETCDUTL)["revision"], self.revision)
         with contextlib.chdir(self.cluster.directory):
-            self.assertIn(f"restored revision {self.revision} ", run(link, "snapshot", "restore", file).stderr)
+            self.assertIn(f"restored revision {self.revision + BUMP} ", run(link, "snapshot", "restore", file).stderr)
         self.assertTrue((self.cluster.directory / "default.etcd").is_dir())
 
     def test_a_damaged_snapshot_is_not_exported(self):

@@ -1,8 +1,10 @@
 """The page's status, usage and login in Chromium."""
 
 import http.client
+import http.server
 import re
 import shutil
+import threading
 import unittest
 
 import suite
@@ -11,6 +13,14 @@ from cluster import Cluster, cairnd_from_environment, wait_for
 from pki import TlsCluster, client_files
 from programs import run_program
 from users import FAST, add_user, enable, password
+
+
+class OtherSite(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("Content-Type", "text/html")
+        self.end_headers()
+        self.wfile.write(b"<p>another site")
 
 
 class StatusPageTest(PageTest):
@@ -81,6 +91,25 @@ class StatusPageTest(PageTest):
         self.origin = f"http://{self.cluster.nodes[2].client}/"
         wait_for(lambda: self.browser.current_url == f"{self.origin}ui#keys?key=app/k", "the other member's page")
         self.expect(".value", ["v"])
+
+    def test_a_page_of_another_site_neither_reads_nor_writes_unless_it_is_listed(self):
+        site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherSite))
+        threading.Thread(target=site.serve_forever, daemon=True).start()
+        self.addCleanup(site.shutdown)
+        origin = f"http://127.0.0.1:{site.server_port}"
+        visitor = start_browser()
+        self.addCleanup(visitor.quit)
+        for flags, page, result in (([], origin, None), ([], "http://rebound.test:{port}/version", "Forbidden"),
+                                    (["--cors=https://mine.example"], origin, None), ([f"--cors={origin}"], origin, "deleted")):
+            rpc = self.open(Cluster(cairnd_from_environment(), 1, flags))
+            rpc.Put(key=b"k")
+            visitor.get(page.format(port=self.cluster.nodes[0].client.rpartition(":")[2]))
+            read = visitor.execute_async_script(
+                """fetch(`${arguments[0]}v3/kv/deleterange`, {method: "POST", body: '{"key": "aw=="}'})
+                   .then((response) => response.text()).catch(() => null).then(arguments[1])""",
+                self.origin if page == origin else "/")
+            self.assertIn(result, read) if result else self.assertIsNone(read)
+            self.assertEqual(rpc.Range(key=b"k").count, 0 if result == "deleted" else 1)
 
     def test_only_browsers_are_redirected(self):
         self.open(Cluster(cairnd_from_environment(), nodes=1))

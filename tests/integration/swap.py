@@ -66,11 +66,14 @@ def rejection(node, program=None):
 
 
 def etcd_files(node):
-    return {path: hashlib.sha1(path.read_bytes()).digest() for path in (node.data / "member").glob("*/*") if path.is_file()}
+    """The database counts under its own name also when it has been moved aside."""
+    return {path.with_name(path.name.removesuffix(".before-cairn")): hashlib.sha1(path.read_bytes()).digest()
+            for path in sorted((node.data / "member").glob("*/*")) if path.is_file()}
 
 
 def delete_cairn_files(node):
-    """With the command that the log gives."""
-    command = re.search("`(rm -rf .*?)`", node.log_text())[1]
-    assert command.count(f" '{node.cluster.directory}/") == 2, command
+    """With the last command that the log or the file `proxy` gives."""
+    guard = node.data / "proxy"
+    command = re.findall("`((?:mv|rm -rf) .*?)`", node.log_text() + (guard.read_text() if guard.exists() else ""))[-1]
+    assert command.count(f" '{node.cluster.directory}/") == (4 if command.startswith("mv") else 2), command
     run("bash", "-c", command)

@@ -124,15 +124,15 @@ class SwapClusterTest(unittest.TestCase):
         with etcd_cluster(2) as cluster:
             on(cluster.nodes[0], "put", "k", "v")
             on(cluster.nodes[0], "del", "nothing")  # etcd keeps only what its log shows to be committed.
-            before = contents(cluster.nodes[1])[:2]
+            keys, revision = contents(cluster.nodes[1])[:2]
             kill(*cluster.nodes)
-            for node, program in zip(cluster.nodes, [ETCD, None]):
+            for node, program, bump in zip(cluster.nodes, [ETCD, None], [0, 10**12]):
                 node.extra = ["--force-new-cluster"]
                 start(node, program=program)
                 stop(node)
                 node.extra = []
                 start(node)
-                self.assertEqual((contents(node)[:2], len(members(node))), (before, 1))
+                self.assertEqual((contents(node)[:2], len(members(node))), ((keys, revision + bump), 1))
                 kill(node)
 
 

@@ -132,8 +132,15 @@ class SwapTest(unittest.TestCase):
             self.assertIn("proxy", rejection(node, ETCD))
             self.assertEqual(etcd_files(node), files)
             self.assertIn("outdated", run(CAIRNCTL, "snapshot", "status", node.data, code=1).stderr)
+            delete_cairn_files(node)
+            start(node, program=ETCD)
+            self.assertEqual(contents(node), before)
+            kill(node)
+            start(node)
+            stop(node)
 
             (node.data / "proxy").unlink()
+            (node.data / "member/snap/db.before-cairn").rename(node.data / "member/snap/db")
             start(node, program=ETCD)
             kill(node)
             self.assertIn("etcd has run on", rejection(node))
@@ -144,6 +151,52 @@ class SwapTest(unittest.TestCase):
             kill(node)
             start(node)
             self.assertEqual(contents(node), before)
+
+    def test_a_copy_of_the_database_is_no_backup_after_the_swap(self):
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            on(node, "put", "k", "etcd")
+            stop(node)
+            for program in (ETCD, cairnd_from_environment()):
+                copy = shutil.copy(node.data / "member/snap/db", cluster.directory)
+                run(CAIRNCTL, "snapshot", "status", copy)
+                start(node, program=program)
+                stop(node)
+            shutil.copy(node.data / "member/snap/db", copy)
+            for tool in (CAIRNCTL, ETCDCTL):
+                self.assertNotEqual(run(tool, "snapshot", "status", copy, code=None).returncode, 0)
+
+    def test_keys_that_the_v2_api_serves_stop_the_swap(self):
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            kill(node)
+            node.extra = ["--enable-v2"]
+            start(node, program=ETCD)
+            key = f"http://{node.client}/v2/keys/k"
+            urllib.request.urlopen(urllib.request.Request(key, b"value=v", method="PUT"), timeout=60).close()
+            kill(node)
+            self.assertIn("remove --enable-v2", rejection(node))
+            start(node, program=ETCD)
+            self.assertEqual(json.load(urllib.request.urlopen(key, timeout=60))["node"]["value"], "v")
+            kill(node)
+            node.extra = []
+            start(node)
+
+    def test_only_the_owner_can_read_the_values(self):
+        def readable_by_others():
+            return run("find", node.data, "-type", "d", "!", "-perm", "/go=x", "-prune", "-o", "-type", "f", "-perm", "/go=r",
+                       "-print").stdout
+
+        self.addCleanup(os.umask, os.umask(0o022))
+        with etcd_cluster(1) as cluster:
+            node, = cluster.nodes
+            for prepare in (lambda: None, lambda: (node.data / "store").chmod(0o755), lambda: shutil.rmtree(node.data)):
+                kill(node)
+                prepare()
+                node.data.mkdir(exist_ok=True)
+                node.data.chmod(0o755)
+                start(node)
+                self.assertEqual(readable_by_others(), "")
 
     def test_a_wal_directory_and_deleting_the_files_of_etcd(self):
         cluster = etcd_cluster(1)

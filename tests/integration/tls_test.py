@@ -84,6 +84,39 @@ class TlsTest(unittest.TestCase):
                 context = client_context(cluster.ca, (ca.directory / "rsa.crt", ca.directory / "rsa.key"))
                 self.assertEqual(reaches_grpc(cluster.nodes[0].client, context), accepted, usage)
 
+    def test_the_peer_port_rejects_the_clients_of_a_shared_authority(self):
+        def issue(name, usage):
+            ca.request(name, "-addext", "subjectAltName=IP:127.0.0.1", "-addext", f"extendedKeyUsage={usage}",
+                       "-keyout", f"{name}.key", "-out", "request")
+            ca.ca("-notext", "-in", "request", "-out", f"{name}.crt", "-days", "1")
+            return ca.directory / f"{name}.crt", ca.directory / f"{name}.key"
+
+        both = "clientAuth,serverAuth"
+        for own, flags, admitted in (("n1", [], [False, True, True]), ("cairn-member", [], [False, False, True]),
+                                     ("n1", ["--peer-cert-allowed-cn=web,n2,cairn-member"], [True, True, True])):
+            cluster = TlsCluster(1, flags)
+            ca, (node,) = cluster.authority, cluster.nodes
+            cluster.install(node, issue(own, both))
+            callers = [client_context(cluster.ca, issue(*each))
+                       for each in (("web", "clientAuth"), ("n2", both), ("cairn-member", both))]
+            with cluster:
+                self.assertEqual([reaches_grpc(node.peer, each) for each in callers], admitted, (own, flags))
+                self.assertEqual([reaches_grpc(node.client, each) for each in callers], [True] * 3)
+
+    def test_the_peer_port_rejects_the_clients_of_an_intermediate_authority(self):
+        cluster = TlsCluster(1)
+        ca, (node,) = cluster.authority, cluster.nodes
+        ca.request("clients", "-addext", "basicConstraints=critical,CA:TRUE", "-keyout", "sub.key", "-out", "request")
+        ca.ca("-notext", "-in", "request", "-out", "sub.crt", "-days", "1")
+        ca.request("web", "-x509", "-CA", "sub.crt", "-CAkey", "sub.key", "-addext", "basicConstraints=CA:FALSE",
+                   "-addext", "extendedKeyUsage=clientAuth", "-keyout", "web.key", "-out", "web.crt")
+        chain = ca.directory / "web.crt"
+        chain.write_text(chain.read_text() + (ca.directory / "sub.crt").read_text())
+        node.context = client_context(cluster.ca, (chain, ca.directory / "web.key"))
+        node.extra.append(f"--trusted-ca-file={ca.directory}/sub.crt")
+        with cluster:
+            self.assertFalse(reaches_grpc(node.peer, node.context))
+
     def test_versions_ciphers_and_allowed_names_are_enforced(self):
         flags = ["--tls-max-version=TLS1.2", "--peer-cert-allowed-cn=member",
                  "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_RSA_WITH_3DES_EDE_CBC_SHA"]
@@ -109,6 +142,7 @@ class TlsTest(unittest.TestCase):
         cluster = TlsCluster()
         for node in cluster.nodes:
             node.extra = [flag for flag in node.extra if "trusted-ca-file" not in flag]
+            node.extra += ["--client-cert-allowed-hostname=127.0.0.1", "--peer-cert-allowed-hostname=127.0.0.1"]
         with unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=cluster.ca), cluster:
             self.assert_replicates(cluster)
             node = cluster.nodes[0]

@@ -99,24 +99,24 @@ class VerdictsTest(unittest.TestCase):
     def pair_flags(self, prefix):
         return [f"{prefix}cert-file={self.files['plain'][0]}", f"{prefix}key-file={self.files['plain'][1]}"]
 
-    def listener_verdicts(self, binary, peer_request):
-        cluster = Cluster(binary, 1, [f"--client-cert-allowed-hostname={HOST}", f"--client-crl-file={self.crl}",
-                                      f"--peer-crl-file={self.crl}"])
-        for prefix in ("--", "--peer-"):
-            cluster.extra += [*self.pair_flags(prefix), f"{prefix}trusted-ca-file={self.ca}", f"{prefix}client-cert-auth"]
+    def listener_verdicts(self, binary, port, request):
+        """Only one port has the CA, because a peer port that shares its CA with clients rejects their certificates."""
+        prefix, flags = {"client": ("--", [f"--client-cert-allowed-hostname={HOST}", f"--client-crl-file={self.crl}"]),
+                         "peer": ("--peer-", [f"--peer-crl-file={self.crl}"])}[port]
+        cluster = Cluster(binary, 1, [*flags, *self.pair_flags("--"), *self.pair_flags("--peer-"),
+                                      f"{prefix}trusted-ca-file={self.ca}", f"{prefix}client-cert-auth"])
         node = cluster.nodes[0]
         node.scheme, node.context = "https", tls_context(ssl.PROTOCOL_TLS_CLIENT, *self.files["plain"])
-        contexts = {title: tls_context(ssl.PROTOCOL_TLS_CLIENT, *files) for title, files in self.files.items()}
         with cluster:
-            return ({title: is_served(node.client, contexts[title], b"GET /version HTTP/1.0\r\n\r\n") for title in contexts},
-                    {title: is_served(node.peer, contexts[title], peer_request) for title in contexts})
+            return {title: is_served(getattr(node, port), tls_context(ssl.PROTOCOL_TLS_CLIENT, *files), request)
+                    for title, files in self.files.items()}
 
     def test_client_and_peer_ports(self):
-        theirs = self.listener_verdicts("etcd", b"GET /version HTTP/1.0\r\n\r\n")
-        ours = self.listener_verdicts(cairnd_from_environment(), HTTP2_PREFACE)
-        for port, our, their in zip(("client", "peer"), ours, theirs):
+        version = b"GET /version HTTP/1.0\r\n\r\n"
+        for port, request in (("client", version), ("peer", HTTP2_PREFACE)):
             with self.subTest(port):
-                self.assert_same(our, their)
+                self.assert_same(self.listener_verdicts(cairnd_from_environment(), port, request),
+                                 self.listener_verdicts("etcd", port, version))
 
     def client_trusts(self, program, title, *flags, **variables):
         def command(address):

@@ -13,6 +13,8 @@ from ctl import CAIRNCTL
 from programs import run_program
 from self_managed import managed, resize, run, wait_until_ready, wipe
 
+DEADLINE = "--found-before=2200-01-01T00:00:00Z"
+
 
 def has_quota_metrics(address):
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}/metrics", timeout=30) as page:
@@ -45,13 +47,15 @@ class UnfinishedUpgradeTest(ArchiveCase):
         node.extra = ["--quota-metrics", f"--listen-metrics-urls=http://{monitoring}"]
         logged = node.log_text().count("the upgrade is not finished")
         with variables(ETCD_ROOT_PASSWORD=PASSWORD):
-            self.restart(node)
-        wait_for(lambda: "has no effect until" in node.log_text(), "the warning")
+            node.kill()
+            node.start()
+        wait_for(lambda: "would lock out the clients" in node.log_text(), "the reason")
         wait_for(lambda: node.log_text().count("the upgrade is not finished") == logged + 1, "the notice")
-        run(node, "put", "k", "without a login")
+        run(other, "put", "k", "without a login")
+        self.assertIn("not available until", run(node, "get", "k", "--command-timeout=1s", code=1))
         self.assertEqual([has_quota_metrics(node.client), has_quota_metrics(monitoring)], [True, True])
         self.assertTrue(json.loads(self.at(other, "doctor -w json"))["upgrade_unfinished"])
-        self.assertIn("open to anybody", self.at(other, "doctor"))
+        self.assertIn("serve no clients", self.at(other, "doctor"))
 
         for flags in ("--dry-run", ""):
             said = self.at(other, f"cluster finish-upgrade {flags}", code=1)
@@ -64,19 +68,18 @@ class UnfinishedUpgradeTest(ArchiveCase):
         run(node, ROOT, "put", "k", "v")
         self.assertEqual([has_quota_metrics(node.client), has_quota_metrics(monitoring)], [False, True])
 
-    def test_variables_neither_stop_a_member_that_replaces_itself_nor_lock_clients_out(self):
+    def test_the_password_variable_of_a_member_that_replaces_itself_locks_no_client_out_of_the_others(self):
         secret = self.archive.with_name("secret")
         secret.write_text("j" * 32)
         for node in self.upgraded().nodes:
             node.extra = ["--self-managed", f"--join-secret-file={secret}"]
             self.restart(node)
         resize(node)
-        with variables(ETCD_ROOT_PASSWORD=PASSWORD, ETCD_CFG_CLIENT_CERT_AUTH="true"):
+        with variables(ETCD_ROOT_PASSWORD=PASSWORD):
             wipe(node)
             node.start()
-        wait_until_ready(node)
-        wait_for(lambda: "has no effect until" in node.log_text(), "the warning")
-        self.assertEqual(run(node, "get", "k"), "k\nv\n")
+        wait_for(lambda: "would lock out the clients" in node.log_text(), "the reason")
+        self.assertEqual(run(node.cluster.nodes[0], "get", "k"), "k\nv\n")
 
     def test_a_restore_keeps_the_version_and_the_tools_show_it(self):
         node = self.upgraded(self.flag).nodes[0]
@@ -97,18 +100,17 @@ class UnfinishedUpgradeTest(ArchiveCase):
                          [(1, "0.1.0"), (1, "0.5.0"), (NEWEST, "0.6.0"), (NEWEST, "0.5.0")])
 
         for path in before:
-            with self.subTest(path.name), managed(1, [f"--restore-from={path}"]) as cluster:
+            with self.subTest(path.name), managed(1, [f"--restore-from={path}", DEADLINE]) as cluster:
                 (restored,) = cluster.nodes
                 wait_for(lambda: "the upgrade is not finished" in restored.log_text(), "the notice")
                 self.assertLess(restored.metric("cairn_cluster_version"), NEWEST)
-                self.assertIn("wants --found-before", restored.log_text())
                 self.assertEqual(run(restored, "get", "k"), "k\nv\n")
-        for source in (*after, f"file://{self.archive}"):
+        for source in (*before, *after, f"file://{self.archive}"):
             cluster = managed(1, [f"--restore-from={source}"])
             self.addCleanup(cluster.close)
             self.assertIn("needs --found-before", cluster.nodes[0].start_refused()[1].splitlines()[-1])
             self.assertFalse((cluster.nodes[0].data / "identity").exists())
-        cluster.nodes[0].extra = ["--found-before=2200-01-01T00:00:00Z"]
+        cluster.nodes[0].extra = [DEADLINE]
         with variables(ALLOW_NONE_AUTHENTICATION="no"):
             self.assertIn("forbids a store", cluster.nodes[0].start_refused()[1].splitlines()[-1])
         with migration.restore(after[1], Cluster(cairnd_from_environment(), 1)) as cluster:

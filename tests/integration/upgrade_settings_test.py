@@ -22,7 +22,7 @@ from programs import run
 from rpc import Rpc
 from s3_mock import MockS3
 from surface import records, sources
-from version_test import ROOT, release_of
+from version_test import ROOT
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
 
@@ -59,10 +59,9 @@ class UpgradeSettingsTest(unittest.TestCase):
         authority = Authority(self.cluster.directory)
         self.client_files = (authority.file, *authority.issue("application"))
         certificate, key = authority.issue("member")
-        demand, allow = ("true", "no") if release_of(RELEASED) == "0.5.0" else ("false", "yes")
         self.fields = {"shared": self.cluster.directory, "ca": authority.file, "crl": authority.crl, "cert": certificate,
-                       "key": key, "closed": f"127.0.0.1:{free_ports(1)[0]}", "demand": demand, "allow": allow}
-        for name, text in (("secret", secrets.token_hex(32)), ("password", PASSWORD), ("demand_file", demand),
+                       "key": key, "closed": f"127.0.0.1:{free_ports(1)[0]}"}
+        for name, text in (("secret", secrets.token_hex(32)), ("password", PASSWORD), ("demand_file", "false"),
                            ("aws_profile", "[default]\nregion = us-east-1\n")):
             self.fields[name] = self.cluster.directory / name
             self.fields[name].write_text(text)

@@ -109,8 +109,14 @@ class CairnTest(MemberTest):
         self.watch(b"k", origin="https://allowed.example")
         self.watch(b"k", origin=f"http://{self.node.client}")
         self.watch(b"k", suppress_origin=True)
-        with self.assertRaisesRegex(websocket.WebSocketBadStatusException, "403"):
-            self.open("watch", origin="https://other.example")
+        by_name = {"host": "etcd.default.svc", "origin": "http://etcd.default.svc:2379"}
+        by_proxy = {"origin": "http://proxy:8080"}
+        for options in (by_name, by_proxy):
+            self.watch(b"k", **options)
+        browser = {"header": {"User-Agent": "Mozilla/5.0"}}
+        for options in ({"origin": "https://other.example"}, by_name | browser, by_proxy | browser):
+            with self.assertRaisesRegex(websocket.WebSocketBadStatusException, "403"):
+                self.open("watch", **options)
 
     def test_large_messages_over_tls(self):
         self.start(cluster=TlsCluster(1))

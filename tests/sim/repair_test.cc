@@ -179,6 +179,18 @@ TEST_F(RepairTest, ReplacesAStoreThatDiffersAfterTheEntries) {
   EXPECT_EQ(repairer().counts().by_snapshot, 1U);
 }
 
+TEST_F(RepairTest, KeepsAnIntactStoreThatDiffersOnlyFromAPeerAndItsCopy) {
+  Start();
+  repairer().SetTamper([this](std::uint64_t peer, const RepairRequest&, Response& response) {
+    if (!response.ok()) return;
+    response->set_digest(response->digest() + 1);
+    response->set_unconfirmed_copy(peer == other_);
+  });
+  DamageLog();
+  ASSERT_TRUE(Repairs());
+  EXPECT_EQ(repairer().counts().by_snapshot, 0U);
+}
+
 TEST_F(RepairTest, KeepsAnIntactStoreAfterANetworkError) {
   Start();
   int calls = 0;

@@ -46,7 +46,9 @@ absl::Status CommandContext::DiscoverEndpoints() {
       Err(fmt::format("Warning: skipping {}, because --insecure-discovery is false\n", url.text));
     }
   }
-  // As in etcdctl, --endpoints applies if none is left.
+  // As in etcdctl, --endpoints applies if none is left. The default endpoint may be another cluster's.
+  if (usable.empty() && (flags_ == nullptr || !flags_->IsSet("endpoints")))
+    return absl::NotFoundError(fmt::format("{} has no usable SRV record", options_.discovery_srv));
   if (!usable.empty()) options_.endpoints = JoinText(usable, ",");
   // A forged record could name any host that has a valid certificate.
   if (!options_.insecure_discovery) options_.tls.options.server_name = options_.discovery_srv;

@@ -112,7 +112,11 @@ class BufferedOutput {
     Append(text);
     return buffer_.size() < kBufferBytes ? absl::OkStatus() : Flush();
   }
-  absl::Status Flush() { return context_.Write(std::exchange(buffer_, {})); }
+  absl::Status Flush() {
+    absl::Status status = context_.Write(buffer_);
+    buffer_.clear();
+    return status;
+  }
 
  private:
   static constexpr std::size_t kBufferBytes = 16 << 10;

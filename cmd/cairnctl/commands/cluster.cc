@@ -181,8 +181,8 @@ constexpr Usage kClusterEnvUsage = {
 absl::Status ClusterEnv(ClusterLauncher& launcher) {
   CAIRN_ASSIGN_OR_RETURN(const LaunchedCluster cluster, launcher.StoredCluster());
   for (const char* prefix : {"CAIRNCTL", "ETCDCTL"}) {
-    launcher.Print(
-        fmt::format("unset {0}_ENDPOINTS {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
+    launcher.Print(fmt::format(
+        "unset {0}_ENDPOINTS {0}_DISCOVERY_SRV {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
   }
   launcher.Print("export CAIRNCTL_ENDPOINTS=" + cluster.layout().Endpoints());
   if (!cluster.layout().secure) return absl::OkStatus();

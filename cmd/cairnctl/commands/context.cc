@@ -8,7 +8,6 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/contexts/context_file.h"
-#include "cmd/cairnctl/contexts/select_cluster.h"
 #include "cmd/cairnctl/launcher/launcher_command.h"
 #include "cmd/cairnctl/launcher/small_file.h"
 #include "cmd/cairnctl/output/go_text.h"
@@ -91,8 +90,8 @@ constexpr Usage kContextUseUsage = {
     .arguments = "<context>",
     .summary = "Makes a context the default for later commands",
     .details =
-        "Flags and variables win over this context, but --context wins over variables. Without any of them,\n"
-        "cairnctl uses the cluster that `cluster up` started on the default port, or else 127.0.0.1:2379.",
+        "Flags win over this context. While a variable names other endpoints, commands need --context or\n"
+        "--endpoints. Without any of these, cairnctl uses 127.0.0.1:2379.",
     .examples =
         "cairnctl context use prod\n"
         "cairnctl context use --none",
@@ -109,15 +108,15 @@ absl::Status RunContextUse(CommandContext& context, const Arguments& arguments,
   if (arguments.size() != (flags.none ? 0U : 1U))
     return BadArguments("context use needs one name, or --none");
   const std::string name = flags.none ? "" : arguments[0];
+  const std::string& exported = context.options().context;
+  if (!exported.empty() && exported != name && !context.flags().IsTyped("context"))
+    return BadArguments(
+        fmt::format("CAIRNCTL_CONTEXT would still select {}; unset it first", Quoted(exported)));
   CAIRN_RETURN_IF_ERROR(ChangeContextFile([&](ContextFile& file) {
     file.current = name;
     return flags.none ? absl::OkStatus() : file.Find(name).status();
   }));
-  if (context.flags().IsSet("context") && context.options().context != name)
-    context.Err(
-        fmt::format("Warning: CAIRNCTL_CONTEXT still selects {}\n", Quoted(context.options().context)));
   if (flags.none) return context.Write("No context is in use.\n");
-  WarnIfVariableOverrides(context, context.flags(), name);
   return context.Write(fmt::format("Context {} is in use.\n", Quoted(name)));
 }
 
@@ -139,7 +138,6 @@ absl::Status RunContextList(CommandContext& context, const Arguments& arguments)
   CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
   const std::string& current = context.flags().IsSet("context") ? context.options().context : file.current;
   if (file.contexts.empty()) context.Hint("There are no contexts; `cairnctl context add` makes one.\n");
-  if (!current.empty()) WarnIfVariableOverrides(context, context.flags(), current);
   for (const auto& [name, settings] : file.contexts) {
     std::string text = fmt::format("{} {:<12}", name == current ? '*' : ' ', QuotedUnlessPlain(name));
     JsonLine object;

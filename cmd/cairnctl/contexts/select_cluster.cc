@@ -70,12 +70,33 @@ absl::Status UseTypedContext(const ContextSettings& settings, const GlobalOption
   return absl::OkStatus();
 }
 
+// Rejects endpoints from a variable that the chosen context does not have, since either may be the forgotten
+// one.
+absl::Status CheckVariablesAgree(const std::string& name, const ContextSettings& settings,
+                                 const GlobalOptions& options, const FlagSet& flags) {
+  if (!NamesCluster(flags) || flags.IsTyped("endpoints") || flags.IsTyped("discovery-srv"))
+    return absl::OkStatus();
+  const bool discovers = !options.discovery_srv.empty();
+  const std::string& exported = discovers ? options.discovery_srv : options.endpoints;
+  const auto own = settings.find(discovers ? "discovery-srv" : "endpoints");
+  const std::set<std::string> chosen = AddressesIn(own == settings.end() ? "" : own->second);
+  if (std::ranges::any_of(AddressesIn(exported),
+                          [&](const std::string& each) { return chosen.contains(each); }))
+    return absl::OkStatus();
+  return BadArguments(fmt::format(
+      "CAIRNCTL_{0} or ETCDCTL_{0} names {1}, but the context {2} is in use; give --context or --endpoints, "
+      "unset the variable, or {3}",
+      discovers ? "DISCOVERY_SRV" : "ENDPOINTS", exported, Quoted(name),
+      flags.IsSet("context") ? "unset CAIRNCTL_CONTEXT" : "run `cairnctl context use --none`"));
+}
+
 // Given endpoints get the current context's certificates and user only if they are among its own. A script
 // that names another cluster neither sends a login there nor depends on the file. One that brings its own
 // certificate gets no user, because a login would replace the certificate's identity.
-ContextSettings CurrentContextFor(const GlobalOptions& options) {
+absl::StatusOr<ContextSettings> CurrentContextFor(const GlobalOptions& options, const FlagSet& flags) {
   const ContextFile file = ContextFile::Load().value_or(ContextFile());
   ContextSettings settings = file.Find(file.current).value_or(ContextSettings());
+  if (!settings.empty()) CAIRN_RETURN_IF_ERROR(CheckVariablesAgree(file.current, settings, options, flags));
   if (!options.tls.options.cert_file.empty()) settings.erase("user");
   const bool own =
       options.discovery_srv.empty() && settings.contains("endpoints") &&
@@ -90,11 +111,10 @@ constexpr std::string_view kAnyMemberCommands[] = {"ls",    "get",    "put",    
 
 // Empty if the default endpoint applies.
 //
-// The local cluster only adds members to the default endpoint, and never replaces another server there. A
-// cluster with another --port is therefore ignored: it would get that server's writes, backups and health
-// checks whenever that server is down. While node 1 runs, commands that report on each endpoint, or choose
-// among them, get only that node, so their output and exit code are those of the default endpoint. While
-// node 1 is stopped, the user may mean another server that is restarting on its port, and is warned.
+// The local cluster applies only while its node 1 runs at the default endpoint, and then adds its other
+// members. Otherwise it would get another server's writes, backups and health checks whenever that server is
+// down. Commands that report on each endpoint, or choose among them, get only node 1, so their output and
+// exit code are those of the default endpoint.
 ContextSettings LocalClusterSettings(CommandContext& context, std::string_view command) {
   const int default_port = ClusterLayout().client_port(1);
   const absl::StatusOr<std::filesystem::path> directory = DefaultClusterDirectory();
@@ -105,21 +125,18 @@ ContextSettings LocalClusterSettings(CommandContext& context, std::string_view c
   const LaunchedCluster cluster(*layout, [](const std::string&) {});
   std::vector<int> nodes = cluster.RunningNodes();
   if (nodes.empty()) return {};
-  const bool has_default = nodes.front() == 1;
-  if (!has_default && !CheckLocalPort(default_port).ok()) return {};
-  if (!has_default) {
-    context.Err(fmt::format(
-        "Warning: nothing listens on 127.0.0.1:{}, so this command goes to the test cluster in {}; "
-        "--endpoints names another\n",
-        default_port, directory->string()));
+  if (nodes.front() != 1) {
+    if (CheckLocalPort(default_port).ok())
+      context.Hint(
+          "Node 1 of the local cluster is stopped; `eval \"$(cairnctl cluster env)\"` selects the others.\n");
+    return {};
   }
   // A stopped node may come back during a watch, unless another server has taken its port.
   for (int node = 1; node <= layout->nodes; ++node) {
     if (std::ranges::count(nodes, node) == 0 && CheckLocalPort(layout->client_port(node)).ok())
       nodes.push_back(node);
   }
-  if (has_default && std::ranges::count(kAnyMemberCommands, command.substr(0, command.find(' '))) == 0)
-    nodes.resize(1);
+  if (std::ranges::count(kAnyMemberCommands, command.substr(0, command.find(' '))) == 0) nodes.resize(1);
   const GlobalOptions local = cluster.ClientOptions(nodes);
   if (!layout->secure) return {{"endpoints", local.endpoints}};
   const kv::client::TlsOptions& tls = local.tls.options;
@@ -146,7 +163,11 @@ absl::Status SelectCluster(CommandContext& context, std::string_view command, co
                            FlagSet& flags) {
   const bool named = flags.IsSet("context");
   if (!named && options.has_etcd_name()) return absl::OkStatus();
-  if (!named && NamesCluster(flags)) return SetUnsetFlags(CurrentContextFor(options), flags);
+  if (flags.IsTyped("endpoints")) flags.UnsetUnlessTyped("discovery-srv");  // It would replace them.
+  if (!named && NamesCluster(flags)) {
+    CAIRN_ASSIGN_OR_RETURN(const ContextSettings current, CurrentContextFor(options, flags));
+    return SetUnsetFlags(current, flags);
+  }
   CAIRN_RETURN_IF_ERROR(CheckExpectedContextFile());
   CAIRN_ASSIGN_OR_RETURN(const ContextFile file, ContextFile::Load());
   if (!named && file.current.empty()) {
@@ -161,18 +182,8 @@ absl::Status SelectCluster(CommandContext& context, std::string_view command, co
   const std::string& name = named ? options.context : file.current;
   CAIRN_ASSIGN_OR_RETURN(const ContextSettings settings, file.Find(name));
   if (flags.IsTyped("context")) return UseTypedContext(settings, options, flags);
-  WarnIfVariableOverrides(context, flags, name);
+  CAIRN_RETURN_IF_ERROR(CheckVariablesAgree(name, settings, options, flags));
   return SetUnsetFlags(settings, flags);
-}
-
-void WarnIfVariableOverrides(CommandContext& context, const FlagSet& flags, std::string_view name) {
-  for (const FlagSet::Flag& flag : flags.flags()) {
-    if ((flag.name != "endpoints" && flag.name != "discovery-srv") || !flag.set || !flag.given.empty())
-      continue;
-    context.Err(
-        fmt::format("Warning: CAIRNCTL_{0} or ETCDCTL_{0} overrides the context {1}, so commands go to {2}\n",
-                    flag.name == "endpoints" ? "ENDPOINTS" : "DISCOVERY_SRV", Quoted(name), flag.Text()));
-  }
 }
 
 }  // namespace cairn::ctl

@@ -11,12 +11,9 @@ namespace cairn::ctl {
 
 // Sets the connection flags that neither the command line nor a variable has set: from --context, or else
 // from the current context, or else from the running cluster of `cluster up`. A --context on the command line
-// also replaces what variables have set.
+// also replaces what variables have set. Fails if another context and a variable name different clusters.
 // REQUIRES: `flags` is parsed and bound to `options`. `command` is the path of the command that runs.
 absl::Status SelectCluster(CommandContext& context, std::string_view command, const GlobalOptions& options,
                            FlagSet& flags);
-
-// Warns if a variable redirects commands from the context `name`, because a variable is easily forgotten.
-void WarnIfVariableOverrides(CommandContext& context, const FlagSet& flags, std::string_view name);
 
 }  // namespace cairn::ctl

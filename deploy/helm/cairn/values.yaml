@@ -60,11 +60,13 @@ networkPolicy:
   allowExternalEgress: true
   extraIngress: []
   extraEgress: []
+# Allows a client or peer port that gives full access to every pod, as when a service mesh or your own policy guards it.
+allowOpenPorts: false
 
 tls:
-  # generated, secrets, cert-manager or none.
+  # generated, secrets, cert-manager, or none, which needs networkPolicy.enabled.
   mode: generated
-  # If false, clients need no certificate, and use a password.
+  # If false, clients need no certificate, and auth must have a password.
   clientCertAuth: true
   # More DNS names and IP addresses for the server certificate.
   extraNames: []

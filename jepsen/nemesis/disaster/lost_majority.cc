@@ -27,7 +27,6 @@ class LostMajority : public Nemesis {
   std::string outcome() const final {
     return restores_ ? "survivor's snapshot restored" : "new cluster forced";
   }
-  std::optional<std::int64_t> restored_revision() const final { return restored_revision_; }
 
  private:
   // Runs first, in a healthy cluster.
@@ -39,14 +38,13 @@ class LostMajority : public Nemesis {
                                              Rng& rng) = 0;
 
   absl::Status PrepareSurvivorLogs(TortureCluster& cluster) const;
-  absl::Status ForceNewCluster(TortureCluster& cluster) const;
+  absl::Status ForceNewCluster(TortureCluster& cluster);
   absl::Status Restore(TortureCluster& cluster);
 
   Casualties casualties_;
   bool restores_ = false;
   std::string snapshot_;  // Its path.
   std::string token_;     // Of the restored cluster.
-  std::optional<std::int64_t> restored_revision_;
 };
 
 absl::StatusOr<FaultRecord> LostMajority::Begin(TortureCluster& cluster, Rng& rng) {
@@ -73,9 +71,9 @@ absl::Status LostMajority::End(TortureCluster& cluster) {
   return restores_ ? Restore(cluster) : ForceNewCluster(cluster);
 }
 
-absl::Status LostMajority::ForceNewCluster(TortureCluster& cluster) const {
+absl::Status LostMajority::ForceNewCluster(TortureCluster& cluster) {
   const std::size_t survivor = casualties_.survivors.front();
-  CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor));
+  CAIRN_RETURN_IF_ERROR(SetFirstRevision(StartAsNewCluster(cluster, survivor)));
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (node != survivor) CAIRN_RETURN_IF_ERROR(cluster.AddMember(node));
   }
@@ -84,11 +82,7 @@ absl::Status LostMajority::ForceNewCluster(TortureCluster& cluster) const {
 
 absl::Status LostMajority::Restore(TortureCluster& cluster) {
   CAIRN_RETURN_IF_ERROR(RestoreCluster(cluster, {snapshot_, "--initial-cluster-token=" + token_}));
-  return cluster.Retry([&] {
-    const auto status = cluster.StatusOf(0);
-    if (status.ok()) restored_revision_ = status->header().revision();
-    return status.status();
-  });
+  return SetFirstRevision(RevisionAt(cluster, 0));
 }
 
 // A majority restarts without its data. On empty disks it has the flags of its first start.

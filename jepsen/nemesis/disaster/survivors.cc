@@ -76,14 +76,26 @@ absl::StatusOr<std::vector<SavedSnapshot>> SnapshotSurvivors(TortureCluster& clu
   return snapshots;
 }
 
-absl::Status StartAsNewCluster(TortureCluster& cluster, std::size_t survivor) {
+absl::StatusOr<std::int64_t> RevisionAt(TortureCluster& cluster, std::size_t node) {
+  std::int64_t revision = 0;
+  CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
+    const auto status = cluster.StatusOf(node);
+    if (status.ok()) revision = status->header().revision();
+    return status.status();
+  }));
+  return revision;
+}
+
+absl::StatusOr<std::int64_t> StartAsNewCluster(TortureCluster& cluster, std::size_t survivor) {
   files::RemoveTree(cluster.node(survivor).data() + "/forced");  // With it, the flag would be ignored.
   std::vector<std::string>& flags = cluster.node(survivor).program().flags;
   flags.emplace_back("--force-new-cluster");
   const absl::Status started = cluster.Start(survivor);
   flags.pop_back();
   CAIRN_RETURN_IF_ERROR(started);
-  return cluster.WaitServing(survivor, kDisasterTimeout);
+  CAIRN_RETURN_IF_ERROR(cluster.WaitServing(survivor, kDisasterTimeout));
+  CAIRN_RETURN_IF_ERROR(AwaitWrite(cluster, survivor));
+  return RevisionAt(cluster, survivor);
 }
 
 absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node) {

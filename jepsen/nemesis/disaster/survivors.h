@@ -30,8 +30,10 @@ absl::Status CrashAll(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<std::vector<SavedSnapshot>> SnapshotSurvivors(TortureCluster& cluster,
                                                              const Casualties& casualties);
 
-// Only this start has --force-new-cluster.
-absl::Status StartAsNewCluster(TortureCluster& cluster, std::size_t survivor);
+absl::StatusOr<std::int64_t> RevisionAt(TortureCluster& cluster, std::size_t node);
+
+// Only this start has --force-new-cluster. Returns the raised revision, or a later one.
+absl::StatusOr<std::int64_t> StartAsNewCluster(TortureCluster& cluster, std::size_t survivor);
 
 // Waits until a write that begins now has been applied at `node`, and with it all earlier ones.
 absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node);

@@ -150,7 +150,7 @@ class LostHosts final : public Nemesis {
   absl::Status End(TortureCluster& cluster) override {
     cluster.node(survivor_).Kill();
     observer_->KeepOnly(survivor_);
-    CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor_));
+    CAIRN_RETURN_IF_ERROR(SetFirstRevision(StartAsNewCluster(cluster, survivor_)));
     return observer_->AwaitConvergence(&*crashes_);
   }
 

@@ -135,7 +135,7 @@ class ForcedRestart final : public OperatorFault {
       if (node != survivor) CAIRN_RETURN_IF_ERROR(LoseVolume(node));
     }
     observer().KeepOnly(survivor);
-    CAIRN_RETURN_IF_ERROR(StartAsNewCluster(cluster, survivor));
+    CAIRN_RETURN_IF_ERROR(SetFirstRevision(StartAsNewCluster(cluster, survivor)));
     CAIRN_RETURN_IF_ERROR(AdoptClusterId(survivor));
 
     std::vector<std::string>& flags = cluster.node(survivor).program().flags;

@@ -133,7 +133,7 @@ Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
 }
 
 CallerIdentity AccessControl::OwnerOf(std::string_view token) const {
-  std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
+  std::optional<Principal> principal = deps_.tokens->Find(token, *state(), auth::Tokens::Time::Now());
   return principal ? CallerIdentity{.principal = *std::move(principal)}
                    : CallerIdentity{.error = auth::InvalidToken()};
 }

@@ -93,6 +93,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kPeerRpc, "/cairn.kv.v1.MemberChanges/Join", kNothing},  // Succeeds only for a member that root added.
     {kPeerRpc, "/cairn.v1.Members/Version", kNothing},
     {kPeerRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
+    {kPeerRpc, "/cairn.kv.v1.Clocks/Read", kNothing},
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kNothing},  // Returns nothing.
     // Checks the caller's incarnation, as a Raft stream does.
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kNothing},

@@ -125,6 +125,7 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kPeerRpc, "/cairn.v1.Diagnosis/Diagnose", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kAlways},
+    {kPeerRpc, "/cairn.kv.v1.Clocks/Read", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Watches/ShareQuietRanges", kAlways},
     {kPeerRpc, "/cairn.kv.v1.PeerReports/Exchange", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Survey/Ask", kAlways},
@@ -206,7 +207,8 @@ bool Runs(BackgroundJob job, MemberPhase phase) {
 absl::Status RejectionIn(MemberPhase phase) {
   if (phase == MemberPhase::kAwaitsAuth)
     return absl::UnavailableError(
-        "etcdserver: not available until --root-password-file has enabled authentication");
+        "etcdserver: not available until authentication is enabled, as this member's settings require; see "
+        "its log");
   if (phase == MemberPhase::kNoFlag) return errors::MemberDoesNotFollow();
   if (phase <= MemberPhase::kLoading) return errors::LoadingFromEtcd();
   return absl::UnavailableError("etcdserver: not available until the takeover from etcd is complete");

@@ -24,8 +24,8 @@ enum class MemberPhase : std::uint8_t {
   kFinishing,
   kNoFlag,       // etcd is the authority, but this member lacks --follow-etcd.
   kIndependent,  // No takeover, or a complete one.
-  kAwaitsAuth,   // For clients only: --root-password-file has not taken effect. Serves what kEmpty does
-                 // locally.
+  // For clients only: the settings require authentication, which is off. Serves what kEmpty does locally.
+  kAwaitsAuth,
 };
 
 // `revision` and `auth_revision` are this member's. They matter only while loading.

@@ -228,7 +228,8 @@ bool IsProbePath(std::string_view path) {
 
 ProbePort::ProbePort(Backend& backend)
     : routes_(backend, HttpPort::kMetrics),
-      http_({.max_connections = std::min(backend.options.max_http_connections, kMaxProbeConnections)},
+      http_({.access = {.origins = backend.options.http_origins},
+             .max_connections = std::min(backend.options.max_http_connections, kMaxProbeConnections)},
             [this](const HttpRequest& request, const HttpBody& /*body*/, HttpServer::Exchange exchange) {
               if (!IsProbePath(request.path)) return exchange.Respond(HttpRoutes::NotFound());
               routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {

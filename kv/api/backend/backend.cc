@@ -38,6 +38,8 @@ absl::Status Backend::CheckHasKeys() const {
 }
 
 bool Backend::IsUninitialized() const {
+  // A new member replays the cluster's past, including the time before `auth enable`.
+  if (IsLearner() && deps.members()->Find(raft::NodeId{deps.identity.member_id}) == nullptr) return true;
   if (deps.reader.current_revision() > kFirstRevision || !deps.maintenance.digest) return false;
   const std::optional<StateDigest> latest = deps.maintenance.digest(raft::Index{0});
   return latest && latest->index == raft::Index{0};

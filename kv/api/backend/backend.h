@@ -59,8 +59,8 @@ struct Backend {
 
   [[nodiscard]] bool IsLearner() const { return deps.cluster.is_learner && deps.cluster.is_learner(); }
 
-  // Whether this member has applied nothing. Its store then says nothing about the cluster's, so even a
-  // serializable read needs a read barrier.
+  // Whether this member has applied nothing, or not yet its own addition. Its store then says nothing about
+  // the cluster's, so even a serializable read needs a read barrier.
   [[nodiscard]] bool IsUninitialized() const;
   // Whether the cluster has ever had a user or a role, as far as this member knows.
   [[nodiscard]] bool HasUsedAuth() const;

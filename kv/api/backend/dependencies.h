@@ -65,6 +65,7 @@ struct MaintenanceDependencies {
   std::function<void(Revision, absl::AnyInvocable<void(absl::Status)>)> when_compacted = {};
   // The state digest after an entry (0: the latest), or nullopt if unknown (KvDatabase::DigestAt).
   std::function<std::optional<StateDigest>(raft::Index)> digest = {};
+  std::function<bool()> is_unconfirmed_copy = [] { return false; };  // As in KvDatabase.
   // Checkpoints the store. May block. Empty: backups are rejected.
   std::function<absl::StatusOr<std::unique_ptr<BackupStream>>(SnapshotFormat, const BackupOrigin&)>
       open_snapshot = {};

@@ -48,7 +48,7 @@ struct ApiOptions {
 
   // The allowed Host names and CORS origins of requests other than gRPC. "*" allows all.
   std::vector<std::string> http_hosts = {"*"};
-  std::vector<std::string> http_origins = {"*"};
+  std::vector<std::string> http_origins = {};
   bool gateway = true;  // Enables the JSON gateway.
 
   std::string etcd_version = "3.6.0";  // Reported by Status and /version: three integers, no suffix.

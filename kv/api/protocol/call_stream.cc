@@ -49,6 +49,7 @@ void ClientMetadata::Set(std::string_view name, std::string_view text) {
   if (name == "traceparent" && traceparent.empty()) traceparent = text;
   if (name == "user-agent" && user_agent.empty()) user_agent = text;
   if (name == "cairn-snapshot-format" && !snapshot_format) snapshot_format = text;
+  if (name == "cairn-snapshot-consistency" && !snapshot_consistency) snapshot_consistency = text;
   if (name == "cairn-session") session.session = text;
   if (name == "cairn-sequence") session.sequence = text;
   if (name == "cairn-answered") session.acknowledged = text;

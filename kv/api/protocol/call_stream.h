@@ -40,6 +40,7 @@ struct ClientMetadata {
   std::string traceparent;
   std::string user_agent;
   std::optional<std::string> snapshot_format;
+  std::optional<std::string> snapshot_consistency;
   SessionMetadata session;
   bool has_leader_field = false;
   bool has_token_field = false;  // The token field takes precedence over `authorization`.

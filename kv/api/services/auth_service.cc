@@ -190,10 +190,11 @@ auth::PasswordQueue::Job PasswordCheck(Backend& backend, const AuthenticateReque
 }
 
 // A JWT is valid by its signature; a simple token becomes valid when its digest is replicated.
-Task IssueToken(UnaryCall& call, const Principal& principal) {
+Task IssueToken(UnaryCall& call, const Principal& principal, std::string_view password_hash) {
   std::string token;
-  const auto issue = [&token, &principal](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(token, backend.deps.auth.tokens->Issue(principal, auth::Tokens::Time::Now()));
+  const auto issue = [&token, &principal, password_hash](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(
+        token, backend.deps.auth.tokens->Issue(principal, password_hash, auth::Tokens::Time::Now()));
     v1::Login login;
     login.set_user(principal.user);
     login.set_revision(principal.login_revision);
@@ -217,7 +218,7 @@ Task ServeVerifiedLogin(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
   const Principal principal{.user = request->name(),
                             .login_revision = call.backend().access.state()->revision};
-  co_return co_await IssueToken(call, principal);
+  co_return co_await IssueToken(call, principal, /*password_hash=*/{});
 }
 
 Task ServeAuthenticate(UnaryCall& call) {
@@ -235,7 +236,7 @@ Task ServeAuthenticate(UnaryCall& call) {
 
   const Awaitable checked = RunPasswordJob(call, PasswordCheck(call.backend(), *request, hash), nullptr);
   CAIRN_CO_RETURN_IF_ERROR(co_await checked);
-  co_return co_await IssueToken(call, principal);
+  co_return co_await IssueToken(call, principal, hash);
 }
 
 namespace {

@@ -158,6 +158,7 @@ Task ServeDigest(UnaryCall& call) {
     response.set_known(true);
     response.set_index(digest->index.value());
     response.set_digest(digest->value);
+    response.set_unconfirmed_copy(deps.maintenance.is_unconfirmed_copy());
   }
   if (deps.corruption_state != nullptr) response.set_finding(deps.corruption_state->finding());
   return call.Respond(response);

@@ -21,18 +21,6 @@ bool WasWrittenByEtcd(const std::string& path) {
   return IsSource(path) && (!files::ReadAt(path, 0, kLabelEnd, head).ok() || !BackupLabelOf(head));
 }
 
-ClusterVersion RecordedClusterVersion(const std::string& path) {
-  if (std::string head; IsSource(path)) {
-    return files::ReadAt(path, 0, kLabelEnd, head).ok()
-               ? BackupLabelOf(head).value_or(BackupLabel()).cluster_version
-               : 0;
-  }
-  auto input = recovery::OpenBackupFile(path);
-  if (!input.ok()) return 0;
-  const auto backup = recovery::BackupReader::Open(*std::move(input), recovery::BackupDigest::kOptional);
-  return backup.ok() ? (*backup)->info().cluster_version : 0;
-}
-
 absl::StatusOr<recovery::RestoredMember> RestoreFile(const Settings& settings, const std::string& path,
                                                      recovery::BackupDigest digest,
                                                      std::int64_t revision_bump, const Progress& progress) {

@@ -15,9 +15,6 @@ namespace cairn::kv::etcd {
 // Reads only the start of the file.
 [[nodiscard]] bool WasWrittenByEtcd(const std::string& path);
 
-// The cluster version at the head of a backup in either format; 0 if there is none, or it is unreadable.
-[[nodiscard]] ClusterVersion RecordedClusterVersion(const std::string& path);
-
 // RestoreDirectory() from a backup, or from a snapshot or data directory of etcd. Blocks.
 absl::StatusOr<recovery::RestoredMember> RestoreFile(const Settings& settings, const std::string& path,
                                                      recovery::BackupDigest digest,

@@ -50,6 +50,12 @@ absl::StatusOr<EtcdFiles> InspectMember(const Settings& settings, const Layout& 
   if (etcd.committed_members.WasRemoved(self))
     return RemovalError("this member was removed from etcd's cluster");
   CAIRN_RETURN_IF_ERROR(CheckNotAnotherMember(etcd.members, self, settings));
+  // Without the flag, etcd did not serve them either. A chosen store is past this decision.
+  if (etcd.has_v2_keys && settings.serves_v2 && !layout.HasChosenStore()) {
+    return absl::FailedPreconditionError(
+        "keys were written through etcd's v2 API, which cairn lacks; once no client needs them, "
+        "remove --enable-v2 or ETCD_ENABLE_V2");
+  }
   if (settings.self_managed) {
     // A member with damaged rows can still copy the store of the others.
     const absl::StatusOr<auth::State> users = ReadAuthBuckets(etcd.database);
@@ -145,10 +151,18 @@ absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
   }
   CAIRN_RETURN_IF_ERROR(layout.TakeOver());
   CAIRN_RETURN_IF_ERROR(layout.RemoveWorkFiles());
+  const MemberFolder folder(settings.data_directory);
+  const std::string way_back = layout.HowToGoBack(/*database_is_retired=*/true);
   if (layout.HasEtcdFiles()) {
+    const absl::Status retired =
+        folder.RetireEtcdDatabase(fmt::format("To go back while 'member' has etcd's files: {}.", way_back));
+    // A member must also start on a full disk, and renews the placeholder later.
+    if (!folder.HasRetiredDatabase()) return Annotate(retired, "cannot move etcd's database aside");
+  }
+  if (folder.HasRetiredDatabase()) {
     LogInfo(
         "etcd's files are no longer used; they can be deleted once all members serve and you have a backup",
-        {{"to_free_space", layout.HowToDeleteEtcdFiles()}, {"to_go_back", layout.HowToGoBack()}});
+        {{"to_free_space", layout.HowToDeleteEtcdFiles()}, {"to_go_back", way_back}});
   }
   return layout.log();
 }

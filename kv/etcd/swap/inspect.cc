@@ -89,8 +89,7 @@ absl::Status RebuildMembers(EtcdMembers members, std::size_t max_learners, EtcdF
   }));
   etcd.members = members.ToMembers();
   etcd.committed_members = previous && !previous->members.empty() ? *previous : etcd.members;
-  if (members.has_v2_keys())
-    LogWarning("etcd's v2 API has been used here; its keys are not converted and not served");
+  etcd.has_v2_keys = members.has_v2_keys();
   return absl::OkStatus();
 }
 

@@ -29,6 +29,7 @@ struct EtcdFiles {
   Snapshot database;
   Members members = {};            // After the last entry.
   Members committed_members = {};  // Without the last change, unless that is known to be committed.
+  bool has_v2_keys = false;
 };
 
 }  // namespace cairn::kv::etcd::swap

@@ -101,12 +101,15 @@ std::optional<std::string> Layout::AcceptedStore() const {
 }
 
 // Names each file, since the directory may also hold the operator's own, such as certificates.
-std::string Layout::HowToGoBack() const {
+std::string Layout::HowToGoBack(bool database_is_retired) const {
+  const std::string data = ShellQuoted(data_);
+  const std::string restore = fmt::format("mv {0}/{1} {0}/member/snap/db && ", data, kRetiredEtcdDatabase);
   return fmt::format(
-      "stop cairnd on all members, run `rm -rf {} "
+      "stop cairnd on all members, run `{}rm -rf {} "
       "{}/{{store,identity,members,peers,damaged,repairs,forced,archived,quiet-ranges,reserve,converting,"
       "{},{},member/{}}}` in bash on each, and start etcd; writes made on cairn are lost",
-      ShellQuoted(log_), ShellQuoted(data_), kConvertedFile, kEtcdGuardFile, kSwapMarkerFile);
+      database_is_retired ? restore : "", ShellQuoted(log_), data, kConvertedFile, kEtcdGuardFile,
+      kSwapMarkerFile);
 }
 
 std::string Layout::HowToDeleteEtcdFiles() const {
@@ -128,7 +131,7 @@ absl::Status Layout::CheckNoRemains() const {
   return absl::FailedPreconditionError(
       fmt::format("{} or {} has files of an earlier conversion, but there is no identity file; bring back "
                   "the whole directory, or {}",
-                  data_, log_, HowToGoBack()));
+                  data_, log_, HowToGoBack(!HasEtcdFiles())));
 }
 
 absl::Status Layout::CheckEtcdFilesCurrent() const {
@@ -178,7 +181,8 @@ absl::Status Layout::TakeOver() const {
   // Without etcd's files, the way back would delete the only copy of the data.
   if (!HasEtcdFiles())
     return files::Replace(data_, kEtcdGuardFile, "This file keeps etcd from starting here.\n");
-  LogInfo("from now on etcd does not start on this directory", {{"to_go_back", HowToGoBack()}});
+  LogInfo("from now on etcd does not start on this directory",
+          {{"to_go_back", fmt::format("see {}/{}", data_, kEtcdGuardFile)}});
   return files::Replace(data_, kEtcdGuardFile,
                         fmt::format("cairnd has taken over this directory. This file keeps etcd from "
                                     "starting on outdated data.\nTo go back while 'member' exists: {}.\n",

@@ -31,7 +31,7 @@ class Layout {
   [[nodiscard]] std::optional<std::string> AcceptedStore() const;
 
   // Instructions for the operator.
-  [[nodiscard]] std::string HowToGoBack() const;
+  [[nodiscard]] std::string HowToGoBack(bool database_is_retired = false) const;
   [[nodiscard]] std::string HowToDeleteEtcdFiles() const;
 
   // Rejects the remains of a finished conversion, which may hold later writes.

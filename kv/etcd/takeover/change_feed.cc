@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "kv/etcd/format/restore_file.h"
+#include "kv/etcd/takeover/fence.h"
 #include "kv/etcd/takeover/lease_mirror.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/model/errors.h"
@@ -137,6 +138,7 @@ absl::Status ChangeFeed::Run() {
   if (local_.phase() == FollowPhase::kNone) CAIRN_RETURN_IF_ERROR(Begin());
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads());
   const bool loads = local_.phase() == FollowPhase::kLoading;
+  if (loads) CAIRN_RETURN_IF_ERROR(CheckNoOtherFence(source_, local_.state()));
   if (loads) CAIRN_RETURN_IF_ERROR(members_.Run(source_, [this] { return local_.CheckLeads(); }));
   CAIRN_ASSIGN_OR_RETURN(const Revision current, CheckedSourceRevision());
   CAIRN_ASSIGN_OR_RETURN(const auto watch, SourceWatch::Open(source_, loads ? current : local_.revision()));

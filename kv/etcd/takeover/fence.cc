@@ -22,6 +22,18 @@ bool IsFenceUpTo(const pb::AlarmMember& alarm, const FollowState& state, std::ui
   return alarm.alarm() == pb::CORRUPT && alarm.memberid() - state.fence_base <= attempt;
 }
 
+absl::Status CheckAlarms(Source& source, const FollowState& state, bool allows_no_space) {
+  CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse raised, SendAlarm(source, pb::AlarmRequest::GET));
+  for (const pb::AlarmMember& alarm : raised.alarms()) {
+    if (IsFenceUpTo(alarm, state, state.attempt + 1)) continue;  // `state` may be a moment old.
+    if (allows_no_space && alarm.alarm() == pb::NOSPACE) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "etcd has the alarm {} for member {:x}{}", pb::AlarmType_Name(alarm.alarm()), alarm.memberid(),
+        alarm.alarm() == pb::CORRUPT ? ": it is damaged, or another cluster has taken over" : ""));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status RaiseFence(Source& source, const FollowState& state) {
@@ -62,14 +74,11 @@ absl::Status RemoveCancelledFences(Source& source, const FollowState& state) {
 }
 
 absl::Status CheckNoOtherAlarm(Source& source, const FollowState& state) {
-  CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse raised, SendAlarm(source, pb::AlarmRequest::GET));
-  for (const pb::AlarmMember& alarm : raised.alarms()) {
-    if (IsFenceUpTo(alarm, state, state.attempt + 1)) continue;  // `state` may be a moment old.
-    return absl::FailedPreconditionError(fmt::format(
-        "etcd has the alarm {} for member {:x}{}", pb::AlarmType_Name(alarm.alarm()), alarm.memberid(),
-        alarm.alarm() == pb::CORRUPT ? ": it is damaged, or another cluster has taken over" : ""));
-  }
-  return absl::OkStatus();
+  return CheckAlarms(source, state, /*allows_no_space=*/false);
+}
+
+absl::Status CheckNoOtherFence(Source& source, const FollowState& state) {
+  return CheckAlarms(source, state, /*allows_no_space=*/true);
 }
 
 }  // namespace cairn::kv::etcd::takeover

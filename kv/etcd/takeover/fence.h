@@ -17,5 +17,7 @@ absl::Status RemoveCancelledFences(Source& source, const FollowState& state);
 // FailedPrecondition if etcd has an alarm that this cluster did not raise. Another cluster may have taken
 // over, and in etcd 3.4 and 3.5 disarming NOSPACE lifts the fence too.
 absl::Status CheckNoOtherAlarm(Source& source, const FollowState& state);
+// The same for CORRUPT alone. A fenced etcd still serves the data of the day of its cut-over.
+absl::Status CheckNoOtherFence(Source& source, const FollowState& state);
 
 }  // namespace cairn::kv::etcd::takeover

@@ -66,8 +66,7 @@ absl::Status StartCutover(Forwarder& forwarder, FollowState state) {
 
 }  // namespace
 
-Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes) {
-  const std::string& trouble = notes.trouble;
+Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const std::string& trouble) {
   LocalGroup& local = forwarder.local;
   MigrationStatus status;
   absl::Status changed;
@@ -88,7 +87,6 @@ Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, cons
     }
   } while (changed == errors::FollowConflict());
   CAIRN_RETURN_IF_ERROR(changed);
-  if (!notes.warning.empty()) status.add_warnings(notes.warning);
   return std::make_unique<KvResult>(api::ResultOf(status, local.revision()));
 }
 
@@ -269,7 +267,7 @@ void ForwardedCalls::Serve(const api::MethodInfo& method, const Principal& sende
         route != nullptr
             ? route->serve(
                   {.forwarder = forwarder_, .sender = sender, .request = request, .deadline = deadline})
-            : ServeMigrationCall(forwarder_, method.name, notes_());
+            : ServeMigrationCall(forwarder_, method.name, trouble_());
     // etcd's revision may be below an event delivered here, or above the next serializable read.
     if (route != nullptr && result.ok() && *result != nullptr) (*result)->revision = local.revision();
     result.ok() ? done(absl::OkStatus(), *std::move(result)) : done(result.status(), nullptr);

@@ -9,21 +9,16 @@
 
 namespace cairn::kv::etcd::takeover {
 
-// What only this member knows. Either may be empty.
-struct MemberNotes {
-  std::string trouble;  // The latest error of its background jobs.
-  std::string warning;
-};
-
 // Serves a method of cairn.v1.Migration until cairn has taken over. Blocks a thread of the forwarder.
-Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const MemberNotes& notes);
+// `trouble` is the latest error of this member's background jobs, or empty.
+Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, const std::string& trouble);
 
 // The calls that need etcd and are no Raft commands of the same form: lease reads, logins, changes of users
 // and roles, and the migration's own. Thread-safe: they run on the forwarder's threads.
 class ForwardedCalls final : public api::Upstream {
  public:
-  ForwardedCalls(Forwarder& forwarder, std::function<MemberNotes()> notes)
-      : forwarder_(forwarder), notes_(std::move(notes)) {}
+  ForwardedCalls(Forwarder& forwarder, std::function<std::string()> trouble)
+      : forwarder_(forwarder), trouble_(std::move(trouble)) {}
 
   // Whether Serve() implements the method.
   static bool Serves(const api::MethodInfo& method);
@@ -33,7 +28,7 @@ class ForwardedCalls final : public api::Upstream {
 
  private:
   Forwarder& forwarder_;
-  const std::function<MemberNotes()> notes_;
+  const std::function<std::string()> trouble_;
 };
 
 }  // namespace cairn::kv::etcd::takeover

@@ -19,34 +19,16 @@
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/base/join_text.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
 
-// The client URLs that need no certificate, if this member presents one to etcd.
-std::vector<std::string> UnguardedListeners(const Settings& settings) {
-  std::vector<std::string> open;
-  if (settings.follow->cert_file.empty()) return open;
-  const bool checks =
-      settings.client_tls && (settings.client_tls->client_cert_auth || !settings.client_tls->ca_file.empty());
-  for (const auto* urls : {&settings.listen_client_urls, &settings.listen_client_http_urls}) {
-    for (const Url& url : *urls) {
-      if (url.path.empty() && !(url.tls && checks)) open.push_back(EscapeInvalidUtf8(url.text));
-    }
-  }
-  return open;
-}
-
 class EtcdTakeover final : public Takeover {
  public:
-  EtcdTakeover(const Settings& settings, std::unique_ptr<SourceConnection> connection, raft::Group& group,
-               KvDatabase& database, RevisionFeed& hub, Scratch scratch)
-      : unguarded_(UnguardedListeners(settings)),
-        connection_(std::move(connection)),
-        local_(group, database, hub),
-        scratch_(std::move(scratch)) {}
+  EtcdTakeover(std::unique_ptr<SourceConnection> connection, raft::Group& group, KvDatabase& database,
+               RevisionFeed& hub, Scratch scratch)
+      : connection_(std::move(connection)), local_(group, database, hub), scratch_(std::move(scratch)) {}
   ~EtcdTakeover() override { Stop(); }
 
   RevisionFeed& feed() override { return local_; }
@@ -67,7 +49,7 @@ class EtcdTakeover final : public Takeover {
     // These jobs run on every member, since the leader may be the one that cannot reach etcd.
     Repeat("cairn-probe", kProbeEtcd, kEverySecond, [this](State) { return Probe(); });
     Repeat("cairn-fence", kFenceTimeout, kEverySecond,
-           [this](State state) { return fence_timeout_.Step(state, Notes().trouble); });
+           [this](State state) { return fence_timeout_.Step(state, Trouble()); });
     // The request that raises a fence may arrive after its cut-over was cancelled.
     Repeat("cairn-fence", kFenceCleanup, kPolling,
            [this](State state) { return RemoveCancelledFences(source_, state); });
@@ -92,7 +74,6 @@ class EtcdTakeover final : public Takeover {
     cairn::v1::MemberDetails::Takeover& takeover = *details.mutable_takeover();
     takeover.set_loading(state.phase <= FollowPhase::kLoading);
     takeover.set_overdue_fence_seconds(fence_timeout_.Overdue(state).count());
-    if (IsOpenToAll()) takeover.mutable_open_listeners()->Add(unguarded_.begin(), unguarded_.end());
     const absl::MutexLock lock(&mu_);
     takeover.set_stalled(state.diverged || (Clock::now() < trouble_until_ &&
                                             trouble_until_ - trouble_since_ > 2 * kTroubleLifetime));
@@ -151,10 +132,6 @@ class EtcdTakeover final : public Takeover {
 
   // Also keeps the connection open and finds a dead one: etcd rejects pings while no call is in flight.
   absl::Status Probe() {
-    if (!warned_of_listeners_ && IsOpenToAll()) {
-      warned_of_listeners_ = true;
-      LogWarning(Notes().warning);
-    }
     CAIRN_RETURN_IF_ERROR(connection_->ReloadTls());
     absl::Status status = source_.Header().status();
     // Not earlier, so that the file can be changed before etcd's password is.
@@ -163,11 +140,6 @@ class EtcdTakeover final : public Takeover {
     const absl::MutexLock lock(&mu_);
     source_error_ = status.ok() ? "" : EscapeInvalidUtf8(DescribeError(status));
     return status;
-  }
-
-  [[nodiscard]] bool IsOpenToAll() const {
-    return !unguarded_.empty() && local_.phase() > FollowPhase::kLoading &&
-           !local_.database().auth()->enabled;
   }
 
   // Ends the tokens of a user whose password was changed at etcd.
@@ -195,20 +167,11 @@ class EtcdTakeover final : public Takeover {
     trouble_until_ = Clock::now() + kTroubleLifetime;
   }
 
-  MemberNotes Notes() const {
-    MemberNotes notes;
-    if (IsOpenToAll()) {
-      notes.warning = fmt::format(
-          "anybody who reaches {} reads and writes etcd with --follow-etcd-cert: require client "
-          "certificates there, with https:// and --trusted-ca-file",
-          JoinText(unguarded_, ", "));
-    }
+  std::string Trouble() const {
     const absl::MutexLock lock(&mu_);
-    if (Clock::now() < trouble_until_) notes.trouble = trouble_;
-    return notes;
+    return Clock::now() < trouble_until_ ? trouble_ : "";
   }
 
-  const std::vector<std::string> unguarded_;
   const std::unique_ptr<SourceConnection> connection_;
   LocalGroup local_;
   Source source_{*connection_, [this] { return local_.state().source_cluster_id; }};
@@ -219,11 +182,10 @@ class EtcdTakeover final : public Takeover {
   FenceTimeout fence_timeout_{local_, source_};
   Forwarder forwarder_{local_, source_, auth_};
   ForwardingGroup group_{forwarder_};
-  ForwardedCalls calls_{forwarder_, [this] { return Notes(); }};
+  ForwardedCalls calls_{forwarder_, [this] { return Trouble(); }};
   LimitedWarning warning_{"cannot follow etcd at present"};
   std::vector<Thread> threads_;
   std::atomic<int> running_jobs_ = 0;
-  bool warned_of_listeners_ = false;  // The probe's.
 
   mutable absl::Mutex mu_;
   std::string source_error_ ABSL_GUARDED_BY(mu_);
@@ -240,8 +202,7 @@ absl::StatusOr<std::unique_ptr<Takeover>> Takeover::Create(const Settings& setti
                                                            RevisionFeed& hub, const Scratch& scratch) {
   auto connection = SourceConnection::Open(*settings.follow, std::move(tls));
   if (!connection.ok()) return Annotate(connection.status(), "--follow-etcd");
-  auto takeover =
-      std::make_unique<EtcdTakeover>(settings, *std::move(connection), group, database, hub, scratch);
+  auto takeover = std::make_unique<EtcdTakeover>(*std::move(connection), group, database, hub, scratch);
   CAIRN_RETURN_IF_ERROR(takeover->CheckUsable());
   return takeover;
 }

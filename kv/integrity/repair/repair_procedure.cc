@@ -55,7 +55,8 @@ absl::StatusOr<RepairCall> EntryFetch::Step(std::span<const Response> responses)
     call.request.set_entries_from(Next(own.index).value());
     return call;
   }
-  if (own != source_.fence) {
+  // Copies cannot show that this store is the wrong one. The member keeps it, and reports its digest later.
+  if (own != source_.fence && !source_.relies_on_copies) {
     return absl::DataLossError("the store differs from that of the majority");
   }
   reached_ = database_->state_machine().recovered().last;
@@ -121,6 +122,7 @@ absl::Status SnapshotFetch::Install() {
     return Annotate(applied.status(), fmt::format("the snapshot of {}", source_.url));
   }
   reached_ = *applied;
+  CAIRN_RETURN_IF_ERROR(store_directory_.MarkUnconfirmedCopy());
   return incoming_->MakeCurrent();
 }
 

@@ -129,6 +129,7 @@ void Service::Digest(raft::Index index, Done done) {
     if (!digest) return done(absl::OutOfRangeError(fmt::format("it has no digest after entry {}", index)));
     v1::RepairResponse response = NewResponse();
     response.set_digest(*digest);
+    response.set_unconfirmed_copy(deps_.database.is_unconfirmed_copy());
     done(std::move(response));
   };
   if (deps_.database.digest().index >= index) return respond(absl::OkStatus());

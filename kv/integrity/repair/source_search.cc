@@ -67,6 +67,14 @@ absl::StatusOr<RepairCall> SourceSearch::OnDigests(std::span<const Response> res
              response->digest() == source_.fence.value;
     });
   };
+  const auto confirms_independently = [&](raft::NodeId voter) {
+    return confirms(voter) && std::ranges::none_of(responses, [&](const Response& response) {
+             return response.ok() && response->header().member_id() == voter.value() &&
+                    response->unconfirmed_copy();
+           });
+  };
+  // Copies still count as a source, since their confirmation may need this member's report.
+  source_.relies_on_copies = !raft::QuorumAgrees(*config_, confirms_independently);
   if (raft::QuorumAgrees(*config_, confirms)) return RepairCall();
   return Reject(fmt::format("no majority confirms its digest after entry {}", source_.fence.index));
 }

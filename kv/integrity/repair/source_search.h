@@ -15,6 +15,7 @@ namespace cairn::kv::repair {
 struct RepairSource {
   std::string url = {};
   StateDigest fence = {};
+  bool relies_on_copies = false;  // Without the unconfirmed copies, no quorum has that digest.
 };
 
 // Whether the voters other than `self` are enough for a quorum.

@@ -9,6 +9,7 @@
 #include "kv/config/urls.h"
 #include "kv/datadir/checksummed_file.h"
 #include "kv/model/text.h"
+#include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
 #include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/open_store.h"
@@ -106,7 +107,8 @@ absl::Status NodeArchive::Open(const Settings& settings) {
                            recovery::ReadObjectKey(settings.archive->key_file));
     key_id_ = key.id;
   }
-  source_ = std::make_unique<recovery::archive::ChangeSource>(recovery::archive::ChangeSource::Options());
+  source_ = std::make_unique<recovery::archive::ChangeSource>(recovery::archive::ChangeSource::Options{
+      .now = RevisionClock::Estimate, .clock_is_disputed = RevisionClock::IsDisputed});
   return absl::OkStatus();
 }
 

@@ -29,10 +29,6 @@ class InitialVersion final : public Part {
       is_new_ ? Raise(stop) : LogUnfinishedUpgrade(stop);
     });
   }
-  void Describe(cairn::v1::MemberDetails& details) const override {
-    if (member_.settings.restore && !member_.settings.found_before && IsUnfinished())
-      details.add_waiting_settings(cairn::v1::MemberDetails::RESTORE_WITHOUT_DEADLINE);
-  }
   void Stop(Stage stage, bool /*graceful*/) override {
     if (stage == Stage::kServing) thread_.RequestStop();
     if (stage == Stage::kClientsDrained) thread_.Stop();

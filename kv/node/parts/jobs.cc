@@ -41,7 +41,7 @@ CompactionSchedule::FindByAge FindByStamps(const PartContext& member) {
   return [&reader = member.database().reader(), joined, wall_start = WallTimeNow(),
           start = std::chrono::steady_clock::now()](std::chrono::milliseconds age) {
     const std::int64_t elapsed = (std::chrono::steady_clock::now() - start) / std::chrono::milliseconds(1);
-    const WallTime now = std::min(WallTimeNow(), WallTime{wall_start.value() + elapsed});
+    const WallTime now = std::min(RevisionClock::Estimate(), WallTime{wall_start.value() + elapsed});
     if (now.value() - joined.value() < age.count()) return Revision{0};
     return LastRevisionOlderThan(reader, age, now).value_or(Revision{0});
   };
@@ -199,11 +199,14 @@ class Jobs final : public Part {
   RootGroup as_root_{member_.replica, database_};
   const std::function<std::shared_ptr<const Alarms>()> alarms_ = [this] { return database_.alarms(); };
 
-  StateComparison state_comparison_{as_root_,
-                                    storage_.divergence_detector(),
-                                    storage_.corruption_state(),
-                                    {.digest = [this] { return database_.digest(); }, .alarms = alarms_},
-                                    {.self = member_.self()}};
+  StateComparison state_comparison_{
+      as_root_,
+      storage_.divergence_detector(),
+      storage_.corruption_state(),
+      {.digest = [this] { return database_.digest(); },
+       .alarms = alarms_,
+       .is_unconfirmed_copy = [this] { return database_.is_unconfirmed_copy(); }},
+      {.self = member_.self()}};
   Quarantine quarantine_{
       storage_.corruption_state(),
       {.directory = storage_.directory().path(),

@@ -30,6 +30,8 @@ std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);
 std::unique_ptr<Part> MakePrefixQuotaReports(const PartContext& member);
 // Lets quiet watches resume at the peers, and after a restart.
 std::unique_ptr<Part> MakeQuietRangeExchange(const PartContext& member, QuietRanges& ranges);
+// Keeps the times of revisions right on a member whose clock is wrong, and reports that clock.
+std::unique_ptr<Part> MakeClockComparison(const PartContext& member);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);
 // Serves the peers that repair themselves, and reports this member's past repairs.
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);

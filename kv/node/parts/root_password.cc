@@ -12,6 +12,7 @@
 #include "kv/auth/change.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/password.h"
+#include "kv/config/security_settings.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/model/errors.h"
 #include "kv/node/node_auth.h"
@@ -23,22 +24,10 @@
 namespace cairn::kv::node {
 namespace {
 
-// Rejects clients until authentication is on, and turns it on. Any member does that, not only the leader: a
-// rolling restart waits for the first member that has the flag.
-//
-// Releases up to 0.5.0 ignore Bitnami's variables, so their clusters may have clients without a login. Such a
-// variable is therefore dormant until the upgrade is finished. A store that nobody has written to is taken
-// for a new cluster's, which must not be open while it waits for its last founder.
-class RootPassword final : public Part {
+// Rejects clients while it is not ready.
+class AuthGate : public Part {
  public:
-  struct Options {
-    std::string password;
-    std::string_view setting;  // Where the password comes from, for messages.
-    bool waits_for_upgrade = false;
-    bool serves_if_blocked = false;  // While authentication cannot be enabled, as with a member down.
-  };
-
-  RootPassword(const PartContext& member, Options options) : member_(member), options_(std::move(options)) {}
+  explicit AuthGate(const PartContext& member) : member_(member) {}
 
   void Extend(ApiDependencies& api) override {
     api.follow.phase = [this] {
@@ -49,6 +38,62 @@ class RootPassword final : public Part {
       return kAwaitsAuth;
     };
   }
+
+ private:
+  const PartContext& member_;
+};
+
+// Rejects clients while authentication is off, for settings that forbid an open store but give no password.
+class RequiredAuth final : public AuthGate {
+ public:
+  explicit RequiredAuth(const PartContext& member) : AuthGate(member), member_(member) {}
+
+  absl::Status Step(const Tick& tick) override {
+    // A member that joins, or that loads etcd's data, has yet to learn whether authentication is on.
+    if (IsReady() || member_.phase() <= api::MemberPhase::kLoading || !member_.replica.has_leader())
+      log_at_ = tick.now + kLogDelay;
+    if (tick.now < log_at_) return absl::OkStatus();
+    log_at_ = tick.now + std::chrono::minutes(1);
+    const Settings& settings = member_.settings;
+    LogError("serving no clients while authentication is off",
+             {{"reason", settings.forbids_open_store
+                             ? std::string(MessageOf(CheckOpenStoreAllowed(settings)))
+                             : fmt::format("anybody who reaches {} would use etcd with --follow-etcd-cert; "
+                                           "require client certificates there, with https:// and "
+                                           "--trusted-ca-file, or set ALLOW_NONE_AUTHENTICATION=yes",
+                                           settings.open_follower_url)}});
+    return absl::OkStatus();
+  }
+  [[nodiscard]] bool IsReady() const override {
+    return (!member_.settings.forbids_open_store && member_.phase() == api::MemberPhase::kIndependent) ||
+           member_.database().auth()->enabled;
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kLogDelay{500};
+
+  const PartContext& member_;
+  std::chrono::steady_clock::time_point log_at_;
+};
+
+// Rejects clients until authentication is on, and turns it on. Any member does that, not only the leader: a
+// rolling restart waits for the first member that has the flag.
+//
+// Releases up to 0.5.0 ignore Bitnami's variables, so their clusters may have clients without a login. Such a
+// variable therefore enables nothing until the upgrade is finished, and stops only this member. A store that
+// nobody has written to is taken for a new cluster's, which must not be open while it waits for its last
+// founder.
+class RootPassword final : public AuthGate {
+ public:
+  struct Options {
+    std::string password;
+    std::string_view setting;  // Where the password comes from, for messages.
+    bool waits_for_upgrade = false;
+  };
+
+  RootPassword(const PartContext& member, Options options)
+      : AuthGate(member), member_(member), options_(std::move(options)) {}
+
   void Start() override {
     thread_ = Thread("cairn-root", [this](const std::stop_token& stop) { Run(stop); });
   }
@@ -59,9 +104,7 @@ class RootPassword final : public Part {
           fmt::format("{} will enable authentication again at this member's next start", options_.setting));
     return absl::OkStatus();
   }
-  [[nodiscard]] bool IsReady() const override {
-    return was_enabled_ || stays_open_ || member_.database().auth()->enabled || IsDormant();
-  }
+  [[nodiscard]] bool IsReady() const override { return was_enabled_ || member_.database().auth()->enabled; }
   void Describe(cairn::v1::MemberDetails& details) const override {
     if (IsDormant() && !member_.database().auth()->enabled)
       details.add_waiting_settings(cairn::v1::MemberDetails::ROOT_PASSWORD_VARIABLE);
@@ -88,12 +131,14 @@ class RootPassword final : public Part {
       if (stop_.stop_requested()) return false;
     }
     if (!IsDormant() || member_.database().auth()->enabled) return true;
-    stays_open_ = true;
-    LogWarning(
-        fmt::format("{} has no effect until 'cairnctl cluster finish-upgrade --force'; the store is open to "
-                    "anybody. --root-password-file enables authentication at once",
-                    options_.setting));
-    while (IsDormant() && !stop_.stop_requested()) SleepUnlessStopped(stop_, kDormantPoll);
+    LogError(
+        "serving no clients while authentication is off",
+        {{"reason",
+          fmt::format("{} would lock out the clients of a cluster from 0.5.0 or earlier; unset it, or give "
+                      "--root-password-file to enable authentication",
+                      options_.setting)}});
+    while (IsDormant() && !member_.database().auth()->enabled && !stop_.stop_requested())
+      SleepUnlessStopped(stop_, kDormantPoll);
     return !stop_.stop_requested();
   }
 
@@ -105,10 +150,8 @@ class RootPassword final : public Part {
       const absl::Status status = Enable();
       if (status.ok()) return Finish();
       if (member_.database().auth()->enabled || stop.stop_requested()) continue;
-      if (options_.serves_if_blocked) stays_open_ = true;
       if (std::exchange(logged, status) != status)
-        LogWarning(stays_open_ ? "the store stays open to anybody until authentication is enabled"
-                               : "serving no clients until authentication is enabled",
+        LogWarning("serving no clients until authentication is enabled",
                    {{"reason", std::string(MessageOf(status))}});
     }
   }
@@ -175,7 +218,6 @@ class RootPassword final : public Part {
 
   const PartContext& member_;
   const Options options_;
-  std::atomic<bool> stays_open_ = false;
   std::atomic<bool> was_enabled_ =
       false;                      // After a read barrier. From then on, `auth disable` has its effect.
   bool logged_disabled_ = false;  // The main thread's.
@@ -184,18 +226,20 @@ class RootPassword final : public Part {
   Thread thread_;
 };
 
-std::unique_ptr<Part> MakeFromVariables(const PartContext& member) {
+absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& member) {
+  const Settings& settings = member.settings;
+  if (settings.forbids_open_store || !settings.open_follower_url.empty())
+    return std::make_unique<RequiredAuth>(member);
   const bool is_new = member.storage.directory().is_new();
-  const absl::StatusOr<std::optional<std::string>> password = RootPasswordFromVariables(member.settings);
-  if (!password.ok() || !*password) return std::make_unique<Part>();  // The start has warned of an error.
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<std::string> password, RootPasswordFromVariables(settings));
+  if (!password) return std::make_unique<Part>();
   const bool is_in_use = !is_new && member.database().reader().current_revision() > Revision{1};
   // A cluster that this release has founded on etcd's data has had no upgrade, even if it has missed its
   // raise.
   const bool is_imported = is_in_use && member.database().WantsNewestVersion().value_or(false);
-  return std::make_unique<RootPassword>(member, RootPassword::Options{.password = **password,
-                                                                      .setting = "ETCD_ROOT_PASSWORD",
-                                                                      .waits_for_upgrade = !is_imported,
-                                                                      .serves_if_blocked = is_in_use});
+  return std::make_unique<RootPassword>(
+      member, RootPassword::Options{
+                  .password = *password, .setting = "ETCD_ROOT_PASSWORD", .waits_for_upgrade = !is_imported});
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "kv/api/port/net/acceptor.h"
 #include "kv/auth/jwt_signer.h"
 #include "kv/auth/password.h"
+#include "kv/config/security_settings.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/etcd/swap/etcd_release.h"
 #include "kv/etcd/swap/layout.h"
@@ -168,6 +169,7 @@ absl::Status CheckEtcdDirectories(const Settings& settings) {
 
 absl::Status CheckBeforeSwap(const Settings& settings, Ports ports) {
   CAIRN_RETURN_IF_ERROR(etcd::swap::CheckNotFollowing(settings));
+  CAIRN_RETURN_IF_ERROR(CheckOpenStoreAllowed(settings));
   CAIRN_RETURN_IF_ERROR(etcd::swap::ChecksOfRelease(settings.previous_etcd_version, "").status());
   CAIRN_RETURN_IF_ERROR(CheckEtcdDirectories(settings));
   CAIRN_RETURN_IF_ERROR(CheckNamedFiles(settings));

@@ -17,6 +17,7 @@
 #include "cairn/enrollment.pb.h"
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/peer/offline_server.h"
+#include "kv/config/make_settings.h"
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
@@ -25,7 +26,6 @@
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
-#include "kv/node/node_auth.h"
 #include "kv/node/node_options.h"
 #include "kv/node/preflight/preflight.h"
 #include "kv/node/supervision/found_from_backup.h"
@@ -74,15 +74,15 @@ void OfferToFound(const Settings& settings, const Bootstrap& founding, Joiner::O
   }
   options.own.set_cluster(founding.cluster.value());
   options.own.set_member(founding.self.value());
+  const std::string& first = settings.initial_cluster.front().name;
+  if (settings.restore && first != settings.name) options.restorer = first;
+  if (options.restorer.empty()) options.may_found = CheckMayFoundCluster(settings);
   if (!settings.restore) return;
   // Founders compare this ID, so none starts empty while another expects a restore.
   const RestoreSettings& restore = *settings.restore;
   options.own.set_cluster(
       Checksum(fmt::format("{}\n{}\n{}", restore.source, restore.history, restore.to.value_or("")),
                founding.cluster.value()));
-  if (const std::string& first = settings.initial_cluster.front().name; first != settings.name)
-    options.restorer = first;
-  options.restores_without_deadline = options.restorer.empty() && NeedsDeadline(settings);
 }
 
 Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& former) {
@@ -338,8 +338,6 @@ absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const Resources& 
   }
   if (!outcome.admission) {
     CAIRN_ASSERT(!former.has_past(), "{} would found a cluster", settings.data_directory);
-    // A restore without a deadline is that of release 0.5.0, which ignored the variables.
-    if (!settings.restore || settings.found_before) CAIRN_RETURN_IF_ERROR(CheckAuthVariables(settings));
     LogInfo("founding a new cluster", {{"evidence", outcome.plan.evidence}});
     return Outcome{.founds = true};
   }

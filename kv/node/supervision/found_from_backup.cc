@@ -36,7 +36,7 @@ absl::StatusOr<recovery::RestoredMember> RestoreSource(const Settings& settings,
       LogWarning("the backup has a warning", {{"text", warning}});
     if (const std::string dropped = etcd::WarningOfDroppedQuotas(restore.source); !dropped.empty())
       LogWarning(dropped);
-    const std::int64_t usual_bump = etcd::WasWrittenByEtcd(restore.source) ? 0 : recovery::kRevisionBump;
+    const std::int64_t usual_bump = etcd::WasWrittenByEtcd(restore.source) ? 0 : kRevisionBump;
     return etcd::RestoreFile(settings, restore.source, recovery::BackupDigest::kRequired,
                              restore.revision_bump.value_or(usual_bump), LogRestoreProgress());
   }
@@ -61,11 +61,6 @@ void RemoveSelfSignedFiles(const std::optional<tls::Policy>& policy) {
 }
 
 }  // namespace
-
-bool NeedsDeadline(const Settings& settings) {
-  return !settings.restore->is_archive() &&
-         !recovery::CheckDeadline(settings, etcd::RecordedClusterVersion(settings.restore->source)).ok();
-}
 
 absl::Status FoundFromBackup(const Settings& settings, const Resources& resources) {
   CAIRN_ASSERT(settings.restore && !settings.joins && settings.initial_cluster.front().name == settings.name,

@@ -11,8 +11,4 @@ namespace cairn::kv::node {
 // REQUIRES: the Joiner has decided to found the cluster.
 absl::Status FoundFromBackup(const Settings& settings, const Resources& resources);
 
-// Whether the head of the file in --restore-from shows that it needs --found-before, which is not set. For
-// other sources the restore finds that out.
-[[nodiscard]] bool NeedsDeadline(const Settings& settings);
-
 }  // namespace cairn::kv::node

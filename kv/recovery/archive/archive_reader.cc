@@ -104,7 +104,7 @@ class HistoryReader final : public ArchiveReader {
     if (error || ::mkdtemp(scratch.data()) == nullptr)
       return absl::ErrnoToStatus(error ? error.value() : errno, "cannot create a directory in TMPDIR");
     const absl::Cleanup remove = [&scratch] { files::RemoveTree(scratch); };
-    ArchiveRestoreOptions options{.revision_bump = 0, .progress = options_.progress};
+    ArchiveRestoreOptions options{.revision_bump = 0, .progress = options_.progress, .keys_only = true};
     options.members.config.voters.emplace_back(1);  // A store without members cannot be opened.
     options.members.members.push_back({.id = raft::NodeId{1}});
     CAIRN_RETURN_IF_ERROR(RestoreTarget(*objects_, catalog_, target, scratch + "/store", options).status());

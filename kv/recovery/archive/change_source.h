@@ -29,6 +29,7 @@ class ChangeSource final : public StoreObserver {
     std::function<std::int64_t()> monotonic_ms = [] {
       return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
     };
+    std::function<bool()> clock_is_disputed = [] { return false; };  // Whether `now` may be wrong.
   };
 
   // The store's present state, and the changes of rows that lead to it.
@@ -41,6 +42,7 @@ class ChangeSource final : public StoreObserver {
 
   [[nodiscard]] WallTime now() const { return options_.now(); }
   [[nodiscard]] std::int64_t monotonic_ms() const { return options_.monotonic_ms(); }
+  [[nodiscard]] bool clock_is_disputed() const { return options_.clock_is_disputed(); }
   absl::StatusOr<pb::Position> Position();
   // With `all_rows`, or if the journal does not reach back to `after`, the rows end with a full copy.
   absl::StatusOr<Cut> CutAfter(const pb::Position& after, bool all_rows);

@@ -22,14 +22,16 @@ bool IsInPeriod(const pb::Position& at, const pb::ClockPeriod& period) {
 
 }  // namespace
 
-void AddClockReading(pb::Manifest& manifest, const pb::Position& reading, std::optional<bool> stepped) {
+void AddClockReading(pb::Manifest& manifest, const pb::Position& reading, ClockState clock) {
   auto& periods = *manifest.mutable_periods();
-  if (periods.empty() ||
-      stepped.value_or(std::abs(reading.time() - periods.rbegin()->last().time()) > kClockToleranceMs)) {
+  if (periods.empty() || clock.disputed != periods.rbegin()->disputed() ||
+      clock.stepped.value_or(std::abs(reading.time() - periods.rbegin()->last().time()) >
+                             kClockToleranceMs)) {
     if (periods.size() >= kMaxClockPeriods) periods.erase(periods.begin());
     pb::ClockPeriod& period = *periods.Add();
     *period.mutable_first() = reading;
-    period.set_stepped(stepped.value_or(false));
+    period.set_stepped(clock.stepped.value_or(false));
+    period.set_disputed(clock.disputed);
   }
   *periods.rbegin()->mutable_last() = reading;
 }
@@ -86,7 +88,25 @@ RevisionCandidates ClockPeriods::Candidates() const {
   return all;
 }
 
+// A disputed period may lie anywhere between the undisputed ones around it, whatever its own times say.
+std::optional<RevisionCandidates> ClockPeriods::Dispute() const {
+  std::optional<RevisionCandidates> found;
+  for (const pb::ClockPeriod& period : periods_) {
+    if (period.disputed()) {
+      found = {.first = found ? found->first : Revision{period.first().revision()},
+               .last = Revision{period.last().revision()}};
+    } else if (time_ < period.first().time()) {
+      break;
+    } else {
+      found.reset();
+      if (HasTime(period)) break;
+    }
+  }
+  return found;
+}
+
 std::optional<RevisionCandidates> ClockPeriods::Doubt() const {
+  if (const std::optional<RevisionCandidates> disputed = Dispute()) return disputed;
   for (int i = 1; !credible_ && i < periods_.size(); ++i) {
     const pb::ClockPeriod& before = periods_[i - 1];
     const pb::ClockPeriod& after = periods_[i];

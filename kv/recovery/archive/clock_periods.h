@@ -7,9 +7,13 @@
 
 namespace cairn::kv::recovery::archive {
 
-// Adds a reading of the leader's clock to the manifest's periods, before its end moves there. `stepped` is
-// unknown for the first reading of a leader.
-void AddClockReading(pb::Manifest& manifest, const pb::Position& reading, std::optional<bool> stepped);
+struct ClockState {
+  std::optional<bool> stepped;  // Unknown for the first reading of a leader.
+  bool disputed = false;        // No majority of the members' clocks agrees.
+};
+
+// Adds a reading of the leader's clock to the manifest's periods, before its end moves there.
+void AddClockReading(pb::Manifest& manifest, const pb::Position& reading, ClockState clock);
 
 // Drops periods that end before the log index. The last long one stays, as it may contradict those after it.
 void ExpireClockPeriods(pb::Manifest& manifest, std::uint64_t index);
@@ -30,10 +34,12 @@ class ClockPeriods {
   // The revisions that all periods allow.
   [[nodiscard]] RevisionCandidates Candidates() const;
 
-  // If the time is between periods and a clock next to it is in doubt, the revisions of those periods.
+  // If only disputed periods can have the time, or it is between periods and a clock next to it is in doubt,
+  // the revisions of those periods.
   [[nodiscard]] std::optional<RevisionCandidates> Doubt() const;
 
  private:
+  [[nodiscard]] std::optional<RevisionCandidates> Dispute() const;
   [[nodiscard]] bool HasTime(const pb::ClockPeriod& period) const;
   [[nodiscard]] bool IsOverruled(const pb::ClockPeriod& period) const;
 

@@ -134,7 +134,7 @@ class Replayer {
 //
 // A leader that has lost such changes, as by a restart while the destination was down, ends its upload with a
 // copy of all rows. Where that copy differs from the rows that the records before it lead to, something
-// changed at an unknown moment of that upload. A target within it gets the earlier state.
+// changed at an unknown moment of that upload. A target within it could revive what was revoked.
 class UndatedAuthChanges {
  public:
   // `restored` are the rows at the target.
@@ -148,15 +148,15 @@ class UndatedAuthChanges {
     if (!IsRow(record)) return;
     if (record.row().empty()) {
       before_copy_ = std::exchange(rows_, {});
-      copy_time_ = WallTime{record.time()};
+      copy_revision_ = record.revision();
     } else if (record.row().starts_with(schema::kAuthRowPrefix)) {
       ApplyRow(record, rows_);
     }
   }
 
-  [[nodiscard]] std::optional<std::string> Warning(const Target& target) const {
+  [[nodiscard]] absl::Status Check() const {
     constexpr std::size_t kMaxNames = 10;
-    if (!before_copy_ || *before_copy_ == rows_) return std::nullopt;
+    if (!before_copy_ || *before_copy_ == rows_) return absl::OkStatus();
     std::vector<std::pair<std::string, std::string>> differing;
     std::ranges::set_symmetric_difference(*before_copy_, rows_, std::back_inserter(differing));
     std::vector<std::string> names;
@@ -171,29 +171,23 @@ class UndatedAuthChanges {
       names[kMaxNames] = fmt::format("and {} more", names.size() - kMaxNames);
       names.resize(kMaxNames + 1);
     }
-    return fmt::format(
-        "the archive does not show when these changed, so revoked passwords and permissions may work again: "
-        "{}. Repeat those changes{}",
-        names.empty() ? "the auth settings" : JoinText(names, ", "), OtherMoment(target));
+    return absl::FailedPreconditionError(fmt::format(
+        "the archive does not show whether these changed before or after that moment, so revoked "
+        "passwords and permissions could work again: {}. Restore an earlier time, or --to {}, which has "
+        "those changes; `cairnctl undo` with --archive then takes keys further back",
+        names.empty() ? "the auth settings" : JoinText(names, ", "), copy_revision_));
   }
 
  private:
-  // An upload ends just before the time of its copy, so the span has that time only after a further upload.
-  // Until then `now` means the copy, unless a gap follows: the archive's end may then be days later.
-  [[nodiscard]] std::string OtherMoment(const Target& target) const {
-    if (copy_time_.value() <= target.span->end().time())
-      return ", or restore with --to " + FormatWallTime(copy_time_);
-    return target.span == &LastSpan(*target.manifest) ? ", or restore with --to now" : "";
-  }
-
   Rows rows_;
   std::optional<Rows> before_copy_;
-  WallTime copy_time_;
+  std::int64_t copy_revision_ = 0;
 };
 
 std::uint64_t RestoreChecksum(const Target& target, const pb::Base& base, std::int64_t bump) {
-  // The newest state of a running cluster can change without a revision.
-  const std::uint64_t end = target.time == kMaxWallTime ? target.span->end().segment() : 0;
+  // The newest state of a running cluster can change without a revision, and so can its last revision's.
+  std::uint64_t end = target.time == kMaxWallTime ? target.span->end().segment() : 0;
+  if (target.time == kUnknownTime) end = target.index;
   return Checksum(fmt::format("{} {} {} {}", target.revision, target.time, end, bump), base.id());
 }
 
@@ -232,8 +226,8 @@ absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectSto
   };
   CAIRN_RETURN_IF_ERROR(ForEachRecord(
       objects, target, base, progress, [&](const pb::Record& record) { return replayer.Apply(record); },
-      options.on_warning ? look_ahead : nullptr));
-  if (const auto warning = undated ? undated->Warning(target) : std::nullopt) options.on_warning(*warning);
+      options.keys_only ? nullptr : look_ahead));
+  if (undated) CAIRN_RETURN_IF_ERROR(undated->Check());
   CAIRN_RETURN_IF_ERROR(replayer.Finish());
   if (generation->state().revision != target.revision) {
     return absl::DataLossError(fmt::format("the archived changes lead to revision {}, not to {}",
@@ -246,14 +240,17 @@ absl::Status ReplayOnto(const std::shared_ptr<Generation>& generation, ObjectSto
 
 }  // namespace
 
-absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog,
-                                               const Target& target, const std::string& directory,
+absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog, Target target,
+                                               const std::string& directory,
                                                const ArchiveRestoreOptions& options) {
   absl::Status damage;
   std::optional<std::uint64_t> replay_failed_from;  // An earlier base would need the same segments.
   for (const pb::Base* base : BasesFor(target)) {
     if (replay_failed_from && base->position().segment() <= *replay_failed_from) continue;
     if (!damage.ok() && options.on_retry) options.on_retry(damage);
+    if (target.time == kUnknownTime && !options.keys_only) {
+      CAIRN_ASSIGN_OR_RETURN(target.index, FindLastIndex(objects, target, *base, options.progress));
+    }
     const std::int64_t bump = ChooseBump(catalog, target, *base, options);
     const auto replay = [&](const std::shared_ptr<Generation>& generation) {
       replay_failed_from = base->position().segment();
@@ -297,6 +294,22 @@ absl::StatusOr<std::optional<Moment>> MomentToRestore(const MemberRestore& reque
   return *moment;
 }
 
+// Rejects a target that was chosen by default, if the archive shows that there may be a later or another one.
+absl::Status CheckDefaultsAreSafe(const MemberRestore& request, const Catalog& catalog,
+                                  const Target& target) {
+  const auto unreadable = std::ranges::find_if(catalog.problems, absl::IsFailedPrecondition);
+  if (request.history.empty() && unreadable != catalog.problems.end()) {
+    return Annotate(*unreadable, fmt::format("the archive may have another history; to restore the one that "
+                                             "can be read, give --archive-history {}",
+                                             catalog.IdOf(*target.manifest)));
+  }
+  if (target.time != kMaxWallTime || target.span == &LastSpan(*target.manifest)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("the cluster reached {}, but no base backup follows the archive's last gap; --to {} "
+                  "restores the state before that gap",
+                  Describe(EndOf(*target.manifest)), target.revision));
+}
+
 void AnnounceRestore(const MemberRestore& request, const Catalog& catalog, const Target& target,
                      bool several_members) {
   for (const absl::Status& problem : catalog.problems)
@@ -309,12 +322,8 @@ void AnnounceRestore(const MemberRestore& request, const Catalog& catalog, const
         catalog.IdOf(*target.manifest), target.time == kMaxWallTime ? "without" : "the same"));
   }
   if (target.time == kUnknownTime)
-    request.notice("leases, users and auth settings are those from when that revision was written");
+    request.notice("leases, users and auth settings are those from just before the next revision");
   if (target.time != kMaxWallTime) return;
-  if (target.span != &LastSpan(*target.manifest)) {
-    request.notice(fmt::format("warning: the cluster reached {}, but no base backup follows the last gap",
-                               Describe(EndOf(*target.manifest))));
-  }
   request.notice(fmt::format("the newest state that can be restored is from {}",
                              FormatWallTime(WallTime{target.span->end().time()})));
   if (several_members)
@@ -336,8 +345,7 @@ absl::StatusOr<RestoredMember> RestoreMember(const Settings& settings, const Mem
       .on_retry =
           [&](const absl::Status& damage) {
             request.notice(fmt::format("{}; trying another base backup", MessageOf(damage)));
-          },
-      .on_warning = [&](const std::string& warning) { request.notice("warning: " + warning); }};
+          }};
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ObjectStore> objects,
                          OpenObjectStore({.url = request.url, .key_file = request.key_file}));
   CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(*objects));
@@ -346,6 +354,7 @@ absl::StatusOr<RestoredMember> RestoreMember(const Settings& settings, const Mem
                          MomentToRestore(request, several_members, catalog));
   CAIRN_ASSIGN_OR_RETURN(const Target target, FindTarget(*objects, catalog, request.history, moment,
                                                          WallTimeNow(), options.progress));
+  CAIRN_RETURN_IF_ERROR(CheckDefaultsAreSafe(request, catalog, target));
   AnnounceRestore(request, catalog, target, several_members);
   const auto make_store = [&](const std::string& directory, const RestoreOptions& /*options*/) {
     return RestoreTarget(*objects, catalog, target, directory, options);

@@ -24,14 +24,15 @@ struct ArchiveRestoreOptions {
   Progress progress = IgnoreProgress;
   // Called with the damage before another base is tried.
   std::function<void(const absl::Status&)> on_retry = {};
-  // Called if the restored users and roles may be older than the target.
-  std::function<void(const std::string& warning)> on_warning = {};
+  // Skips finding the target's leases and users, for a caller that reads only keys.
+  bool keys_only = false;
 };
 
-// RestoreStore() for a state in an archive. Equal targets give equal stores and checksums. Blocks; the
-// callbacks run on the caller's thread.
-absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog,
-                                               const Target& target, const std::string& directory,
+// RestoreStore() for a state in an archive. Equal targets give equal stores and checksums. FailedPrecondition
+// if the archive does not show which users and roles the target had. Blocks; the callbacks run on the
+// caller's thread.
+absl::StatusOr<RestoredContents> RestoreTarget(ObjectStore& objects, const Catalog& catalog, Target target,
+                                               const std::string& directory,
                                                const ArchiveRestoreOptions& options);
 
 struct MemberRestore {

@@ -72,12 +72,32 @@ std::vector<const pb::Base*> BasesFor(const Target& target) {
   for (const pb::Base& base : target.span->bases()) {
     if (!precedes(base.listed())) bases.push_back(&base);
   }
-  // Times give only the preference. A revision alone does not say which later rows are too late.
+  // Times give only the preference. A revision includes all rows up to the next one.
   const std::pair limit(target.revision.value(), target.time == kUnknownTime ? UINT64_MAX : target.index);
   std::erase_if(bases, [&](const pb::Base* base) {
     return std::pair(base->position().revision(), base->position().index()) > limit;
   });
   return bases;
+}
+
+absl::StatusOr<std::uint64_t> FindLastIndex(ObjectStore& objects, const Target& target, const pb::Base& base,
+                                            const Progress& progress) {
+  const std::int64_t revision = target.revision.value();
+  std::uint64_t seen = 0;
+  std::uint64_t whole = 0;  // The rows of one entry, and a copy of all rows, may span segments.
+  const auto visit = [&](const pb::Record& record) -> absl::StatusOr<bool> {
+    if (record.revision() > revision) whole = seen;
+    if (record.revision() == revision && IsRow(record) && record.time() != 0) seen = record.index();
+    return record.revision() <= revision;
+  };
+  const auto is_last = [&](const pb::Position& at) {
+    // A segment's start is that of its upload, which may have begun in an earlier segment.
+    if (at.index() >= seen) whole = seen;
+    return at.revision() > revision;
+  };
+  absl::Status status = ScanFrom(objects, target, base, {.visit = visit, .is_last = is_last}, progress);
+  if (!status.ok() && !absl::IsDataLoss(status)) return status;
+  return whole;
 }
 
 absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
@@ -96,11 +116,12 @@ absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb:
   };
   const auto is_last = [&](const pb::Position& at) {
     has_passed |= std::pair(at.revision(), at.index()) >= limit;
-    const bool covers = std::pair(at.revision(), at.time()) >= std::pair(limit.first, target.time.value());
+    const WallTime time = target.time == kUnknownTime ? kMaxWallTime : target.time;
+    const bool covers = std::pair(at.revision(), at.time()) >= std::pair(limit.first, time.value());
     return has_passed && (!visit_later || covers);
   };
   const absl::Status status = ScanFrom(objects, target, base, {.visit = take, .is_last = is_last}, progress);
-  return has_passed && !absl::IsCancelled(status) ? absl::OkStatus() : status;
+  return has_passed && absl::IsDataLoss(status) ? absl::OkStatus() : status;
 }
 
 Stamp StampOf(const pb::Record& record) {

@@ -24,11 +24,16 @@ struct Target {
 // the archive grows, so hosts that restore at different times agree. Not empty for a result of FindTarget().
 std::vector<const pb::Base*> BasesFor(const Target& target);
 
+// For a target that was given as a revision, the `index` of the state just before the next revision. If the
+// archive ends or is damaged before that, of the last state that it has whole. Blocks; any thread.
+absl::StatusOr<std::uint64_t> FindLastIndex(ObjectStore& objects, const Target& target, const pb::Base& base,
+                                            const Progress& progress);
+
 // Visits the records from `base` to the target, and checks that no revision is missing. DataLoss names the
 // object and the last revision before it. Blocks; any thread.
 //
-// `visit_later` gets the records after the target, up to the end of the upload that covers its moment. A
-// failure to read those is no error.
+// `visit_later` gets the records after the target, up to the end of the upload that covers its moment. Damage
+// to those is no error.
 absl::Status ForEachRecord(ObjectStore& objects, const Target& target, const pb::Base& base,
                            const Progress& progress, absl::FunctionRef<absl::Status(const pb::Record&)> visit,
                            const std::function<void(const pb::Record&)>& visit_later = nullptr);

@@ -63,7 +63,9 @@ absl::Status Uploader::Step() {
 }
 
 Uploader::Clocks Uploader::ReadClocks() const {
-  return {.wall = source_.now().value(), .monotonic = source_.monotonic_ms()};
+  return {.wall = source_.now().value(),
+          .monotonic = source_.monotonic_ms(),
+          .disputed = source_.clock_is_disputed()};
 }
 
 void Uploader::AdvanceAge() {
@@ -209,7 +211,7 @@ absl::Status Uploader::UploadChanges() {
     stepped = std::abs(now.wall - last_cut_->wall - (now.monotonic - last_cut_->monotonic)) > kClockStepMs;
   if (stepped == true) changed_ = copy_outdated_ = true;
   last_cut_ = now;
-  AddClockReading(manifest_, upload_->end, stepped);
+  AddClockReading(manifest_, upload_->end, {.stepped = stepped, .disputed = now.disputed});
   *manifest_.mutable_spans()->rbegin()->mutable_end() = upload_->end;
   *manifest_.mutable_fingerprint() = upload_->fingerprint;
   upload_.reset();

@@ -85,6 +85,7 @@ class Uploader {
   struct Clocks {
     std::int64_t wall = 0;
     std::int64_t monotonic = 0;
+    bool disputed = false;
   };
 
   struct Upload {

@@ -184,15 +184,6 @@ absl::Status InheritDirectoryOwner(const std::string& path) {
 
 }  // namespace
 
-// Without a deadline, a setting that is left in place serves the old backup again after the loss of all
-// disks. Release 0.5.0 needs none, so its scripts keep working with every backup that it can restore.
-absl::Status CheckDeadline(const Settings& settings, ClusterVersion of_backup) {
-  if (!settings.restore || settings.found_before || of_backup < kClusterVersionWithSizes)
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(fmt::format(
-      "a backup of cluster version {} needs --found-before; set that to a time shortly ahead", of_backup));
-}
-
 absl::Status DiscardUnfinishedRestore(const Settings& settings) {
   const std::string& path = settings.data_directory;
   if (std::error_code error; !fs::exists(MarkerPath(path), error) || fs::exists(path + "/identity", error))
@@ -245,11 +236,9 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
                          BeginRestore(settings.log_directory, "--wal-dir", settings.data_directory));
   const std::string directory = data->path() + "/store";
   const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
-  absl::Status usable =
-      contents.ok() ? CheckDeadline(settings, contents->store.cluster_version) : contents.status();
-  if (!usable.ok()) {
+  if (!contents.ok()) {
     files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
-    return usable;
+    return contents.status();
   }
   const RestoredStore& store = contents->store;
   CAIRN_RETURN_IF_ERROR(CreateLogAt(log->path(), store.meta.last));

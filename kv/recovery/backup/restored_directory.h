@@ -13,6 +13,7 @@
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/recovery/backup/backup_reader.h"
+#include "kv/store/revision_bump.h"
 
 namespace cairn::kv {
 
@@ -21,11 +22,6 @@ class Generation;
 }  // namespace cairn::kv
 
 namespace cairn::kv::recovery {
-
-// The default revision bump of a restore. It exceeds the revisions that the lost cluster can have added since
-// the backup (100,000 a second for 115 days), yet allows thousands of restores before clients that use
-// doubles lose precision. See docs/adr/0010-backups.md.
-inline constexpr std::int64_t kRevisionBump = 1'000'000'000'000;
 
 struct RestoreOptions {
   Members members;  // The new cluster's members.
@@ -76,9 +72,6 @@ using MakeStore = absl::FunctionRef<absl::StatusOr<RestoredContents>(const std::
                                                                      const RestoreOptions& options)>;
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
-
-// Fails if a member may not found a cluster from --restore-from, whose backup has this cluster version.
-absl::Status CheckDeadline(const Settings& settings, ClusterVersion of_backup);
 
 // Empties the directories of a restore that has failed or was interrupted, and leaves any others alone.
 absl::Status DiscardUnfinishedRestore(const Settings& settings);

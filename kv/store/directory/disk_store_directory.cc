@@ -24,6 +24,7 @@ constexpr const char* kCurrent = "CURRENT";
 constexpr const char* kStorePrefix = "store-";
 constexpr const char* kOutgoingPrefix = "outgoing-";
 constexpr const char* kDamagedStore = "damaged";
+constexpr const char* kUnconfirmedCopy = "UNCONFIRMED";
 
 // RocksDB writes its own CURRENT last when it creates a store.
 bool HoldsStore(const std::string& directory) { return files::Size(directory + "/CURRENT").ok(); }
@@ -103,7 +104,19 @@ class DiskImage final : public StoreImage {
 
 bool DiskStoreDirectory::IsOwnEntry(std::string_view name) {
   return IsStoreName(name) || name.starts_with(kOutgoingPrefix) || name == kCurrent ||
-         name == std::string(kCurrent) + ".new" || name == kDamagedStore || name == IncomingFiles::kIncoming;
+         name == std::string(kCurrent) + ".new" || name == kDamagedStore ||
+         name == IncomingFiles::kIncoming || name == kUnconfirmedCopy ||
+         name == std::string(kUnconfirmedCopy) + ".new";
+}
+
+absl::Status DiskStoreDirectory::MarkUnconfirmedCopy() {
+  is_unconfirmed_copy_ = true;
+  raft::ReserveFile::MakeRoom(directory_, 0);
+  return files::Replace(directory_, kUnconfirmedCopy, "");
+}
+
+void DiskStoreDirectory::ConfirmCopy() {
+  if (is_unconfirmed_copy_.exchange(false)) files::RemoveTree(directory_ + "/" + kUnconfirmedCopy);
 }
 
 std::string DiskStoreDirectory::NewName(const char* prefix) {
@@ -183,6 +196,7 @@ absl::StatusOr<OpenedStore> DiskStoreDirectory::OpenCurrent() {
     CAIRN_RETURN_IF_ERROR(SetCurrent(name));
   }
   for (const std::string& leftover : leftovers) files::RemoveTree(directory_ + "/" + leftover);
+  is_unconfirmed_copy_ = !absl::IsNotFound(files::Size(directory_ + "/" + kUnconfirmedCopy).status());
   return OpenStore(name);
 }
 

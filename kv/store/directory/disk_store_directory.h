@@ -36,6 +36,10 @@ class DiskStoreDirectory final : public StoreDirectory, public IncomingTarget {
 
   void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
+  [[nodiscard]] bool is_unconfirmed_copy() const override { return is_unconfirmed_copy_; }
+  absl::Status MarkUnconfirmedCopy() override;
+  void ConfirmCopy() override;
+
   // Replaces OpenCurrent() when the store may be unreadable. The next received store becomes current, and the
   // old one is kept as damaged/. Not thread-safe.
   absl::Status OpenForRepair();
@@ -51,6 +55,7 @@ class DiskStoreDirectory final : public StoreDirectory, public IncomingTarget {
   const std::string directory_;
   const StoreOptions options_;
   std::atomic<std::uint64_t> last_number_{0};
+  std::atomic<bool> is_unconfirmed_copy_{false};
   std::string damaged_;  // The store that is being replaced by a repair, if there is one.
 };
 

@@ -81,6 +81,13 @@ class StoreDirectory {
   // Removes the files of an interrupted transfer if its position is `obsolete`. Best effort. REQUIRES: no
   // transfer is in flight.
   virtual void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) = 0;
+
+  // Whether the current store comes from a peer's snapshot, and the voters have not confirmed its digest
+  // since (docs/adr/0013-state-digest.md). Any thread.
+  [[nodiscard]] virtual bool is_unconfirmed_copy() const = 0;
+  // Durable when OK is returned. Call before a peer's snapshot becomes current.
+  virtual absl::Status MarkUnconfirmedCopy() = 0;
+  virtual void ConfirmCopy() = 0;  // A crash may undo it.
 };
 
 }  // namespace cairn::kv

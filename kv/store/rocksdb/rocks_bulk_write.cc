@@ -57,6 +57,48 @@ class TableKeeper final : public rocksdb::FileSystemWrapper {
   static inline thread_local bool ingesting = false;
 };
 
+// A file that is served from memory, so that reading it cannot fail.
+class LoadedFile final : public rocksdb::FSRandomAccessFile {
+ public:
+  explicit LoadedFile(std::string bytes) : bytes_(std::move(bytes)) {}
+
+  rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& /*options*/,
+                         rocksdb::Slice* result, char* scratch,
+                         rocksdb::IODebugContext* /*debug*/) const override {
+    *result = {scratch, offset < bytes_.size() ? bytes_.copy(scratch, size, offset) : 0};
+    return rocksdb::IOStatus::OK();
+  }
+
+ private:
+  const std::string bytes_;
+};
+
+// Reads each file of a bulk write from the disk only once. After it has verified a file, RocksDB 7.8 reads
+// the first and the last block again for the file's key range, and ignores an error or a wrong checksum then.
+// It would record a wrong range, and lookups would skip the file. RocksDB opens one such file at a time.
+class BulkFileLoader final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  [[nodiscard]] const char* Name() const override { return "BulkFileLoader"; }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (!status.ok() || !path.ends_with(kBulkExtension)) return status;
+    std::uint64_t size = 0;
+    status = target()->GetFileSize(path, options.io_options, &size, debug);
+    if (!status.ok()) return status;
+    std::string bytes(size, '\0');
+    rocksdb::Slice read;
+    status = (*file)->Read(0, size, options.io_options, &read, bytes.data(), debug);
+    if (!status.ok()) return status;
+    bytes.resize(read.size());  // The verification rejects a file that is too short.
+    *file = std::make_unique<LoadedFile>(std::move(bytes));
+    return status;
+  }
+};
+
 // Writes the rows of one column family into files no larger than a flush would produce.
 class FamilyFiles {
  public:
@@ -232,7 +274,7 @@ void IngestionGate::OnCompactionCompleted(rocksdb::DB* /*db*/, const rocksdb::Co
 }
 
 std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below) {
-  return rocksdb::NewCompositeEnv(std::make_shared<TableKeeper>(below));
+  return rocksdb::NewCompositeEnv(std::make_shared<TableKeeper>(std::make_shared<BulkFileLoader>(below)));
 }
 
 std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, IngestionGate& gate,

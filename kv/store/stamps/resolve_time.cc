@@ -107,7 +107,8 @@ absl::StatusOr<Revision> ResolveMoment(Reader& reader, const Moment& moment, Wal
   if (const auto* revision = std::get_if<Revision>(&moment)) return resolver.Resolve(*revision);
   if (now == kUntrustedReading && !std::holds_alternative<WallTime>(moment))
     return absl::OutOfRangeError(
-        "the member's clock has just stepped: give a time or a revision, not a duration");
+        "the member's clock has just stepped, or differs from its peers': give a time or a revision, not a "
+        "duration");
   return resolver.Resolve(TimeOfMoment(moment, now));
 }
 

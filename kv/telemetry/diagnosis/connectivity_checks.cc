@@ -13,10 +13,6 @@
 namespace cairn::kv::diagnosis {
 namespace {
 
-constexpr char kBumpAdvice[] =
-    " With --force-new-cluster, give --force-new-cluster-bump-amount=1000000000000, so that watchers notice "
-    "lost writes.";
-
 void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
   if (std::ranges::any_of(all, [](const MemberReport& each) { return each.status().leader() != 0; })) return;
   const auto count = [&](auto holds) {
@@ -31,21 +27,18 @@ void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
   finding.evidence += BestSurvivorEvidence(all);
   if (count([&](const MemberReport& each) { return !HasLostData(all, each); }) < quorum) {
     finding.advice = "Too many voters have lost their data. See \"Recover from lost quorum\" in the runbook.";
-    finding.advice += kBumpAdvice;
     finding.command = commands.Ctl("endpoint status -w table");
   } else if (running >= quorum && LacksCommittedEntries(all)) {
     finding.advice =
         "Every member that responds lacks committed entries, so none can be elected: their disks are empty "
         "or older copies. Start a member that has the data. If none is left, see \"Recover from lost "
         "quorum\" in the runbook.";
-    finding.advice += kBumpAdvice;
     finding.command = commands.Ctl("endpoint status -w table");
   } else if (running >= quorum) {
     finding.advice =
         "Enough voters run, so the other findings name the cause. Without any, an election is in progress.";
     finding.command = commands.Ctl("endpoint status -w table");
   } else {
-    finding.advice += kBumpAdvice;
     finding.command = commands.ListProcesses();
   }
 }

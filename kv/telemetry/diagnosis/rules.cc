@@ -65,6 +65,18 @@ void CheckWatchers(const MemberReport& member, Findings& out) {
                  .command = "ss -tni state established"});
 }
 
+void CheckClock(const MemberReport& member, Findings& out) {
+  if (member.details().clock_problem().empty()) return;
+  const std::string name = DisplayName(member);
+  out.push_back({.check = "clock-differs",
+                 .members = {name},
+                 .cause = fmt::format("The clock of {} differs from those of its peers", name),
+                 .summary = "The members' clocks differ",
+                 .evidence = fmt::format("It says: {}.", member.details().clock_problem()),
+                 .advice = "Synchronize the hosts' clocks. JWTs and certificates depend on them too.",
+                 .command = "timedatectl status"});
+}
+
 // Only a note: most clients log in again after such a rejection, and keep their leases.
 void CheckRenewals(const MemberReport& member, Findings& out) {
   if (member.details().unauthenticated_renewals() == 0) return;
@@ -135,6 +147,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     for (const MemberReport& member : all) CheckOverload(member, commands, findings);
     for (const MemberReport& member : all) CheckSharedLimits(member, commands, findings);
     for (const MemberReport& member : all) CheckTakeover(member, commands, findings);
+    for (const MemberReport& member : all) CheckClock(member, findings);
     CheckElections(all, commands, findings);
     CheckVersions(all, commands, findings);
     for (const MemberReport& member : all) CheckRenewals(member, findings);

@@ -71,16 +71,6 @@ void CheckTakeover(const MemberReport& member, const Commands& commands, Finding
     outage->members = {name};
     out.push_back(*std::move(outage));
   }
-  const auto& open = member.details().takeover().open_listeners();
-  if (open.empty()) return;
-  out.push_back({.check = "takeover-open",
-                 .members = {name},
-                 .cause = name + " lets clients without a certificate read and write etcd",
-                 .summary = "Members let clients without a certificate read and write etcd",
-                 .evidence = fmt::format("It uses --follow-etcd-cert for anybody who reaches {}.",
-                                         JoinText(open, ", ")),
-                 .advice = "Use https:// client URLs, and etcd's --trusted-ca-file.",
-                 .command = commands.Ctl("migrate status")});
 }
 
 }  // namespace cairn::kv::diagnosis

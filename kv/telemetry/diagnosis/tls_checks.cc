@@ -60,10 +60,10 @@ void CheckPeerAuthority(const MemberReport& member, const Commands& commands, Fi
   out.push_back({.check = "shared-ca",
                  .severity = member.details().quotas().empty() ? Severity::kNote : Severity::kWarning,
                  .members = {DisplayName(member)},
-                 .cause = "A client's certificate opens the peer port of " + DisplayName(member),
-                 .summary = "A client's certificate opens the members' peer ports",
-                 .evidence = "Both ports trust one CA, and the peer port accepts any name, so a client can "
-                             "bypass its permissions.",
+                 .cause = "A client's certificate may open the peer port of " + DisplayName(member),
+                 .summary = "A client's certificate may open the members' peer ports",
+                 .evidence = "Both ports trust one CA, and the peer port accepts any name, so a client whose "
+                             "certificate is also valid for a server can bypass its permissions.",
                  .advice = "Set --peer-cert-allowed-cn on every member, or give the peers their own CA.",
                  .command = commands.Log(member)});
 }
@@ -91,8 +91,7 @@ Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDeta
                            absl::UTCTimeZone())),
       .advice =
           "Renew it and overwrite the member's copy; it needs no restart, and its data is intact. With a CA "
-          "from `cairnctl cert init`, run the command where ca.key is, after deleting revoked certificates "
-          "there.",
+          "from `cairnctl cert init`, run the command where ca.key is.",
       .command = commands.RenewCertificates()};
   const std::filesystem::path file = certificate.file();
   if (!certificate.signing_directory().empty() && file.extension() == ".crt") {

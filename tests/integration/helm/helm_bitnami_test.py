@@ -96,6 +96,7 @@ class BitnamiTest(chart_fixture.ChartTest):
         volume.mkdir()
         self.start_etcd()("snapshot", "save", volume / "etcd.db", LOGIN)
         (volume / "etcd.db").chmod(0o644)
+        self.shell("create secret")
         (self.directory / "cairn.yaml").write_text(self.block("restore:"))
         self.shell("helm -n")
         self.wait_for_members(3, LOGIN)

@@ -67,7 +67,8 @@ class ClusterTest(chart_fixture.ChartTest):
     def test_rollbacks_resize_with_a_password_and_without_tls(self):
         self.program = HELMS[-1]
         login = ("--user=root", f"--password={PASSWORD}")
-        self.install("--set=replicas=1,tls.mode=none", f"--set-literal=auth.rootPassword={PASSWORD}", "--wait")
+        self.install("--set=replicas=1,tls.mode=none,networkPolicy.enabled=true",
+                     f"--set-literal=auth.rootPassword={PASSWORD}", "--wait")
         self.assertIn("user name is empty", self.ctl("put", "k", "v", code=1))
         self.ctl("put", "k", "v", *login)
         self.upgrade("--set=replicas=3", "--wait")

@@ -40,7 +40,7 @@ def jobs_cut_off(seconds=None):
 
 class GitOpsTest(chart_fixture.ChartTest):
     def test_a_parent_that_waits_for_its_login_installs_without_a_job(self):
-        values = {"etcd": {"replicas": 1, "tls": {"mode": "none"}, "auth": {"rootPassword": "secret"}}}
+        values = {"etcd": {"replicas": 1, "tls": {"mode": "none"}, "auth": {"rootPassword": "secret"}, "allowOpenPorts": True}}
         self.chart = parent_chart(self.directory, values, application(self.namespace))
         self.wait(lambda: self.get("serviceaccounts")["items"], "the default account")
         self.install("--wait")
@@ -60,7 +60,8 @@ class GitOpsTest(chart_fixture.ChartTest):
 
     def test_in_argo_cds_order_a_job_that_is_cut_off_refuses_only_what_is_dangerous(self):
         self.kubectl("create", "secret", "generic", "own", "--from-literal=secret=" + "j" * 32, "--from-literal=root=secret")
-        values = "--set=tls.mode=none,joinSecret=own,auth.existingSecret=own,auth.existingSecretPasswordKey=root"
+        values = ("--set=tls.mode=none,networkPolicy.enabled=true,joinSecret=own,auth.existingSecret=own,"
+                  "auth.existingSecretPasswordKey=root")
         hurried = (values, "--set=hooks.timeoutSeconds=2")
         with jobs_cut_off():
             self.assertEqual(sync(self, *hurried, replicas=1), "")
@@ -89,7 +90,7 @@ class GitOpsTest(chart_fixture.ChartTest):
 
     def rendered_values(self):
         self.kubectl("create", "secret", "generic", "join", "--from-literal=secret=" + "j" * 32)
-        return "--set=tls.mode=none,joinSecret=join"
+        return "--set=tls.mode=none,allowOpenPorts=true,joinSecret=join"
 
     def parent_with_account(self):
         """It creates the account and the priority class that the members name."""

@@ -117,8 +117,8 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.runner.unschedulable = {"cairn-0"}
         self.kubectl("delete", "pod", "cairn-0")
         self.upgrade("--set=persistence.enabled=false", error="persistence.enabled cannot change")
-        self.upgrade("--set=tls.mode=none", error="If the cluster has never run, add foundBefore=")
-        self.upgrade("--set=tls.mode=none,foundBefore=2100-01-01T00:00:00Z", "--dry-run=server")
+        self.upgrade("--set=tls.mode=none,allowOpenPorts=true", error="If the cluster has never run, add foundBefore=")
+        self.upgrade("--set=tls.mode=none,allowOpenPorts=true,foundBefore=2100-01-01T00:00:00Z", "--dry-run=server")
         self.kubectl("delete", "statefulset", "cairn", "--cascade=orphan")
         self.upgrade("--set=fullnameOverride=other", error="the cluster is named cairn,")
 
@@ -164,7 +164,7 @@ class RecoveryTest(chart_fixture.ChartTest):
 
     def test_a_new_install_corrects_the_domain_of_a_sole_member(self):
         self.program = HELMS[-1]
-        values = "--set=replicas=1,tls.mode=none,auth.rootPassword=secret"
+        values = "--set=replicas=1,tls.mode=none,allowOpenPorts=true,auth.rootPassword=secret"
         self.install(values, "--set=clusterDomain=wrong.example", "--wait")
         self.uninstall()
         self.install(values)
@@ -206,7 +206,8 @@ class RecoveryTest(chart_fixture.ChartTest):
         self.assertEqual(self.ctl("member", "list").count(f".{self.namespace}."), 6)
 
     def test_a_volume_that_is_restored_beside_its_running_cluster_can_be_forced(self):
-        self.install("--set=tls.mode=none", "--wait")  # With TLS, the other CA alone would keep the two apart.
+        # With TLS, the other CA alone would keep the two apart.
+        self.install("--set=tls.mode=none,allowOpenPorts=true", "--wait")
         self.ctl("put", "k", "v")
         self.runner.unschedulable = {"cairn-0"}
         volume, backup = self.members()[0].claims["data"], self.directory / "backup"
@@ -218,7 +219,7 @@ class RecoveryTest(chart_fixture.ChartTest):
 
         self.setUp()
         backup.rename(self.make_claim("data-cairn-0"))
-        self.install("--set=tls.mode=none")
+        self.install("--set=tls.mode=none,allowOpenPorts=true")
         self.assert_waiting(1, 2)
         self.wait(lambda: "do not admit this process" in self.members()[0].log.read_text(), "the rejection")
         self.assertEqual((self.members()[0].restarts, self.members()[0].ready), (0, False))

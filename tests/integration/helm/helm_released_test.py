@@ -73,7 +73,7 @@ class ReleasedTest(chart_fixture.ChartTest):
         values = "--set=tls.mode=none,joinSecret=join"
         self.assertEqual(sync(self, values, replicas=1, chart=self.released), "")
         self.ctl("put", "k", "v")
-        self.assertEqual(sync(self, values, replicas=1), "")
+        self.assertEqual(sync(self, values, "--set=allowOpenPorts=true", replicas=1), "")
         self.assert_released(False)
         self.assertEqual(self.ctl("get", "k"), "k\nv\n")
         self.lose_volumes(0)

@@ -12,6 +12,7 @@ from gitops import annotation, parent_chart
 from manifests_test import CONTAINER, DEPLOY, OBJECTS, yaml  # Skips this file without python3-yaml.
 from programs import run, run_program, succeeds
 
+OPEN = "tls.mode=none,allowOpenPorts=true"
 REJECTED = {
     "replicas=16": "replicas", "replicas=-1": "replicas", "replicas=three": "replicas", "replicas=null": "replicas",
     "replicaCount=3": "replicaCount", "tls.enabled=false": "enabled", "tls.mode=off": "cert-manager",
@@ -20,6 +21,14 @@ REJECTED = {
     "tls.secrets.peer=mine": "needs tls.mode=secrets",
     "tls.mode=cert-manager": "tls.issuerRef.name",
     "tls.peerCommonName=root": "name of a user",
+    "tls.clientCertAuth=false": "set auth.rootPassword",
+    "tls.clientCertAuth=false,networkPolicy.enabled=true": "set auth.rootPassword",
+    "tls.clientCertAuth=false,extraEnv[0].name=ETCD_ROOT_PASSWORD,extraEnv[0].value=": "set auth.rootPassword",
+    "tls.clientCertAuth=false,auth.rootPassword=p4ss,extraEnv[0].name=ETCD_ROOT_PASSWORD_FILE": "any pod has full access",
+    "tls.mode=none": "set auth.rootPassword",
+    "tls.mode=none,auth.rootPassword=p4ss": "set networkPolicy.enabled=true",
+    "networkPolicy.allowExternal=false": "needs networkPolicy.enabled=true",
+    "networkPolicy.allowExternalEgress=false": "needs networkPolicy.enabled=true",
     "joinSecret=mine": "needs tls.mode=none",
     "auth.rootPassword=p4ss,auth.existingSecret=mine": "not both",
     "auth.rootPassword=p4ss\nword": "one line",
@@ -109,12 +118,12 @@ class RenderTest(unittest.TestCase):
                                  "foundBefore=2020-01-01T00:00:00Z": ("members", "high"),
                                  "founded=true": ("members", "high"),
                                  "hooks.serviceAccountName=own": ("own", None)}.items():
-            pod = pod_of(self.render(f"--set=tls.mode=none,serviceAccountName=members,priorityClassName=high,{values}"),
+            pod = pod_of(self.render(f"--set={OPEN},serviceAccountName=members,priorityClassName=high,{values}"),
                          "Job/cairn")["spec"]
             self.assertEqual((pod.get("serviceAccountName"), pod.get("priorityClassName")), expected, values)
 
     def test_the_peer_port_is_declared_as_plain_tcp(self):
-        for objects in (OBJECTS, self.render().values(), self.render("--set=tls.mode=none").values()):
+        for objects in (OBJECTS, self.render().values(), self.render(f"--set={OPEN}").values()):
             services = [each for each in objects if each is not True and each["kind"] == "Service"]
             self.assertEqual([port for each in services for port in each["spec"]["ports"] if port["port"] == 2380],
                              [{"name": "peer", "port": 2380, "appProtocol": "tcp"}])
@@ -146,16 +155,26 @@ class RenderTest(unittest.TestCase):
 
     def test_the_network_policy_admits_each_pod_to_its_ports(self):
         objects = self.render("--set=networkPolicy.enabled=true,networkPolicy.allowExternal=false")
+        plain = {f"{each['kind']}/{each['metadata']['name']}": each for each in OBJECTS}
 
-        def ports(labels):
+        def ports(objects, labels):
             return {port["port"] for rule in objects["NetworkPolicy/cairn"]["spec"]["ingress"] for port in rule["ports"]
                     if "from" not in rule or any(each["podSelector"]["matchLabels"].items() <= labels.items()
                                                  for each in rule["from"])}
 
-        self.assertEqual(ports(pod_of(objects)["metadata"]["labels"]), {2379, 2380, 2381})
-        self.assertEqual(ports(pod_of(objects, "Job/cairn")["metadata"]["labels"]), {2379, 2381})
-        self.assertEqual(ports({"cairn-client": "true"}), {2379, 2381})
-        self.assertEqual(ports({}), {2381})
+        self.assertEqual(ports(objects, pod_of(objects, "Job/cairn")["metadata"]["labels"]), {2379, 2381})
+        for each in (objects, plain):
+            self.assertEqual(ports(each, pod_of(each)["metadata"]["labels"]), {2379, 2380, 2381})
+            self.assertEqual(ports(each, {"cairn-client": "true"}), {2379, 2381})
+            self.assertEqual(ports(each, {}), {2381})
+
+    def test_each_guard_of_the_ports_is_accepted(self):
+        for values in ("tls.clientCertAuth=false,auth.existingSecret=mine",
+                       "tls.clientCertAuth=false,extraArgs={--root-password-file=/mine}",
+                       "tls.clientCertAuth=false,extraEnv[0].name=ETCD_ROOT_PASSWORD,extraEnv[0].valueFrom.secretKeyRef.key=k",
+                       "tls.mode=none,auth.existingSecret=mine,networkPolicy.enabled=true",
+                       "tls.mode=none,networkPolicy.enabled=true,networkPolicy.allowExternal=false"):
+            self.render(f"--set={values}")
 
     def test_lint(self):
         for helm in HELMS:

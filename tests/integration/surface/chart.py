@@ -60,7 +60,8 @@ def facts(helm: pathlib.Path, chart: pathlib.Path) -> set[str]:
 
     values = yaml.safe_load((chart / "values.yaml").read_text(encoding="utf-8"))
     found = render() | {f"chart-value {path} = {json.dumps(value)}" for path, value in leaves(values, "")}
+    allowed = ["--set=allowOpenPorts=true"] if "allowOpenPorts" in values else []  # It changes no object.
     for name, (since, assignments) in VALUE_SETS.items():
         if records.number(version) >= records.number(since):
-            found |= {f"{fact} when {name}" for fact in render(f"--set={assignments}")}
+            found |= {f"{fact} when {name}" for fact in render(f"--set={assignments}", *allowed)}
     return found

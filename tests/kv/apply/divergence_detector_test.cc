@@ -22,9 +22,14 @@ class DetectorFixture {
   explicit DetectorFixture(std::optional<std::uint64_t> own) : own_(own) {}
 
   DivergenceDetector::Findings After(std::uint64_t member, std::uint64_t digest, std::uint64_t index = 100) {
-    detector_.OnReport({.member = raft::NodeId{member}, .index = raft::Index{index}, .digest = digest}, own_,
-                       config);
+    detector_.OnReport({.member = raft::NodeId{member}, .index = raft::Index{index}, .digest = digest},
+                       {.digest = own_}, config);
     return detector_.findings();
+  }
+
+  void ChangeVoters(std::initializer_list<std::uint64_t> ids) {
+    config = Voters(ids);
+    detector_.OnMembership(config);
   }
 
   raft::MemberConfig config = Voters({1, 2, 3});
@@ -90,6 +95,13 @@ TEST(DivergenceDetector, ReportsNothingWithoutItsOwnDigest) {
   const DivergenceDetector::Findings findings = detector.After(3, kWrong);
   EXPECT_TRUE(findings.undecided);
   EXPECT_EQ(findings.to_report, std::nullopt);
+}
+
+TEST(DivergenceDetector, ARemovedMemberLeavesNoMismatch) {
+  DetectorFixture detector(kRight);
+  EXPECT_TRUE(detector.After(2, kWrong).undecided);
+  detector.ChangeVoters({1, 3});
+  EXPECT_FALSE(detector.After(2, kWrong, 200).undecided);
 }
 
 TEST(DivergenceDetector, DropsOldRounds) {

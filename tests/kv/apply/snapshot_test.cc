@@ -81,7 +81,9 @@ TEST_P(Snapshots, AReceiverTakesOverTheWholeStateAndKeepsItAcrossARestart) {
   ASSERT_TRUE(Send(**source, **sink, 1000));
   ASSERT_TRUE((*sink)->Finish().ok());
   const auto old_response = follower->reader().Range(All(), {.max_bytes = 1 << 20});
+  EXPECT_FALSE(follower->database().is_unconfirmed_copy());
   ASSERT_TRUE(follower->machine().Install(*std::move(sink)).ok());
+  EXPECT_TRUE(follower->database().is_unconfirmed_copy());
   EXPECT_EQ(feed.log, "2 replaced:201/100 ");
   EXPECT_EQ(follower->applied(), raft::Index{201});
   EXPECT_EQ(follower->machine().flushed().index, raft::Index{201});
@@ -249,15 +251,18 @@ TEST(SnapshotsOnDisk, AfterAFailureToMakeItCurrentBothStoresAreKept) {
     ASSERT_TRUE(Send(*source, *sink, 1 << 20));
     ASSERT_TRUE(sink->Finish().ok());
     // The rename has happened and the sync after it fails: either store may survive a crash.
-    const FileObserver failing([&root](std::string_view operation, const std::string& path) {
-      return operation == "sync" && path == root + "/1" ? absl::InternalError("the disk failed")
-                                                        : absl::OkStatus();
+    int syncs = 0;  // The first one records that the store is a copy.
+    const FileObserver failing([&](std::string_view operation, const std::string& path) {
+      return operation == "sync" && path == root + "/1" && ++syncs > 1
+                 ? absl::InternalError("the disk failed")
+                 : absl::OkStatus();
     });
     EXPECT_FALSE(follower.machine().Install(std::move(sink)).ok());
     EXPECT_EQ(Keys(follower.Range(All()).body), "old");
   }
   MemberUnderTest again(root + "/1");
   EXPECT_EQ(Keys(again.Range(All()).body), "new");
+  EXPECT_TRUE(again.database().is_unconfirmed_copy());
 }
 
 TEST(Members, ArePublishedRecordedAndKept) {

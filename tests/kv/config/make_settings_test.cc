@@ -138,11 +138,11 @@ TEST(Settings, AWarningDurationOfZeroIsTheDefault) {
   EXPECT_EQ(settings->trace.slow_execution.count(), 1);
 }
 
-TEST(Settings, HttpIsUnrestrictedByDefault) {
+TEST(Settings, HttpAllowsEveryHostAndNoOtherOriginByDefault) {
   auto settings = Make({"--cors=", "--host-whitelist", "", "--listen-metrics-urls="});
   ASSERT_TRUE(settings.ok());
   EXPECT_THAT(settings->http_hosts, ElementsAre("*"));
-  EXPECT_THAT(settings->http_origins, ElementsAre("*"));
+  EXPECT_THAT(settings->http_origins, ElementsAre());
   EXPECT_TRUE(settings->listen_metrics_urls.empty());
   EXPECT_TRUE(settings->gateway);
 

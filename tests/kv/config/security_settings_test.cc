@@ -25,6 +25,8 @@ TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRejected) {
       {"--auto-tls", "would protect nothing"},
       {"--peer-client-cert-auth --peer-trusted-ca-file=a", "would protect nothing"},
       {"--listen-client-urls=https://h:1 --auto-tls --client-cert-auth", "needs --trusted-ca-file"},
+      {client + "--client-cert-auth", "needs --trusted-ca-file"},
+      {peer + "--peer-client-cert-auth --peer-crl-file=r", "needs --peer-trusted-ca-file"},
       {client + "--client-crl-file=r", "needs --trusted-ca-file"},
       {client + "--client-cert-allowed-hostname=h", "needs --trusted-ca-file"},
       {client + "--tls-min-version=TLS1.1", "either TLS1.2 or TLS1.3"},
@@ -41,7 +43,7 @@ TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRejected) {
   }
 }
 
-TEST(TlsSettings, CertificatesCanBeRequiredWithoutACaFile) {
+TEST(TlsSettings, CertificatesOfAllowedNamesCanBeRequiredWithoutACaFile) {
   const Settings settings = SettingsOfLine(
                                 "--listen-peer-urls=https://h:2 --peer-cert-file=c --peer-key-file=k "
                                 "--peer-client-cert-auth --peer-cert-allowed-cn=n")

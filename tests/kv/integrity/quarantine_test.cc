@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include "kv/datadir/repair_files.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -27,6 +30,16 @@ TEST_F(QuarantineTest, PersistsTheFinding) {
   EXPECT_FALSE(quarantine_.CheckIntact());
   EXPECT_EQ(ReadFinding(directory_.path())->text, "it differs");
   EXPECT_EQ(ReadFinding(directory_.path())->kind, kv::CorruptionKind::kDivergence);
+}
+
+TEST_F(QuarantineTest, RetriesAFailedRecord) {
+  corruption_state_.MarkCorrupt(kv::CorruptionKind::kDivergence, "it differs");
+  std::filesystem::remove(directory_.path());
+  std::ofstream(directory_.path()) << "not a directory";
+  EXPECT_FALSE(quarantine_.CheckIntact());
+  std::filesystem::remove(directory_.path());
+  EXPECT_FALSE(quarantine_.CheckIntact());
+  EXPECT_EQ(ReadFinding(directory_.path())->text, "it differs");
 }
 
 }  // namespace

@@ -1,9 +1,9 @@
-// Three members that apply one log and compare what they have.
+// Members that apply one log and compare what they have.
 #include "kv/integrity/state_comparison.h"
 
 #include <gtest/gtest.h>
 
-#include <array>
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -15,6 +15,7 @@
 #include "kv/apply/database.h"
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
+#include "raft/base/rng.h"
 #include "tests/kv/scripted_group.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
 
@@ -24,11 +25,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr int kMembers = 3;
-
-Members AllMembers() {
+Members AllMembers(std::uint64_t count = 3) {
   Members members;
-  for (std::uint64_t id = 1; id <= kMembers; ++id) {
+  for (std::uint64_t id = 1; id <= count; ++id) {
     members.config.voters.emplace_back(id);
     members.members.push_back({.id = raft::NodeId{id}});
   }
@@ -42,10 +41,11 @@ Payload PutCommand(const std::string& key, const std::string& value) {
   return EncodeCommand(CommandKind::kPut, put.SerializeAsString());
 }
 
-// What a member proposes is in the log at once; the first member leads.
+// What a member proposes is in the log at once.
 class SharedLogGroup final : public raft::Group {
  public:
-  SharedLogGroup(raft::NodeId self, std::vector<Payload>& log) : self_(self), log_(log) {}
+  SharedLogGroup(raft::NodeId self, std::vector<Payload>& log, const raft::NodeId& leader)
+      : self_(self), log_(log), leader_(leader) {}
   void Propose(Payload command, raft::ProposeDone done) override {
     log_.push_back(std::move(command));
     done(std::make_unique<KvResult>());
@@ -54,7 +54,7 @@ class SharedLogGroup final : public raft::Group {
   [[nodiscard]] raft::GroupStatus status() const override {
     raft::GroupStatus status;
     status.self = self_;
-    status.leader = raft::NodeId{1};
+    status.leader = leader_;
     return status;
   }
   [[nodiscard]] bool has_leader() const override { return true; }
@@ -65,13 +65,44 @@ class SharedLogGroup final : public raft::Group {
  private:
   const raft::NodeId self_;
   std::vector<Payload>& log_;
+  const raft::NodeId& leader_;
 };
 
 struct ComparedMember {
-  ComparedMember(std::uint64_t number, std::vector<Payload>& log) : id(number), detector(id), group(id, log) {
+  ComparedMember(const SharedLogGroup& its_group, std::uint64_t size)
+      : id(its_group.status().self), group(its_group) {
+    Start(AllMembers(size));
+  }
+
+  void Start(const Members& bootstrap) {
+    detector = std::make_unique<DivergenceDetector>(id);
     DatabaseOptions options;
-    options.detector = &detector;
-    database = *KvDatabase::OpenInMemory(store_directory, options, AllMembers());
+    options.detector = detector.get();
+    database = *KvDatabase::OpenInMemory(store_directory, options, bootstrap);
+    comparison = std::make_unique<StateComparison>(
+        group, *detector, corruption_state,
+        StateComparison::State{.digest = [this] { return database->digest(); },
+                               .alarms = [this] { return database->alarms(); },
+                               .is_unconfirmed_copy = [this] { return database->is_unconfirmed_copy(); }},
+        StateComparisonOptions{.self = id});
+  }
+
+  void Restart() {
+    ASSERT_EQ(database->Close(), absl::OkStatus());
+    database.reset();
+    Start({});
+  }
+
+  // As a new member does, or one that is too far behind.
+  void InstallSnapshotOf(const ComparedMember& sender) {
+    const auto source = sender.database->state_machine().OpenSnapshot().value();
+    auto sink = database->state_machine().ReceiveSnapshot(source->meta(), source->manifest()).value();
+    std::string bytes;
+    ASSERT_EQ(source->Read(0, 0, source->files().front().size, bytes), absl::OkStatus());
+    ASSERT_EQ(sink->Write(sink->next(), bytes), absl::OkStatus());
+    ASSERT_EQ(sink->Finish(), absl::OkStatus());
+    ASSERT_EQ(database->state_machine().Install(std::move(sink)), absl::OkStatus());
+    has_diverged = sender.has_diverged;
   }
 
   void Apply(const Payload& command) {
@@ -86,24 +117,31 @@ struct ComparedMember {
 
   const raft::NodeId id;
   MemoryStoreDirectory store_directory;
-  DivergenceDetector detector;
+  std::unique_ptr<DivergenceDetector> detector;
   SharedLogGroup group;
   CorruptionState corruption_state;
   std::unique_ptr<KvDatabase> database;
-  StateComparison comparison{
-      group,
-      detector,
-      corruption_state,
-      {.digest = [this] { return database->digest(); }, .alarms = [this] { return database->alarms(); }},
-      {.self = id}};
+  std::unique_ptr<StateComparison> comparison;
+  bool has_diverged = false;
 };
 
 class StateComparisonTest : public testing::Test {
  protected:
+  StateComparisonTest() { Found(3); }
+
+  void Found(std::uint64_t size) {
+    members_.clear();
+    log_.clear();
+    away_.reset();
+    leader_ = raft::NodeId{1};
+    for (std::uint64_t id = 1; id <= size; ++id)
+      members_.push_back(
+          std::make_unique<ComparedMember>(SharedLogGroup(raft::NodeId{id}, log_, leader_), size));
+  }
   // All that are not away act for some seconds, and apply what is in the log.
-  void Run(seconds time) {
+  void Run(milliseconds time) {
     for (const auto end = now_ + time; now_ < end; now_ += milliseconds(100)) {
-      for (ComparedMember* member : members()) member->comparison.Step(now_);
+      for (ComparedMember* member : members()) member->comparison->Step(now_);
       CatchUp();
     }
   }
@@ -117,12 +155,13 @@ class StateComparisonTest : public testing::Test {
   void PutWithDivergence(std::size_t diverged, const std::string& other_value) {
     CatchUp();
     members_[diverged]->Apply(PutCommand("k", other_value));
+    members_[diverged]->has_diverged = true;
     log_.push_back(PutCommand("k", "right"));
     CatchUp();
   }
   std::vector<ComparedMember*> members() {
     std::vector<ComparedMember*> present;
-    for (std::size_t i = 0; i < kMembers; ++i) {
+    for (std::size_t i = 0; i < members_.size(); ++i) {
       if (away_ != i) present.push_back(members_[i].get());
     }
     return present;
@@ -136,10 +175,44 @@ class StateComparisonTest : public testing::Test {
   }
   [[nodiscard]] const Alarms& alarms() const { return *members_[0]->database->alarms(); }
 
+  [[nodiscard]] bool HasUnconfirmedCopy() const {
+    return std::ranges::any_of(members_,
+                               [](const auto& each) { return each->database->is_unconfirmed_copy(); });
+  }
+
+  void InjectFault(Rng& rng) {
+    const std::size_t chosen = rng.Below(members_.size());
+    ComparedMember& member = *members_[chosen];
+    const ComparedMember& leader = *members_[leader_.value() - 1];
+    const bool is_outvoted = member.corruption_state.is_corrupt() || member.detector->findings().minority;
+    if (&member == &leader || is_outvoted) return;
+    switch (rng.Below(5)) {
+      case 0:
+        return member.Restart();
+      case 1:
+        away_ = away_ ? std::nullopt : std::optional(chosen);
+        return CatchUp();
+      case 2:
+        if (away_ != chosen) leader_ = member.id;
+        return;
+      default:
+        if (!leader.corruption_state.is_corrupt()) member.InstallSnapshotOf(leader);
+    }
+  }
+
+  // Ends the faults, and gives the members time to compare.
+  void Heal() {
+    away_.reset();
+    for (const auto& member : members_) {
+      if (!member->corruption_state.is_corrupt()) leader_ = member->id;
+    }
+    log_.insert(log_.end(), 2, PutCommand("other", "last"));
+    Run(seconds(10));
+  }
+
   std::vector<Payload> log_;
-  std::array<std::unique_ptr<ComparedMember>, kMembers> members_ = {
-      std::make_unique<ComparedMember>(1, log_), std::make_unique<ComparedMember>(2, log_),
-      std::make_unique<ComparedMember>(3, log_)};
+  raft::NodeId leader_;
+  std::vector<std::unique_ptr<ComparedMember>> members_;
   std::optional<std::size_t> away_;
   StateComparison::Clock::time_point now_{};
 };
@@ -200,6 +273,64 @@ TEST_F(StateComparisonTest, AReturningMemberBreaksTheTie) {
   EXPECT_FALSE(alarms().Has(AlarmType::kCorrupt));
 }
 
+TEST_F(StateComparisonTest, ADivergedLeaderAndItsCopyDoNotOutvoteTheCorrectMember) {
+  PutWithDivergence(0, "wrong");
+  members_[2]->InstallSnapshotOf(*members_[0]);
+  members_[2]->Restart();
+  Run(seconds(8));
+  EXPECT_EQ(Quarantined(), "");
+  EXPECT_TRUE(alarms().Has(AlarmType::kCorrupt));
+}
+
+TEST_F(StateComparisonTest, ACopyIsConfirmedAtOnceAndThenCounts) {
+  log_.push_back(PutCommand("other", "1"));
+  Run(seconds(2));
+  members_[2]->InstallSnapshotOf(*members_[0]);
+  Run(milliseconds(200));
+  EXPECT_FALSE(HasUnconfirmedCopy());
+  PutWithDivergence(1, "wrong");
+  Run(seconds(2));
+  EXPECT_EQ(Quarantined(), "2 ");
+}
+
+// In two of three runs one member diverges, the leader or any other, and may then send snapshots.
+TEST_F(StateComparisonTest, SeededFaultsNeverQuarantineACorrectMember) {
+  int ties = 0;
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    SCOPED_TRACE(seed);
+    Rng rng(seed);
+    Found(seed % 2 == 0 ? 3 : 5);
+    const std::uint64_t diverges_at = rng.Below(30);
+    for (std::uint64_t step = 0; step < 20; ++step) {
+      log_.push_back(PutCommand("other", std::to_string(step)));
+      Run(milliseconds(100 * rng.Between(1, 8)));
+      const std::size_t victim = rng.Chance(1, 2) ? leader_.value() - 1 : rng.Below(members_.size());
+      if (step == diverges_at && away_ != victim) PutWithDivergence(victim, "wrong");
+      for (std::uint64_t faults = rng.Below(3); faults > 0; --faults) InjectFault(rng);
+    }
+    Heal();
+    const auto diverged =
+        std::ranges::count_if(members_, [](const auto& each) { return each->has_diverged; });
+    const bool is_tie = alarms().Has(AlarmType::kCorrupt);
+    ties += is_tie ? 1 : 0;
+    for (const auto& member : members_) {
+      const bool is_quarantined = member->corruption_state.is_corrupt();
+      ASSERT_TRUE(member->has_diverged || !is_quarantined) << member->id.value();
+      // Once snapshots have replaced every correct state, nothing shows the divergence.
+      if (member->has_diverged && diverged < std::ssize(members_)) {
+        ASSERT_TRUE(is_quarantined || is_tie) << member->id.value();
+      }
+    }
+    if (diverges_at < 20) continue;
+    const std::size_t entries = log_.size();
+    Run(seconds(5));
+    ASSERT_FALSE(is_tie);
+    ASSERT_FALSE(HasUnconfirmedCopy());
+    ASSERT_EQ(log_.size(), entries);
+  }
+  EXPECT_GT(ties, 10);
+}
+
 // What one member proposes, and when.
 class SingleMemberComparison : public testing::Test {
  protected:
@@ -218,13 +349,13 @@ class SingleMemberComparison : public testing::Test {
   }
   // The second of three members says that it has something else.
   void Disagree(std::uint64_t index) {
-    detector_.OnReport({.member = raft::NodeId{2}, .index = raft::Index{index}, .digest = 8}, std::nullopt,
+    detector_.OnReport({.member = raft::NodeId{2}, .index = raft::Index{index}, .digest = 8}, {},
                        AllMembers().config);
-    detector_.OnReport({.member = raft::NodeId{1}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
+    detector_.OnReport({.member = raft::NodeId{1}, .index = raft::Index{index}, .digest = 7}, {},
                        AllMembers().config);
   }
   void Decide(std::uint64_t index) {
-    detector_.OnReport({.member = raft::NodeId{3}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
+    detector_.OnReport({.member = raft::NodeId{3}, .index = raft::Index{index}, .digest = 7}, {},
                        AllMembers().config);
   }
 

@@ -147,7 +147,9 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
     options.own.set_secret_fingerprint(Has("secret") ? 7 : 0);
     if (!Has("existing") && !Has("late")) options.own.set_cluster(options.own_clusters.begin()->value());
     if (Has("late")) options.missed_deadline = "2026-03-01T18:00:00Z";
-    options.restores_without_deadline = Has("restore-without-deadline");
+    if (Has("restore-without-deadline"))
+      options.may_found =
+          absl::InvalidArgumentError("no member has data, and --restore-from needs --found-before");
     if (!Has("lists-only-itself")) options.listed = {"http://n1", "http://n2", "http://n3"};
     options.listed.erase(UrlOf(name));
     Host& host = hosts_[name];

@@ -47,11 +47,9 @@ constexpr Usage kCertInitUsage = {
     .summary = "Writes a CA, and certificates for members and the user root",
     .details =
         "Writes ca.crt, root.crt and HOST.crt for each host, each with a .key file of mode 0600. root.crt\n"
-        "identifies the user root, who may do everything; so does client.crt. Give applications\n"
-        "certificates from `cert issue` instead. A host's certificate serves its client and peer ports, and "
-        "is\n"
-        "valid for localhost too. Nothing is overwritten: a CA that is in the directory signs what is "
-        "missing.\n"
+        "identifies the user root, who may do everything; give applications certificates from `cert issue`.\n"
+        "A host's certificate serves its client and peer ports, and is valid for localhost too.\n"
+        "Nothing is overwritten: a CA that is in the directory signs what is missing.\n"
         "Members do not need ca.key.",
     .examples =
         "cairnctl cert init --hosts n1.example,n2.example,n3.example\n"
@@ -70,8 +68,8 @@ struct CertInitFlags {
 
 std::string NoteOnRoot(const std::vector<std::string>& written) {
   for (const std::string& path : written) {
-    if (!path.ends_with("/root.crt") && !path.ends_with("/client.crt")) continue;
-    return "root.crt and client.crt identify the user root, who may do everything.\n"
+    if (!path.ends_with("/root.crt")) continue;
+    return "root.crt identifies the user root, who may do everything.\n"
            "For an application, make a limited certificate with `cairnctl cert issue NAME`.\n";
   }
   return "";
@@ -134,8 +132,8 @@ constexpr Usage kCertRenewUsage = {
         "a\n"
         "name it renews all that the CA in the directory has issued. The name ca renews the CA itself, for "
         "at\n"
-        "least ten years; what it has issued stays valid. A renewed certificate has a new serial number, so\n"
-        "remove revoked ones from the directory first.",
+        "least ten years; what it has issued stays valid. A member or client certificate keeps its serial\n"
+        "number, so a revoked one stays revoked.",
     .examples =
         "cairnctl cert renew\n"
         "cairnctl cert renew web n1.example --days 90",

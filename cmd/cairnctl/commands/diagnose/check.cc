@@ -74,6 +74,7 @@ class MemberComparison {
     for (std::size_t i = 0; i < responses.size(); ++i) {
       if (!responses[i].has_header()) continue;
       states_[i].finding = responses[i].finding();
+      states_[i].unconfirmed_copy = responses[i].unconfirmed_copy();
       if (responses[i].known()) {
         states_[i].digest = responses[i].digest();
       } else {

@@ -50,13 +50,14 @@ struct ClusterVersions {
 // This is no finding, because an operator may keep the way back open for any time.
 std::string UnfinishedUpgradeText(const v1::DiagnoseResponse& cluster) {
   const ClusterVersions versions(cluster);
-  const bool is_open = std::ranges::any_of(cluster.members(), [](const auto& report) {
+  const bool has_variable = std::ranges::any_of(cluster.members(), [](const auto& report) {
     return std::ranges::count(report.details().waiting_settings(),
                               v1::MemberDetails::ROOT_PASSWORD_VARIABLE) > 0;
   });
-  std::string dormant = is_open ? "\nETCD_ROOT_PASSWORD has no effect until the upgrade is finished: the "
-                                  "store is open to anybody.\n"
-                                : "";
+  std::string dormant = has_variable
+                            ? "\nETCD_ROOT_PASSWORD enables nothing until the upgrade is finished, so "
+                              "the members that have it serve no clients.\n"
+                            : "";
   if (!versions.CanFinishUpgrade()) return dormant;
   return dormant + fmt::format(
                        "\nThe cluster version is {}, and all members support {}. Once you will not go back "

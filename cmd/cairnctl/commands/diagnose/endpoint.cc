@@ -83,7 +83,9 @@ constexpr Usage kEndpointHealthUsage = {
     .arguments = "",
     .summary = "Checks whether endpoints can serve",
     .details =
-        "A healthy member serves a linearizable read, so it knows a leader and the leader has a majority.",
+        "A healthy member serves a linearizable read, so it knows a leader and the leader has a majority.\n"
+        "While an alarm is active, no member is healthy. A probe that restarts members should run `get "
+        "health`.",
     .examples =
         "cairnctl endpoint health --cluster   all members\n"
         "cairnctl endpoint health -w json",
@@ -97,6 +99,19 @@ struct EndpointHealthFlags {
   }
 };
 
+// Also fails while an alarm is active, in the words of etcdctl 3.5.
+absl::Status CheckEndpointHealth(kv::client::Client& nodes, std::size_t endpoint,
+                                 const kv::client::CallOptions& options) {
+  CAIRN_RETURN_IF_ERROR(nodes.maintenance().Health(endpoint, options));
+  const absl::StatusOr<pb::AlarmResponse> active = nodes.caller().Call(
+      kv::client::CallKind::kRead, options, endpoint, pb::AlarmRequest(), &pb::Maintenance::Stub::Alarm);
+  if (absl::IsPermissionDenied(active.status())) return absl::OkStatus();  // As for the read.
+  if (!active.ok()) return Annotate(active.status(), "Unable to fetch the alarm list");
+  std::string names;
+  for (const pb::AlarmMember& alarm : active->alarms()) names += pb::AlarmType_Name(alarm.alarm()) + " ";
+  return active->alarms().empty() ? absl::OkStatus() : absl::UnavailableError("Active Alarm(s): " + names);
+}
+
 absl::Status RunEndpointHealth(CommandContext& context, const Arguments& /*arguments*/,
                                const EndpointHealthFlags& flags) {
   CAIRN_RETURN_IF_ERROR(context.Prepare());
@@ -105,7 +120,7 @@ absl::Status RunEndpointHealth(CommandContext& context, const Arguments& /*argum
   std::vector<EndpointHealth> health(nodes.endpoints().size());
   ForEachEndpoint(nodes, [&](std::size_t i) {
     const auto start = std::chrono::steady_clock::now();
-    const absl::Status status = nodes.maintenance().Health(i, context.call_options());
+    const absl::Status status = CheckEndpointHealth(nodes, i, context.call_options());
     const auto took = std::chrono::steady_clock::now() - start;
     health[i] = {.endpoint = nodes.endpoints().name(i),
                  .healthy = status.ok(),

@@ -16,7 +16,7 @@ template <typename Value>
 ValueTally Count(const std::vector<MemberState>& members, std::optional<Value> MemberState::* reported) {
   std::map<std::uint64_t, std::size_t> votes;
   for (const MemberState& member : members) {
-    if (member.*reported) ++votes[*(member.*reported)];
+    if (member.*reported) votes[*(member.*reported)] += member.unconfirmed_copy ? 0 : 1;
   }
   ValueTally tally{.differ = votes.size() > 1, .majority = std::nullopt};
   for (const auto& [value, count] : votes) {
@@ -43,6 +43,7 @@ StateVerdict CompareStates(const std::vector<MemberState>& members) {
   for (const MemberState& member : members) {
     std::string problems = DescribeMismatch(digests, member.digest, "digest") +
                            DescribeMismatch(hashes, member.hash, "history hash");
+    if (!problems.empty() && member.unconfirmed_copy) problems += "; it is only a copy of another member";
     if (!member.finding.empty()) problems += "; it found itself damaged: " + member.finding;
     verdict.damaged = verdict.damaged || !problems.empty();
     if (!member.failure.empty()) {

@@ -139,6 +139,11 @@ absl::StatusOr<kv::Revision> ResolveStart(const Timelines& timelines, const kv::
   return start.revision;
 }
 
+absl::StatusOr<kv::Revision> ResolveEnd(const Timelines& timelines, const kv::Moment& moment) {
+  CAIRN_ASSIGN_OR_RETURN(const TimelinePoint end, timelines.At(moment));
+  return end.revision;
+}
+
 absl::Status ListHistory(CommandContext& context, const TimelineQuery& query, ChangeReport& report,
                          const HistoryFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
@@ -146,7 +151,7 @@ absl::Status ListHistory(CommandContext& context, const TimelineQuery& query, Ch
   KeyTimeline& past = timelines.past();
   CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
                          query.from ? ResolveStart(timelines, *query.from) : past.oldest());
-  CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? past.Resolve(*query.to) : past.newest());
+  CAIRN_ASSIGN_OR_RETURN(const kv::Revision to, query.to ? ResolveEnd(timelines, *query.to) : past.newest());
   if (from > to)
     return BadArguments(fmt::format("--from (revision {}) is after --to (revision {})", from, to));
   if (!query.from && from > kv::kFirstRevision)

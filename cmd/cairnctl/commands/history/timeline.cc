@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cairn/history.grpc.pb.h"
+#include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/cli/signals.h"
 #include "kv/client/response_check.h"
@@ -37,6 +38,30 @@ absl::StatusOr<Response> CallHistory(CommandContext& context, const Request& req
   CAIRN_RETURN_IF_ERROR(ExplainHistoryError(
       context.client().caller().CallOnChannel(kv::client::CallKind::kRead, context.call_options(), talk)));
   return response;
+}
+
+// Adds the clock of each endpoint that responds in time, belongs to the cluster, and gives its writes a time.
+void ReadMemberClocks(kv::client::Client& client, std::uint64_t cluster, std::vector<kv::ClockLead>& clocks) {
+  const kv::client::CallOptions options{.timeout = std::chrono::seconds(2),
+                                        .dial_timeout = std::chrono::seconds(1)};
+  std::vector<std::optional<kv::ClockLead>> leads(client.endpoints().size());
+  ForEachEndpoint(client, [&](std::size_t i) {
+    const auto talk = [&](v1::Members::Stub& /*unused*/, grpc::ClientContext& call) {
+      v1::ResolveResponse response;
+      const kv::WallTime sent = kv::WallTimeNow();
+      grpc::Status status =
+          v1::History::NewStub(client.endpoints().channel(i))->Resolve(&call, {}, &response);
+      const kv::WallTime now{response.now_unix_ms()};
+      if (status.ok() && response.header().cluster_id() == cluster && now > kv::kUntrustedReading &&
+          now <= kv::kMaxWallTime)
+        leads[i] = {.min_ms = now.value() - kv::WallTimeNow().value(), .max_ms = now.value() - sent.value()};
+      return status;
+    };
+    client.caller().Converse<v1::Members::Stub>(kv::client::CallKind::kRead, options, i, talk).IgnoreError();
+  });
+  for (const std::optional<kv::ClockLead>& lead : leads) {
+    if (lead) clocks.push_back(*lead);
+  }
 }
 
 absl::Status VisitChangesPage(const v1::ChangesResponse& page, const KeySelection& keys,
@@ -82,6 +107,33 @@ absl::StatusOr<kv::Revision> ClusterTimeline::Resolve(const kv::Moment& moment) 
   CAIRN_ASSIGN_OR_RETURN(const v1::ResolveResponse response,
                          CallHistory(context_, request, &v1::History::Stub::Resolve));
   return std::min(kv::Revision{response.revision()}, newest());
+}
+
+// Members correct each other's clocks, but not those of earlier releases, nor an error that they all share.
+absl::Status ClusterTimeline::CheckClocks(const kv::Moment& moment, KeyTimeline& timeline) {
+  if (std::holds_alternative<kv::Revision>(moment) || moment == kv::Moment(std::chrono::milliseconds(0)))
+    return absl::OkStatus();
+  if (!clocks_) {
+    clocks_.emplace();
+    const std::uint64_t cluster = present_.header().cluster_id();
+    if (const auto all = EndpointClient(context_, /*whole_cluster=*/true); all.ok())
+      ReadMemberClocks(**all, cluster, *clocks_);
+    // The advertised URLs cannot be reached from everywhere.
+    if (clocks_->empty()) ReadMemberClocks(context_.client(), cluster, *clocks_);
+  }
+  // A time may have been read on this host, whereas a duration depends only on the members' clocks.
+  std::vector<kv::ClockLead> clocks = *clocks_;
+  if (std::holds_alternative<kv::WallTime>(moment) || clocks.empty()) clocks.emplace_back();
+  const std::int64_t slowest = std::ranges::min(clocks, {}, &kv::ClockLead::max_ms).max_ms;
+  const std::int64_t fastest = std::ranges::max(clocks, {}, &kv::ClockLead::min_ms).min_ms;
+  if (fastest - slowest <= kv::kClockAgreementMs) return absl::OkStatus();
+  const std::int64_t time = kv::TimeOfMoment(moment, kv::WallTimeNow()).value();
+  const absl::StatusOr<kv::Revision> first = timeline.Resolve(kv::WallTime{time + slowest});
+  if (first.ok() && first == timeline.Resolve(kv::WallTime{time + fastest})) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "the moment is ambiguous, because the clocks of this host and the members differ by {:.1f} s: "
+      "give a revision, which `cairnctl history` shows, and synchronize the clocks",
+      static_cast<double>(fastest - slowest) / 1000));
 }
 
 absl::StatusOr<std::optional<kv::WallTime>> ClusterTimeline::TimeOf(kv::Revision revision) {
@@ -165,7 +217,8 @@ absl::StatusOr<kv::Revision> ArchiveTimeline::Resolve(const kv::Moment& moment) 
   if (now_ != kv::kUntrustedReading) return reader_->Resolve(moment, now_);
   if (std::holds_alternative<std::chrono::milliseconds>(moment))
     return absl::FailedPreconditionError(
-        "the member's clock has just stepped: give a time or a revision, not a duration");
+        "the member's clock has just stepped, or differs from its peers': give a time or a revision, not a "
+        "duration");
   return reader_->Resolve(moment, kv::WallTimeNow());
 }
 

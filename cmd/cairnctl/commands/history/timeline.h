@@ -16,6 +16,7 @@
 #include "etcd/kv.pb.h"
 #include "kv/model/stamp.h"
 #include "kv/recovery/archive/archive_reader.h"
+#include "kv/store/stamps/clock_majority.h"
 
 namespace cairn::ctl {
 
@@ -63,6 +64,10 @@ class ClusterTimeline final : public KeyTimeline {
   // See ArchiveReader::Options.
   absl::StatusOr<std::optional<kv::WallTime>> TimeOf(kv::Revision revision);
 
+  // Fails if the clocks of this host and of the members differ, so that `moment` can mean several revisions
+  // of `timeline`.
+  absl::Status CheckClocks(const kv::Moment& moment, KeyTimeline& timeline);
+
   [[nodiscard]] kv::Revision oldest() const override { return kv::Revision{present_.oldest_revision()}; }
   [[nodiscard]] kv::Revision newest() const override { return kv::Revision{present_.revision()}; }
   absl::StatusOr<kv::Revision> Resolve(const kv::Moment& moment) override;
@@ -73,6 +78,7 @@ class ClusterTimeline final : public KeyTimeline {
  private:
   CommandContext& context_;
   const v1::ResolveResponse present_;
+  std::optional<std::vector<kv::ClockLead>> clocks_;  // Read when they are first needed.
   kv::Progress progress_ = ProgressLines(context_);
 };
 

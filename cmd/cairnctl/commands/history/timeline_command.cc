@@ -91,15 +91,20 @@ absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, const TimelineF
 absl::StatusOr<TimelinePoint> Timelines::InClusterOrArchive(const kv::Moment& moment) const {
   const absl::StatusOr<kv::Revision> kept = cluster->Resolve(moment);
   if (kept.ok() && archive != nullptr && !foreign && !std::holds_alternative<kv::Revision>(moment)) {
-    // Only the archive has a second clock, which can show that the stamps are wrong.
+    // The archive has the leader's clock, which can show that a stamp was wrong.
     absl::Status checked = archive->Resolve(moment).status();
     if (absl::IsFailedPrecondition(checked)) return checked;
   }
-  if (kept.ok()) return TimelinePoint{.timeline = cluster.get(), .revision = *kept};
+  if (kept.ok()) {
+    CAIRN_RETURN_IF_ERROR(cluster->CheckClocks(moment, *cluster));
+    return TimelinePoint{.timeline = cluster.get(), .revision = *kept};
+  }
   if (archive == nullptr || !absl::IsOutOfRange(kept.status())) return kept.status();
   const absl::StatusOr<kv::Revision> archived = archive->Resolve(moment);
-  if (archived.ok())
+  if (archived.ok()) {
+    CAIRN_RETURN_IF_ERROR(cluster->CheckClocks(moment, *archive));
     return TimelinePoint{.timeline = archive.get(), .revision = *archived, .foreign = foreign};
+  }
   if (!absl::IsOutOfRange(archived.status()) || SaysClusterWasEmpty(archived.status()))
     return archived.status();
   return absl::OutOfRangeError(fmt::format("{}; {}", MessageOf(kept.status()), MessageOf(archived.status())));

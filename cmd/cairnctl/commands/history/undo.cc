@@ -20,8 +20,8 @@ constexpr Usage kUndoUsage = {
     .summary = "Takes keys back to an earlier moment, by writing new revisions",
     .details =
         "Shows the keys to create (+), delete (-), change (~) and skip (!), and asks before it writes.\n"
-        "Skips locks, and keys whose lease has ended. Never overwrites a key that changed after the plan;\n"
-        "the exit code is then 1. A moment is a revision, an RFC 3339 time, or a duration before now.",
+        "Skips locks, keys with a lease, and keys that change after the plan; the exit code is then 1.\n"
+        "A moment is a revision, an RFC 3339 time, or a duration before now.",
     .examples =
         "cairnctl undo /app/ --prefix --to 10m\n"
         "cairnctl undo /app/ --prefix --from 1201 --to 1200    only the changes of revision 1201\n"
@@ -49,6 +49,8 @@ absl::Status ReportSkippedStep(UndoPlan::Step step, const mvccpb::KeyValue& want
     return report.Skipped(wanted.key(), "changed", "it has changed since");
   if (step.state == UndoState::kLock)
     return report.Skipped(wanted.key(), "lock", "it belongs to a lock or election");
+  if (step.state == UndoState::kLeased)
+    return report.Skipped(wanted.key(), "leased", "it belongs to a live lease");
   if (step.state == UndoState::kLeaseEnded)
     return report.Skipped(wanted.key(), "lease_ended",
                           fmt::format("its lease {:x} has ended{}", wanted.lease(),
@@ -84,8 +86,8 @@ std::string UndoSummary(const UndoPlan& plan, const UndoPoints& points) {
 
 // An absent key whose lease has ended would be gone without the mistake too.
 bool IsLeftWrong(const UndoPlan::Step& step) {
-  return step.state == UndoState::kChanged || step.state == UndoState::kTooLarge ||
-         (step.state == UndoState::kLeaseEnded && step.exists);
+  if (step.state == UndoState::kLeaseEnded) return step.exists;
+  return step.state != UndoState::kPending && step.state != UndoState::kWritten;
 }
 
 absl::Status ConfirmUndo(CommandContext& context) {
@@ -103,15 +105,15 @@ absl::Status ConfirmUndo(CommandContext& context) {
 struct UndoFlags {
   TimelineFlags timeline;
   bool dry_run = false;
-  bool include_locks = false;
+  UndoScope scope;
   bool yes = false;
 
   void AddTo(FlagSet& flags) {
     timeline.AddTo(flags, "keep the changes after this moment; default: now",
                    "the moment to go back to; required");
     flags.Add("dry-run", &dry_run, "list the whole plan and write nothing")
-        .Add("include-locks", &include_locks,
-             "also take back keys named NAME/LEASE-ID; unsafe for real locks")
+        .Add("include-leased", &scope.leased, "also take back keys of live leases, other than locks")
+        .Add("include-locks", &scope.locks, "also take back keys named NAME/LEASE-ID; unsafe for real locks")
         .Add("yes", &yes, "write without asking");
   }
 };
@@ -139,9 +141,11 @@ class UndoRunner {
                            OpenTimelines(context, flags_.timeline, /*needs_cluster=*/true));
     CAIRN_ASSIGN_OR_RETURN(const UndoPoints points, PointsOf(query, timelines));
     KnownLeases leases(context);
-    CAIRN_ASSIGN_OR_RETURN(plan_, PlanUndo(
-                                      query.keys, points, [&](std::int64_t id) { return leases.Exists(id); },
-                                      flags_.include_locks ? LockKeys::kInclude : LockKeys::kSkip));
+    UndoScope scope = flags_.scope;
+    // Within a namespace, leases only make events expire, and no client holds them.
+    if (!query.keys.kubernetes_namespace.empty()) scope.leased = true;
+    CAIRN_ASSIGN_OR_RETURN(
+        plan_, PlanUndo(query.keys, points, [&](std::int64_t id) { return leases.Exists(id); }, scope));
     CAIRN_RETURN_IF_ERROR(ShowPlan(points, report));
     context.Err(plan_.steps.empty() ? query.keys.HintIfNothingFound() : WarningsAboutPlan(plan_));
     if (!plan_.steps.empty() && !query.keys.kubernetes_namespace.empty())

@@ -55,26 +55,15 @@ absl::StatusOr<bool> IsExemptFromQuotas(CommandContext& context) {
 
 std::string WarningsAboutPlan(const UndoPlan& plan) {
   std::string text;
-  const auto held = std::ranges::count_if(plan.steps, [](const UndoPlan::Step& step) {
-    return step.state == UndoPlan::State::kPending && step.leaves_lease;
-  });
-  if (held > 0) {
+  if (const std::int64_t leased = plan.Count(UndoPlan::State::kLeased); leased > 0) {
     text += fmt::format(
-        "Warning: this takes keys from live leases ({}). Running clients may lose locks or registrations.\n",
-        held);
-  }
-  const auto revived = std::ranges::count_if(plan.steps, [](const UndoPlan::Step& step) {
-    return step.state == UndoPlan::State::kPending && step.joins_lease;
-  });
-  if (revived > 0) {
-    text += fmt::format(
-        "Warning: this returns keys to live leases ({}). A claim that its client has released then stays "
-        "until the lease ends.\n",
-        revived);
+        "Keys of live leases stay as they are ({}). --include-leased takes them back too; running "
+        "clients may then lose keys, or get back claims that they have released.\n",
+        leased);
   }
   if (const std::int64_t locks = plan.Count(UndoPlan::State::kLock); locks > 0) {
     text += fmt::format(
-        "Warning: keys of locks and elections stay as they are ({}). If the mistake deleted one, restart its "
+        "Keys of locks and elections stay as they are ({}). If the mistake deleted one, restart its "
         "client. If they are registrations instead, add --include-locks.\n",
         locks);
   }

@@ -23,9 +23,15 @@ bool ChangesLockQueue(const mvccpb::KeyValue& now, const mvccpb::KeyValue& wante
   return IsLockKey(wanted) && !IsLive(now);
 }
 
+// A key with a lease is its client's, and a deleted one may have been released. Only a key that has merely
+// lost its lease is certainly nobody's new claim. REQUIRES: the lease of `wanted` is live, if it has one.
+bool OverridesClient(const mvccpb::KeyValue& now, const mvccpb::KeyValue& wanted) {
+  return now.lease() != 0 || (wanted.lease() != 0 && wanted.create_revision() != now.create_revision());
+}
+
 // `mistake` is the key's difference between the points `to` and `from`.
 absl::Status AddUndoStep(UndoPlan& plan, const KeyDifference& mistake, const mvccpb::KeyValue& now,
-                         LeaseCheck lease_exists, LockKeys locks) {
+                         LeaseCheck lease_exists, UndoScope scope) {
   const mvccpb::KeyValue& wanted = mistake.before;
   if (HaveSameContent(wanted, mistake.after)) return absl::OkStatus();
   if (HaveSameContent(wanted, now)) {
@@ -39,15 +45,16 @@ absl::Status AddUndoStep(UndoPlan& plan, const KeyDifference& mistake, const mvc
     CAIRN_ASSIGN_OR_RETURN(const bool exists, lease_exists(wanted.lease()));
     if (!exists) state = UndoPlan::State::kLeaseEnded;
   }
-  if (locks == LockKeys::kSkip && ChangesLockQueue(now, wanted) && state != UndoPlan::State::kLeaseEnded)
+  if (!scope.locks && ChangesLockQueue(now, wanted) && state != UndoPlan::State::kLeaseEnded)
     state = UndoPlan::State::kLock;
+  const bool is_included = scope.leased || (scope.locks && (IsLockKey(now) || IsLockKey(wanted)));
+  if (state == UndoPlan::State::kPending && !is_included && OverridesClient(now, wanted))
+    state = UndoPlan::State::kLeased;
   CAIRN_ASSERT(now.key() == wanted.key(), "a step would guard one key and write another");
   plan.steps.push_back({.offset = plan.writes.end(),
                         .created = wanted.create_revision(),
                         .state = state,
-                        .exists = IsLive(now),
-                        .leaves_lease = now.lease() != 0 && now.lease() != wanted.lease(),
-                        .joins_lease = wanted.lease() != 0 && now.lease() != wanted.lease()});
+                        .exists = IsLive(now)});
   return plan.writes.Append({.before = now, .after = wanted});
 }
 
@@ -56,10 +63,10 @@ absl::Status AddUndoStep(UndoPlan& plan, const KeyDifference& mistake, const mvc
 std::int64_t UndoPlan::Count(State state) const { return std::ranges::count(steps, state, &Step::state); }
 
 absl::StatusOr<UndoPlan> PlanUndo(const KeySelection& keys, const UndoPoints& points, LeaseCheck lease_exists,
-                                  LockKeys locks) {
+                                  UndoScope scope) {
   UndoPlan plan;
   const auto add = [&](const KeyDifference& mistake, const mvccpb::KeyValue& now) {
-    return AddUndoStep(plan, mistake, now, lease_exists, locks);
+    return AddUndoStep(plan, mistake, now, lease_exists, scope);
   };
   const bool up_to_now =
       points.from.timeline == points.now.timeline && points.from.revision == points.now.revision;

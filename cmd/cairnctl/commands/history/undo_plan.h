@@ -9,14 +9,12 @@ namespace cairn::ctl {
 
 // The writes that take keys back to an earlier state.
 struct UndoPlan {
-  enum class State : std::uint8_t { kPending, kWritten, kLeaseEnded, kChanged, kTooLarge, kLock };
+  enum class State : std::uint8_t { kPending, kWritten, kLeaseEnded, kChanged, kTooLarge, kLock, kLeased };
   struct Step {
     std::uint64_t offset;  // In `writes`.
     std::int64_t created;  // The create revision of the version to restore; 0 for a deletion.
     State state;
     bool exists;  // The key exists now.
-    bool leaves_lease;
-    bool joins_lease;
   };
 
   DifferenceSpool writes;  // `before` is the key now, `after` the version to restore.
@@ -35,12 +33,15 @@ struct UndoPoints {
   TimelinePoint now;
 };
 
-// Keys named after their lease, as in locks and elections.
-enum class LockKeys : std::uint8_t { kSkip, kInclude };
+// The keys of running clients that an undo may write.
+struct UndoScope {
+  bool locks = false;   // Keys named after their lease, as in locks and elections.
+  bool leased = false;  // Other keys with a live lease.
+};
 
 using LeaseCheck = absl::FunctionRef<absl::StatusOr<bool>(std::int64_t lease)>;
 
 absl::StatusOr<UndoPlan> PlanUndo(const KeySelection& keys, const UndoPoints& points, LeaseCheck lease_exists,
-                                  LockKeys locks);
+                                  UndoScope scope);
 
 }  // namespace cairn::ctl

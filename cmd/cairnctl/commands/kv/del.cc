@@ -50,8 +50,8 @@ pb::TxnRequest DeletionOfLeasedKey(const std::string& key, std::int64_t lease) {
   return txn;
 }
 
-// Takes a lease apart that is too large to revoke on a full disk. The command succeeds if only some of the
-// transactions fit, because a compaction then makes room for the rest.
+// Takes a lease apart that is too large to revoke on a full disk. With a limit, it succeeds if only some of
+// the transactions fit, so that the compaction which follows makes space for the rest.
 absl::StatusOr<pb::DeleteRangeResponse> DeleteLeasedKeys(CommandContext& context, std::int64_t lease,
                                                          std::int64_t limit) {
   CAIRN_ASSIGN_OR_RETURN(
@@ -73,9 +73,9 @@ absl::StatusOr<pb::DeleteRangeResponse> DeleteLeasedKeys(CommandContext& context
         context.client().kv().Txn(request, context.call_options());
     const bool lacks_space = MessageOf(response.status()).starts_with(MessageOf(kv::errors::NoSpace()));
     if (lacks_space && total.deleted() > 0) {
-      context.Err(
-          fmt::format("Warning: the disks lack the space to delete {} more.\n", KeyCount(std::ssize(rest))));
-      break;
+      if (limit > 0) break;
+      return Annotate(response.status(), fmt::format("deleted {}, but not the other {}",
+                                                     KeyCount(total.deleted()), rest.size()));
     }
     if (batch > 1 && (lacks_space || ExceedsMemberLimits(response.status()))) {
       batch /= 2;

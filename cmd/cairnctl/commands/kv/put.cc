@@ -57,8 +57,11 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader
   if (mode == InputLineReader::Mode::kRaw) return InputFile::Open(path);
   CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(path));
   InputLineReader reader(file.get(), mode);
-  const absl::Status status =
-      ForEachPut(reader, mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
+  bool is_first = true;
+  const absl::Status status = ForEachPut(reader, mode, [&is_first](std::uint64_t number, const PutLine& put) {
+    if (!std::exchange(is_first, false) || !IsTitleRow(put)) return absl::OkStatus();
+    return BadArguments(fmt::format("line {} is a title row: remove it", number));
+  });
   if (!status.ok())
     return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
   CAIRN_RETURN_IF_ERROR(file.Rewind());
@@ -117,7 +120,8 @@ constexpr Usage kPutUsage = {
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
         "each once, also when members fail meanwhile; etcd and its gRPC proxy do not support this.\n"
         "The file is UTF-8 text, validated before the first write. Byte order marks, the CR of CRLF\n"
-        "and blank lines are dropped. Use --raw for any other bytes.",
+        "and blank lines are dropped. A third column or a title row is an error. Use --raw for any other "
+        "bytes.",
     .examples =
         "cairnctl put greeting hello\n"
         "cairnctl put greeting -- -v           a value that begins with a dash\n"

@@ -1,5 +1,10 @@
 #include "cmd/cairnctl/commands/kv/put_line.h"
 
+#include <absl/strings/ascii.h>
+
+#include <algorithm>
+#include <string>
+
 #include "raft/base/utf8.h"
 
 namespace cairn::ctl {
@@ -27,12 +32,22 @@ absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, Input
   const PutLine put{.key = line.substr(0, tab), .value = line.substr(tab + 1)};
   if (!text) return put;
   if (!IsUtf8(line)) return absl::InvalidArgumentError("is not UTF-8: save the file as UTF-8");
+  if (put.value.find('\t') != std::string_view::npos)
+    return absl::InvalidArgumentError("has more than two columns");
   if (IsInQuotes(put.key) || HasDoubledQuotes(put.value)) {
     return absl::InvalidArgumentError("is quoted as by a spreadsheet: export it without quoting");
   }
   if (put.key.front() == ' ' || put.key.back() == ' ')
     return absl::InvalidArgumentError("has spaces around its key");
   return put;
+}
+
+bool IsTitleRow(const PutLine& put) {
+  constexpr std::string_view kKeyTitles[] = {"key",     "keys",      "name",    "path",
+                                             "setting", "parameter", "property"};
+  const std::string value = absl::AsciiStrToLower(std::string(put.value));
+  return (value == "value" || value == "values") &&
+         std::ranges::count(kKeyTitles, absl::AsciiStrToLower(std::string(put.key))) > 0;
 }
 
 }  // namespace cairn::ctl

@@ -18,4 +18,7 @@ struct PutLine {
 // ".
 absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, InputLineReader::Mode mode);
 
+// Whether the line names the columns, as the first row of a spreadsheet often does.
+bool IsTitleRow(const PutLine& put);
+
 }  // namespace cairn::ctl

@@ -23,7 +23,7 @@ constexpr Usage kLockUsage = {
         "With a\n"
         "command it holds it while that runs, and ends with its exit code; the command sees ETCD_LOCK_KEY "
         "and\n"
-        "ETCD_LOCK_REV. If the lock is lost, a warning is printed and the command keeps running.",
+        "ETCD_LOCK_REV. If the lock is lost, the command keeps running, and its success becomes exit code 1.",
     .examples =
         "cairnctl lock deploy\n"
         "cairnctl lock deploy ./deploy.sh production\n"
@@ -38,6 +38,21 @@ struct LockFlags {
   }
 };
 
+// A key that still has its create revision was never deleted, so no other client has held the lock. The
+// session alone cannot tell: it learns of an expiry late, and of a deleted key never.
+absl::Status CheckHeldThroughout(CommandContext& context, const std::string& key, std::int64_t created) {
+  const absl::StatusOr<pb::RangeResponse> now = ReadKey(context, key);
+  if (!now.ok()) return FailedTo(fmt::format("confirm that {} was held to the end", key), now.status());
+  if (!now->kvs().empty() && now->kvs(0).create_revision() == created) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("{} was lost, so another client may have held it meanwhile", key));
+}
+
+absl::Status ReleaseHeldLock(CommandContext& context, kv::client::Lock& lock) {
+  CAIRN_RETURN_IF_ERROR(CheckHeldThroughout(context, lock.key(), lock.token()));
+  return lock.Release(context.call_options());
+}
+
 absl::Status HoldLock(CommandContext& context, const InterruptHandler& interrupt, kv::client::Lock& lock,
                       const kv::client::Session& lease) {
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse key, ReadKey(context, lock.key()));
@@ -50,14 +65,14 @@ absl::Status HoldLock(CommandContext& context, const InterruptHandler& interrupt
   if (!interrupt.token().stop_requested()) {
     return WithMessage(lease.status(), "session expired");
   }
-  return lock.Release(context.call_options());
+  return ReleaseHeldLock(context, lock);
 }
 
 absl::Status RunWhileLocked(CommandContext& context, kv::client::Lock& lock, const kv::client::Session& lease,
                             const std::vector<std::string>& command) {
   absl::StatusOr<ChildExit> end;
   {
-    // Only warns, because killing the command may be unsafe.
+    // The command runs on, because killing it may be unsafe.
     const std::stop_callback warn(lease.lost(), [&] {
       context.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
                               MessageOf(lease.status())));
@@ -65,7 +80,7 @@ absl::Status RunWhileLocked(CommandContext& context, kv::client::Lock& lock, con
     end = RunChild(command,
                    {"ETCD_LOCK_KEY=" + lock.key(), fmt::format("ETCD_LOCK_REV={}", lock.acquired_at())});
   }
-  absl::Status released = lock.Release(context.call_options());
+  absl::Status released = ReleaseHeldLock(context, lock);
   if (!end.ok()) return end.status();
   if (end->code != 0) {
     context.Report(absl::UnknownError(end->text)).IgnoreError();
@@ -126,6 +141,7 @@ absl::Status LeadElection(CommandContext& context, const InterruptHandler& inter
       proposal, {.cancel = interrupt.token(), .timeout = {}, .call = context.call_options()});
   if (!won.ok()) return WithEtcdctlMessage(won);
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse key, ReadKey(context, election.key()));
+  if (key.kvs().empty()) return absl::UnknownError("elect: leadership lost on init");
   if (!context.Out(context.printer().Get(key)).ok()) {
     election.Resign(context.call_options()).IgnoreError();
     return ExitWith(kError);
@@ -134,6 +150,7 @@ absl::Status LeadElection(CommandContext& context, const InterruptHandler& inter
   if (!interrupt.token().stop_requested()) {
     return WithMessage(lease.status(), "elect: session expired");
   }
+  CAIRN_RETURN_IF_ERROR(CheckHeldThroughout(context, election.key(), key.kvs(0).create_revision()));
   return election.Resign(context.call_options());
 }
 

@@ -63,11 +63,6 @@ void AddEffectsOfSettings(const v1::DiagnoseResponse& cluster, UpgradeEffects& e
   if (const std::string on = MembersWith(cluster, v1::MemberDetails::QUOTA_METRICS); !on.empty())
     effects.changes.push_back(
         fmt::format("On {}, the metrics of --quota-metrics are served only at --listen-metrics-urls.", on));
-  if (const std::string on = MembersWith(cluster, v1::MemberDetails::RESTORE_WITHOUT_DEADLINE); !on.empty())
-    effects.changes.push_back(
-        fmt::format("On {}, --restore-from needs --found-before for later backups. Remove it, or the loss of "
-                    "all disks brings its old one back.",
-                    on));
 }
 
 // The new version lets each tenant keep more history, which must not let one of them fill the store.

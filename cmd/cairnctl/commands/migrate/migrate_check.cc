@@ -80,6 +80,14 @@ absl::Status CheckMigration(CommandContext& context, const FlagSet::Parsed& pars
                                .skipped = true});
   }
   CheckEtcdClients(settings.auth, report);
+  if (!auth_enabled && !context.options().tls.options.cert_file.empty()) {
+    report.findings.push_back({.check = "client-certificates",
+                               .severity = MigrationFinding::Severity::kNote,
+                               .way = "live",
+                               .cause = "with --follow-etcd-cert, cairn serves no keys while one of its "
+                                        "client URLs needs no certificate",
+                               .advice = "Give cairn https:// client URLs and etcd's --trusted-ca-file."});
+  }
   if (flags.way != "live") CheckEtcdPeerPaths(context.options(), settings.peer_tls, report);
   report.findings = SelectedFindings(report.findings, flags);
   CAIRN_RETURN_IF_ERROR(context.Write(context.options().format == "json" ? report.Json() : report.Text()));

@@ -132,6 +132,10 @@ CheckedSettings CheckEtcdFlags(absl::StatusOr<kv::FlagValues> flags, const kv::E
   AddStartFailure(settings.status(), report);
   if (!settings.ok()) return {};
   AddSettingsNotes(settings->warnings, report);
+  if (settings->serves_v2)
+    AddSettingsNotes({"with --enable-v2, cairnd does not start if etcd's files show v2 keys, even deleted "
+                      "ones; remove the flag"},
+                     report);
   // An etcd that really has no settings has its default directory here.
   if (none_given && (pod != nullptr || !SeesEtcdDirectory(*settings))) {
     AddUnreadSettings("none were found", report);

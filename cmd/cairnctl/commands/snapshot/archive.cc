@@ -134,8 +134,9 @@ constexpr Usage kArchiveVerifyUsage = {
     .examples = "cairnctl archive verify --archive file:///mnt/backup",
 };
 
-// Prefers the leader's, and prints why the leader cannot write there.
-absl::StatusOr<std::string> ArchiveUrlOfCluster(CommandContext& context) {
+// Prefers the leader's, and adds to `problems` why the leader cannot write there.
+absl::StatusOr<std::string> ArchiveUrlOfCluster(CommandContext& context,
+                                                std::vector<absl::Status>& problems) {
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster, CollectReports(context, {}));
   std::string url;
@@ -144,7 +145,8 @@ absl::StatusOr<std::string> ArchiveUrlOfCluster(CommandContext& context) {
     if (url.empty() || archive.writing()) url = archive.url();
     for (const std::string& error : {archive.error(), archive.base_error()}) {
       if (!error.empty())
-        context.Err(fmt::format("the leader cannot write to {}: {}\n", archive.url(), error));
+        problems.push_back(
+            absl::UnavailableError(fmt::format("the leader cannot write to {}: {}", archive.url(), error)));
     }
   }
   if (url.empty()) return absl::NotFoundError("no member reports an archive; name one with --archive");
@@ -183,12 +185,15 @@ absl::Status RunArchive(CommandContext& context, const Arguments& arguments, Arc
   const std::string& format = context.options().format;
   if (format != "simple" && format != "json")
     return BadFeature(fmt::format("{} supports the output formats simple and json", path));
+  std::vector<absl::Status> write_errors;
   if (flags.url.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(flags.url, ArchiveUrlOfCluster(context));
+    CAIRN_ASSIGN_OR_RETURN(flags.url, ArchiveUrlOfCluster(context, write_errors));
   }
+  for (const absl::Status& error : write_errors) context.Err(fmt::format("{}\n", MessageOf(error)));
   CAIRN_ASSIGN_OR_RETURN(const auto objects, flags.Open());
-  const absl::StatusOr<ArchiveReport> report = ExamineArchive(context, *objects, kDepth, flags);
+  absl::StatusOr<ArchiveReport> report = ExamineArchive(context, *objects, kDepth, flags);
   if (!report.ok()) return Annotate(report.status(), flags.url);
+  report->problems.insert(report->problems.end(), write_errors.begin(), write_errors.end());
   CAIRN_RETURN_IF_ERROR(context.Write(format == "json" ? ArchiveJson(*report) : ArchiveText(*report)));
   return report->problems.empty() ? absl::OkStatus() : ExitWith(kDamaged);
 }

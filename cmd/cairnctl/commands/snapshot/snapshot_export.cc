@@ -35,6 +35,8 @@ absl::Status RunSnapshotExport(CommandContext& context, const Arguments& argumen
   if (arguments.size() != 1 || flags.output.empty()) {
     return BadArguments("snapshot export requires exactly one argument, and --output");
   }
+  if (flags.output == "-")
+    return BadArguments("--output needs a file, because etcd's format is not written in order");
   const InterruptHandler interrupt;
   CAIRN_ASSIGN_OR_RETURN(
       const kv::Revision revision,

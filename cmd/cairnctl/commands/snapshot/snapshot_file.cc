@@ -1,14 +1,20 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/etcd/format/restore_file.h"
 #include "kv/recovery/backup/backup_reader.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
@@ -25,23 +31,68 @@ std::string DirectoryOf(const std::string& path) {
   return parent.empty() ? "." : parent;
 }
 
+absl::Status SnapshotWriteError(const std::string& path) {
+  return absl::UnavailableError(fmt::format("cannot write {}: {}", path, ErrnoText(errno)));
+}
+
+bool NamesOpenFile(const std::string& path, int descriptor) {
+  struct stat named = {};
+  struct stat opened = {};
+  return stat(path.c_str(), &named) == 0 && fstat(descriptor, &opened) == 0 &&
+         named.st_dev == opened.st_dev && named.st_ino == opened.st_ino;
+}
+
+// Whether `path` leads to a link in /proc, as /dev/stderr does. A rename would replace the link.
+bool LinksToDescriptor(std::filesystem::path path) {
+  constexpr int kLinksMax = 40;
+  std::error_code error;
+  for (int links = 0; links < kLinksMax && std::filesystem::is_symlink(path, error); ++links) {
+    const std::filesystem::path directory = std::filesystem::canonical(DirectoryOf(path), error);
+    if (directory.string().starts_with("/proc/")) return true;
+    path = directory / std::filesystem::read_symlink(path, error);
+  }
+  return false;
+}
+
+absl::StatusOr<UniqueFd> OpenBackupStream(const std::string& path) {
+  // Standard output may be a socket, or another user's pipe, which cannot be opened by name.
+  UniqueFd stream(path == "-" || NamesOpenFile(path, STDOUT_FILENO)
+                      ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
+                      : open(path.c_str(), O_WRONLY | O_TRUNC | O_NOCTTY | O_CLOEXEC));
+  if (!stream.valid()) return SnapshotWriteError(path);
+  if (isatty(stream.get()) != 0)
+    return BadArguments("a backup cannot go to a terminal; name a file, or use a pipe");
+  return stream;
+}
+
+// The file stays locked while it is open. Otherwise a job that overlaps its next run would rename that run's
+// unfinished file.
+absl::StatusOr<UniqueFd> CreatePartFile(const std::string& part) {
+  const auto is_taken = [](const UniqueFd& file) {
+    return flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  };
+  const UniqueFd earlier(open(part.c_str(), O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  if (!earlier.valid() || !is_taken(earlier)) {
+    files::RemoveTree(part);  // Left by a killed run.
+    UniqueFd file(open(part.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    if (!file.valid()) return SnapshotWriteError(part);
+    if (!is_taken(file) && NamesOpenFile(part, file.get())) return file;
+  }
+  return absl::AbortedError(fmt::format("another `snapshot save` is writing {}", part));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> SnapshotFileWriter::Create(const std::string& path) {
-  std::unique_ptr<SnapshotFileWriter> file(new SnapshotFileWriter(path));
-  files::RemoveTree(file->part_);  // Left by a killed run.
-  CAIRN_RETURN_IF_ERROR(files::Append(file->part_, {}));
   std::error_code error;
-  std::filesystem::permissions(
-      file->part_, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write, error);
-  if (error) {
-    return absl::PermissionDeniedError(fmt::format("cannot protect {}: {}", file->part_, error.message()));
-  }
-  return file;
+  const bool is_stream = path == "-" || std::filesystem::is_other(path, error) || LinksToDescriptor(path);
+  const std::string part = is_stream ? "" : path + ".part";
+  CAIRN_ASSIGN_OR_RETURN(UniqueFd file, is_stream ? OpenBackupStream(path) : CreatePartFile(part));
+  return std::unique_ptr<SnapshotFileWriter>(new SnapshotFileWriter(path, part, std::move(file)));
 }
 
 SnapshotFileWriter::~SnapshotFileWriter() {
-  if (!finished_) files::RemoveTree(part_);
+  if (NamesOpenFile(part_, file_.get())) files::RemoveTree(part_);
 }
 
 absl::Status SnapshotFileWriter::Append(std::string_view bytes) {
@@ -52,13 +103,22 @@ absl::Status SnapshotFileWriter::Append(std::string_view bytes) {
 
 absl::Status SnapshotFileWriter::Write(std::size_t keep) {
   const std::string_view bytes = std::string_view(buffer_).substr(0, buffer_.size() - keep);
-  CAIRN_RETURN_IF_ERROR(files::Append(part_, bytes));
-  digest_.Add(bytes);
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const ssize_t count = write(file_.get(), rest.data(), rest.size());
+    if (count < 0 && errno != EINTR) return SnapshotWriteError(path_);
+    if (count > 0) rest.remove_prefix(static_cast<std::size_t>(count));
+  }
+  if (keep > 0) digest_.Add(bytes);
   written_ += bytes.size();
   buffer_.erase(0, bytes.size());
   if (written_ - synced_ < kSyncBytes) return absl::OkStatus();
   synced_ = written_;
-  return files::Sync(part_);
+  return Sync();
+}
+
+absl::Status SnapshotFileWriter::Sync() {
+  if (fsync(file_.get()) == 0 || (is_stream() && errno == EINVAL)) return absl::OkStatus();
+  return SnapshotWriteError(path_);
 }
 
 absl::Status SnapshotFileWriter::Finish() {
@@ -73,10 +133,12 @@ absl::Status SnapshotFileWriter::Finish() {
     return absl::DataLossError(
         fmt::format("the {} bytes received do not match their SHA-256: take it once more", written_));
   }
-  CAIRN_RETURN_IF_ERROR(files::Append(part_, buffer_));
-  CAIRN_RETURN_IF_ERROR(files::Sync(part_));
+  CAIRN_RETURN_IF_ERROR(Write(0));
+  CAIRN_RETURN_IF_ERROR(Sync());
+  if (is_stream()) return absl::OkStatus();
+  if (!NamesOpenFile(part_, file_.get()))
+    return absl::AbortedError(fmt::format("{} was removed or replaced during the download", part_));
   CAIRN_RETURN_IF_ERROR(files::Rename(part_, path_));
-  finished_ = true;
   return files::Sync(DirectoryOf(path_));
 }
 

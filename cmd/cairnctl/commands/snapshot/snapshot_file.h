@@ -10,14 +10,18 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "kv/recovery/backup/backup_format.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::ctl {
 
 // Writes a downloaded cairn or etcd backup: whole blocks followed by their SHA-256. Data goes to FILE.part,
 // which replaces FILE only once Finish() has verified it. The destructor removes an unfinished file.
+//
+// "-", a pipe, a device and a descriptor such as /dev/stdout are streams. They get the data directly, and the
+// SHA-256 only once it is verified.
 class SnapshotFileWriter {
  public:
-  // The file has mode 0600, because it holds the whole store.
+  // The file has mode 0600, because it holds the whole store. Fails while another writer has the same file.
   static absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> Create(const std::string& path);
   ~SnapshotFileWriter();
   SnapshotFileWriter(const SnapshotFileWriter&) = delete;
@@ -27,19 +31,23 @@ class SnapshotFileWriter {
   // Verifies, syncs and renames the file. Returns DataLoss if it is truncated or fails its checksum.
   absl::Status Finish();
 
- private:
-  explicit SnapshotFileWriter(std::string path) : path_(std::move(path)), part_(path_ + ".part") {}
+  [[nodiscard]] bool is_stream() const { return part_.empty(); }
 
-  // Writes all but the last `keep` buffered bytes.
+ private:
+  SnapshotFileWriter(std::string path, std::string part, UniqueFd file)
+      : path_(std::move(path)), part_(std::move(part)), file_(std::move(file)) {}
+
+  // Writes all but the last `keep` buffered bytes. With 0, the buffer holds only the SHA-256.
   absl::Status Write(std::size_t keep);
+  absl::Status Sync();
 
   const std::string path_;
-  const std::string part_;
+  const std::string part_;  // Empty for a stream.
+  const UniqueFd file_;
   std::string buffer_;  // Unwritten bytes, which may end in the digest.
   std::uint64_t written_ = 0;
   std::uint64_t synced_ = 0;     // The value of written_ at the last sync.
   kv::recovery::Sha256 digest_;  // Covers the written bytes.
-  bool finished_ = false;
 };
 
 // Prints what the backup at `path` may lack, if its header says so. Returns whether it did.

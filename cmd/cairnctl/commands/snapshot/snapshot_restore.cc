@@ -8,7 +8,6 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
-#include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/restore_file.h"
 #include "kv/recovery/archive/restore.h"
 #include "kv/recovery/backup/restored_directory.h"
@@ -50,7 +49,7 @@ struct SnapshotRestoreFlags {
   ArchiveFlags archive;
   std::string to;
   bool skip_hash_check = false;
-  std::int64_t bump = kv::recovery::kRevisionBump;
+  std::int64_t bump = kv::kRevisionBump;
   bool mark_compacted = true;
 
   void AddTo(FlagSet& flags) {
@@ -134,10 +133,9 @@ absl::StatusOr<kv::recovery::RestoredMember> RestoreFromArchive(CommandContext& 
 
 absl::StatusOr<kv::recovery::RestoredMember> RestoreFromFile(CommandContext& context, const std::string& path,
                                                              SnapshotRestoreFlags& flags) {
-  const bool as_etcdutl = context.options().has_etcd_name();
-  if (as_etcdutl) UseEtcdutlDefaults(flags);
-  const bool from_etcd = as_etcdutl ? kv::etcd::IsSource(path) : kv::etcd::WasWrittenByEtcd(path);
-  if (from_etcd && !context.flags().IsSet("bump-revision")) flags.bump = 0;
+  if (context.options().has_etcd_name()) UseEtcdutlDefaults(flags);
+  // A file of etcd's is how a cluster migrates, and its watches are to resume.
+  if (kv::etcd::WasWrittenByEtcd(path) && !context.flags().IsSet("bump-revision")) flags.bump = 0;
   CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
   CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, RestoreSettings(context, flags));
   const auto digest =

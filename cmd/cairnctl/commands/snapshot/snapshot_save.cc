@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
@@ -20,14 +21,26 @@ constexpr Usage kSnapshotSaveUsage = {
     .arguments = "<filename>",
     .summary = "Stores a backup of a member's state in a file",
     .details =
-        "The member keeps serving meanwhile. The file holds everything as of one revision; it appears under\n"
-        "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
-        "the first voter that knows a leader is used, or else the member that has applied the most.\n"
-        "If no quorum confirms that member's state, a warning says what the file may lack.\n"
+        "The member keeps serving meanwhile. The backup has every write that was acknowledged before the\n"
+        "command, which fails if no quorum confirms that. It replaces the file only once it is verified and\n"
+        "on the disk. With - or the name of a pipe it is streamed, and complete only if the exit code is 0.\n"
+        "With several endpoints, a voter that is up to date is used. If there is none, --consistency s "
+        "saves\n"
+        "the member that has applied the most, and says what the backup may lack.\n"
         "Under the name etcdctl, the program saves etcd's format.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
-        "cairnctl --endpoints n2.example:2379 snapshot save backup.db   of this member",
+        "cairnctl --endpoints n2.example:2379 snapshot save backup.db   of this member\n"
+        "cairnctl snapshot save - | gpg --encrypt --recipient ops > backup.db.gpg",
+};
+
+struct SnapshotSaveFlags {
+  std::string consistency = "l";
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("consistency", &consistency, "l: linearizable; s: also without a quorum, may be stale",
+              {"l", "s"});
+  }
 };
 
 // The member first syncs its own files, which can be slow.
@@ -35,53 +48,74 @@ constexpr std::chrono::milliseconds kSnapshotChunkTimeout{30'000};
 // Before the first byte of etcd's format, it scans its whole store.
 constexpr std::chrono::milliseconds kSnapshotScanTimeout{600'000};
 
-// A member without a leader may be far behind, but after the loss of a quorum there is no other.
-absl::StatusOr<RespondingEndpoint> ChooseEndpoint(CommandContext& context) {
-  const EndpointSearch search = FindEndpoint(
-      context, [](const pb::StatusResponse& status) { return status.leader() != 0 && !status.islearner(); });
-  if (search.found.has_value()) return *search.found;
-  if (search.other.has_value()) return *search.other;
-  return search.failure;
+// Returns `preferred`, or else another endpoint, once it has served a linearizable read. etcd and earlier
+// releases send a snapshot without that check.
+absl::StatusOr<std::size_t> FindCurrentEndpoint(CommandContext& context,
+                                                const RespondingEndpoint& preferred) {
+  kv::client::Maintenance& maintenance = context.client().maintenance();
+  const absl::Status read = maintenance.Health(preferred.endpoint, context.call_options());
+  if (read.ok()) return preferred.endpoint;
+  // A learner, or a member under an alarm, rejects reads although it is up to date.
+  if (preferred.status.leader() != 0 && !absl::IsUnavailable(read) && !absl::IsDeadlineExceeded(read))
+    return preferred.endpoint;
+  for (std::size_t other = 0; other < context.client().endpoints().size(); ++other) {
+    if (other != preferred.endpoint && maintenance.Health(other, context.call_options()).ok()) return other;
+  }
+  return kv::client::ToStatus(
+      {.code = read.code(),
+       .message = fmt::format("no quorum confirms that the member is up to date: {}", MessageOf(read)),
+       .endpoint = kv::client::EndpointOf(read),
+       .advice = "if the quorum is lost for good, save stale data to a new file with --consistency s"});
 }
 
-// ChooseEndpoint() has just made a call, so the token needs no refresh.
-absl::Status ReceiveEtcdFormat(kv::client::Endpoints& endpoints, std::size_t endpoint,
-                               std::chrono::milliseconds timeout, kv::client::TakeSnapshotPart take) {
+// A call has just been made, so the token needs no refresh.
+absl::Status ReceiveBackup(CommandContext& context, std::size_t endpoint, bool accepts_stale,
+                           SnapshotFileWriter& file) {
+  kv::client::Endpoints& endpoints = context.client().endpoints();
+  const bool etcd_format = context.options().has_etcd_name();
   grpc::ClientContext call;
-  call.AddMetadata("cairn-snapshot-format", "etcd");
+  if (etcd_format) call.AddMetadata("cairn-snapshot-format", "etcd");
+  if (accepts_stale) call.AddMetadata("cairn-snapshot-consistency", "serializable");
+  const std::chrono::milliseconds timeout =
+      std::max(context.options().command_timeout, kSnapshotChunkTimeout);
   kv::client::CallToken token(endpoints.login());
   CAIRN_RETURN_IF_ERROR(
       kv::client::ToStatus(token.Attach(endpoint, timeout, call), endpoints.name(endpoint)));
-  return kv::client::ReceiveSnapshot(endpoints.channel(endpoint), call, endpoints.name(endpoint),
-                                     std::max(timeout, kSnapshotScanTimeout), take);
+  CAIRN_RETURN_IF_ERROR(kv::client::ReceiveSnapshot(
+      endpoints.channel(endpoint), call, endpoints.name(endpoint),
+      etcd_format ? std::max(timeout, kSnapshotScanTimeout) : timeout,
+      [&file](const pb::SnapshotResponse& part) { return file.Append(part.blob()); }));
+  return file.Finish();
 }
 
-absl::Status SaveSnapshot(CommandContext& context, std::size_t endpoint, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFileWriter> file, SnapshotFileWriter::Create(path));
-  kv::client::CallOptions options = context.call_options();
-  options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
-  const auto append = [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); };
-  CAIRN_RETURN_IF_ERROR(
-      context.options().has_etcd_name()
-          ? ReceiveEtcdFormat(context.client().endpoints(), endpoint, options.timeout, append)
-          : context.client().maintenance().Snapshot(endpoint, options, append));
-  return file->Finish();
-}
-
-absl::Status RunSnapshotSave(CommandContext& context, const Arguments& arguments) {
-  if (arguments.size() != 1) return BadArguments("snapshot save expects one argument");
+absl::Status RunSnapshotSave(CommandContext& context, const Arguments& arguments,
+                             const SnapshotSaveFlags& flags) {
+  if (arguments.size() != 1 || arguments[0].empty())
+    return BadArguments("snapshot save expects one argument");
+  if (flags.consistency != "l" && flags.consistency != "s") return BadFeature("--consistency takes l or s");
+  const bool accepts_stale = flags.consistency == "s";
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
-  CAIRN_ASSIGN_OR_RETURN(const RespondingEndpoint endpoint, ChooseEndpoint(context));
   const std::string& path = arguments[0];
-  CAIRN_RETURN_IF_ERROR(SaveSnapshot(context, endpoint.endpoint, path));
-  // Neither etcd's format nor an earlier release's backup has a warning of its own.
-  if (!MaybePrintSnapshotWarning(context, path) && endpoint.status.leader() == 0)
+  // Opened first, so that the reader of a named pipe does not wait for ever after a failure.
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFileWriter> file, SnapshotFileWriter::Create(path));
+  const EndpointSearch search = FindEndpoint(
+      context, [](const pb::StatusResponse& status) { return status.leader() != 0 && !status.islearner(); });
+  const std::optional<RespondingEndpoint>& preferred = search.found ? search.found : search.other;
+  if (!preferred) return search.failure;
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t endpoint,
+                         accepts_stale ? preferred->endpoint : FindCurrentEndpoint(context, *preferred));
+  CAIRN_RETURN_IF_ERROR(ReceiveBackup(context, endpoint, accepts_stale, *file));
+  // A stream cannot be read back, and neither etcd's format nor an earlier release's backup has a warning.
+  if (accepts_stale && (file->is_stream() || !MaybePrintSnapshotWarning(context, path)) &&
+      preferred->status.leader() == 0)
     context.Err("Warning: the snapshot may lack acknowledged writes, because the member had no leader\n");
+  if (file->is_stream()) return absl::OkStatus();  // Standard output may be that stream.
   return context.Write(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
 }
 
 }  // namespace
 
-constexpr CliCommand kSnapshotSaveCommand = {kSnapshotSaveUsage, WithoutFlags<RunSnapshotSave>};
+constexpr CliCommand kSnapshotSaveCommand = {kSnapshotSaveUsage,
+                                             WithFlags<SnapshotSaveFlags, RunSnapshotSave>};
 
 }  // namespace cairn::ctl

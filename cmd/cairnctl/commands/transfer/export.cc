@@ -25,7 +25,7 @@ constexpr Usage kExportUsage = {
         "All keys are of one revision. Bytes that are not UTF-8 appear as key_base64 or value_base64.\n"
         "A leased key has its lease and the seconds that are left. History, users and roles are not\n"
         "included; `snapshot save` makes a full backup. `import` rejects the output of an interrupted "
-        "export.",
+        "export,\nalso an empty file, so an export without keys is one space.",
     .examples =
         "cairnctl export /app/ > app.jsonl\n"
         "cairnctl export \"\" --dry-run   counts all keys\n"
@@ -164,6 +164,8 @@ class KeyExporter {
         !out_.Write(JsonLine().Bytes("error", "the export is incomplete").Line()).ok())
       return status;
     status.Update(out_.Finish());
+    // `import` rejects an empty file, which a killed export leaves. A space adds no line and no JSON value.
+    if (status.ok() && keys_ == 0 && !flags_.dry_run) status = context.Write(" ");
     CAIRN_RETURN_IF_ERROR(status);
     const std::string summary =
         fmt::format("{} ({}) of revision {}{}.\n", KeyCount(keys_), HumanBytes(bytes_), flags_.revision,

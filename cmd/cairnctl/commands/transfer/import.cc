@@ -39,8 +39,10 @@ constexpr Usage kImportUsage = {
         "takes an import back.\n"
         "A leased key keeps its lease if the cluster has it. Otherwise it gets a new one, which expires "
         "after\n"
-        "the time that was left at the export. A key that is now on another lease is left out and named.\n"
-        "A dry run exits with 1 if a permission, an alarm or a prefix's quota would stop the import.",
+        "the time that was left at the export. A key is left out if the file gives no such time, or if it "
+        "is\n"
+        "now on another lease. The exit code is then 1, unless --leases skip allows that.\n"
+        "A dry run also exits with 1 if a permission, an alarm or a prefix's quota would stop the import.",
     .examples =
         "cairnctl import app.jsonl --dry-run   lists what would change\n"
         "cairnctl import app.jsonl\n"
@@ -87,12 +89,12 @@ class KeyImporter {
     });
     if (!checked.ok()) return BadInput(fmt::format("{}. Nothing was written", MessageOf(checked)));
     if (file.size() == 0)
-      context.Hint("The input is empty, as is an export that ends before its first key.\n");
+      return BadInput("the input is empty, as after an export that failed before its first key");
+    if (losses_.limited)
+      return BadInput("the dump was made with --limit, and lacks the further keys. Nothing was written");
     if (losses_.consul_flags > 0)
       context.Err(
           fmt::format("Warning: Consul's flags of {} are not imported.\n", KeyCount(losses_.consul_flags)));
-    if (losses_.limited)
-      context.Err("Warning: the dump was made with --limit, and lacks the further keys.\n");
 
     context.ReserveStdin();
     CAIRN_RETURN_IF_ERROR(context.PrepareClient());
@@ -120,6 +122,7 @@ class KeyImporter {
     status.Update(context.Write(context.options().format == "simple" ? Summary(writer.totals())
                                                                      : JsonSummary(writer.totals())));
     status.Update(writer.Foreseen());
+    status.Update(CheckNoneLeftOut(writer.totals()));
     return status;
   }
 
@@ -135,6 +138,15 @@ class KeyImporter {
       return BadArguments("--prefix and --dest-prefix need a value");
     if (format == "simple" || (!flags_.dry_run && format.starts_with("json"))) return absl::OkStatus();
     return BadFeature("import supports the output formats simple, json and jsonl, and a dry run only simple");
+  }
+
+  absl::Status CheckNoneLeftOut(const ImportWriter::Totals& totals) const {
+    if (flags_.leases == "skip" || totals.expired + totals.held == 0) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("the import leaves out {}; --leases skip accepts that, and {}",
+                    KeyCount(totals.expired + totals.held),
+                    totals.held > 0 ? "--include-leased takes keys from their leases"
+                                    : "--leases drop writes keys without their leases"));
   }
 
   // Visits the records that the flags select, as they are to be written. An empty `step` shows no progress.

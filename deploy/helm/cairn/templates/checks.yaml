@@ -79,3 +79,29 @@
 {{- if and (eq (int .Values.replicas) 2) (not (include "cairn.persistent" .)) }}
   {{- fail "without persistence, two members lose their quorum for good at a restart: choose 1 or 3 replicas" }}
 {{- end }}
+
+{{- $policy := .Values.networkPolicy | default dict }}
+{{- range list "allowExternal" "allowExternalEgress" }}
+  {{- if not (or $policy.enabled (include "cairn.unlessFalse" (get $policy .))) }}
+    {{- fail (printf "networkPolicy.%s=false needs networkPolicy.enabled=true" .) }}
+  {{- end }}
+{{- end }}
+{{- /* The chart adds no policy by itself: policies add up, so it could open a port that the namespace keeps closed. */}}
+{{- if not .Values.allowOpenPorts }}
+  {{- $password := or .Values.auth.rootPassword .Values.auth.existingSecret }}
+  {{- range .Values.extraEnv }}
+    {{- if eq .name "ETCD_ROOT_PASSWORD_FILE" }}{{ $password = or .value .valueFrom }}{{ end }}
+  {{- end }}
+  {{- range .Values.extraEnv }}
+    {{- if eq .name "ETCD_ROOT_PASSWORD" }}{{ $password = or $password .value .valueFrom }}{{ end }}
+  {{- end }}
+  {{- range .Values.extraArgs }}
+    {{- $password = or $password (regexMatch "^--root-password-file=." .) }}
+  {{- end }}
+  {{- $unless := "If something else guards the port, or nothing needs to, set allowOpenPorts=true" }}
+  {{- if and (include "cairn.unlessFalse" $policy.allowExternal) (not (or $password (include "cairn.clientCertificates" .))) }}
+    {{- fail (print "without client certificates or a password, any pod has full access: set auth.rootPassword or auth.existingSecret. " $unless) }}
+  {{- else if and (eq .Values.tls.mode "none") (not $policy.enabled) }}
+    {{- fail (print "with tls.mode=none, any pod can bypass authentication at the peer port: set networkPolicy.enabled=true. " $unless) }}
+  {{- end }}
+{{- end }}

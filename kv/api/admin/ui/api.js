@@ -24,6 +24,7 @@ async function post(path, requests, signal) {
   if (response.ok) return response;
   const failure = await response.json().catch(() => null);
   if (!failure && response.status === 404) throw new Error("This page needs the JSON gateway: see --enable-grpc-gateway");
+  if (!failure && response.status === 403) throw new Error(`Add ${location.origin} to the member's --cors, or open the page at a client URL`);
   throw new Error(failure?.message ?? failure?.error?.message ?? `HTTP status ${response.status}`);
 }
 

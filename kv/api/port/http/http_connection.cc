@@ -133,7 +133,7 @@ void HttpConnection::ReadHead() {
 void HttpConnection::StartRequest() {
   const HttpServerOptions& options = shared_.options;
   const HttpRequest& request = parser_->request();
-  if (!options.access.AllowsHost(request)) return Reject(421);
+  if (const int status = options.access.Rejection(request)) return Reject(status);
   response_.http_1_1 = request.http_1_1;
   response_.keep_alive = request.keep_alive;
   response_.allowed_origin = options.access.AllowedOrigin(request);
@@ -158,8 +158,6 @@ void HttpConnection::StartRequest() {
 }
 
 void HttpConnection::Upgrade() {
-  // Browsers apply no CORS rules to a WebSocket.
-  if (!shared_.options.access.AllowsOrigin(parser_->request())) return Reject(403);
   AcceptedConnection connection{.socket = std::move(socket_), .first_bytes = std::move(input_)};
   Close();
   ServeWebSocket(shared_, std::move(connection), std::move(parser_->request()));
@@ -201,7 +199,7 @@ void HttpConnection::Reject(int status) {
   parser_.reset();
   body_.Free();
   state_ = State::kHandling;
-  Respond({.status = status, .body = std::string(HttpReason(status)) + "\n", .headers = {}});
+  Respond(HttpRejection(status));
 }
 
 void HttpConnection::RejectBody() {

@@ -87,6 +87,12 @@ std::string_view HttpReason(int status) {
   return http::obsolete_reason(known);
 }
 
+HttpResponse HttpRejection(int status) {
+  const char* const cause =
+      status == 403 ? ": this page's origin is not listed in the member's --cors\n" : "\n";
+  return {.status = status, .body = std::string(HttpReason(status)) + cause, .headers = {}};
+}
+
 std::vector<std::pair<std::string, std::string>> CorsHeaders(const std::string& allowed_origin) {
   if (allowed_origin.empty()) return {};
   return {{"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},

@@ -50,6 +50,8 @@ struct HttpResponse {
 };
 
 std::string_view HttpReason(int status);
+// The response to a request that reaches no handler.
+HttpResponse HttpRejection(int status);
 
 // How the end of a response body is signalled.
 enum class HttpFraming : std::uint8_t {

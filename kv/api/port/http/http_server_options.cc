@@ -1,5 +1,8 @@
 #include "kv/api/port/http/http_server_options.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+
 #include <algorithm>
 #include <string_view>
 
@@ -21,22 +24,42 @@ std::string_view WithoutPort(std::string_view host) {
   return bare_address ? host : host.substr(0, colon);
 }
 
+// Whether no public DNS zone can define the name: it is an address, a single label, or below localhost.
+bool IsOutsideOfDns(std::string_view host) {
+  return host.find('.') == std::string_view::npos || host.ends_with(".localhost") ||
+         std::ranges::all_of(host, [](unsigned char c) { return c == '.' || absl::ascii_isdigit(c); });
+}
+
+// WebSocket libraries derive an origin from the URL that they dial, which may be a proxy's. A page can change
+// neither of these headers in a handshake.
+bool IsWebSocketLibrary(const HttpRequest& request, std::string_view origin) {
+  if (!absl::EqualsIgnoreCase(std::string(request.Header("upgrade")), "websocket") ||
+      request.Header("user-agent").starts_with("Mozilla/") || origin.find("://") == std::string_view::npos)
+    return false;
+  const std::string_view dialled = WithoutPort(origin.substr(origin.find("://") + 3));
+  return dialled == WithoutPort(request.Header("host")) || IsOutsideOfDns(dialled);
+}
+
 }  // namespace
 
-bool HttpAccess::AllowsHost(const HttpRequest& request) const {
-  return Has(hosts, kAnything) || Has(hosts, WithoutPort(request.Header("host")));
+// A browser sends a POST or opens a WebSocket for any page, whatever the CORS headers say, but always names
+// the page's origin.
+int HttpAccess::Rejection(const HttpRequest& request) const {
+  const std::string_view host = request.Header("host");
+  if (!Has(hosts, kAnything) && !Has(hosts, WithoutPort(host))) return 421;
+  const std::string_view origin = request.Header("origin");
+  if (origin.empty() || !AllowedOrigin(request).empty() || IsWebSocketLibrary(request, origin)) return 0;
+  // Browsers also say so themselves, to a proxy with TLS that may have changed the Host header.
+  if (request.Header("sec-fetch-site") == "same-origin" || origin == "https://" + std::string(host)) return 0;
+  // Without TLS, any site can make its own name resolve to this server (DNS rebinding, CVE-2018-5702).
+  const bool is_own_name = IsOutsideOfDns(WithoutPort(host)) || Has(hosts, WithoutPort(host));
+  return is_own_name && origin == "http://" + std::string(host) ? 0 : 403;
 }
 
 std::string HttpAccess::AllowedOrigin(const HttpRequest& request) const {
   if (Has(origins, kAnything)) return std::string(kAnything);
   const std::string_view origin = request.Header("origin");
   return !origin.empty() && Has(origins, origin) ? std::string(origin) : std::string();
-}
-
-bool HttpAccess::AllowsOrigin(const HttpRequest& request) const {
-  const std::string_view origin = request.Header("origin");
-  return origin.empty() || !AllowedOrigin(request).empty() ||
-         origin.ends_with("://" + std::string(request.Header("host")));
 }
 
 }  // namespace cairn::kv::api

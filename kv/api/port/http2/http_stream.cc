@@ -71,7 +71,7 @@ class HttpStream final : public Http2Stream {
       if (name == ":authority") name = "host";
       if (!name.starts_with(':')) request_.headers.emplace_back(name, value);
     });
-    if (!options_.access.AllowsHost(request_)) return 421;
+    if (const int status = options_.access.Rejection(request_)) return status;
     allowed_origin_ = options_.access.AllowedOrigin(request_);
     const std::string length(request_.Header("content-length"));
     request_.chunked = length.empty();
@@ -138,9 +138,7 @@ class HttpStream final : public Http2Stream {
     served_ = true;
     keeps_body_ = request_.open_body;
     SetTimeout(options_.handler_deadline);
-    if (rejection_ != 0)
-      return Respond(
-          {.status = rejection_, .body = std::string(HttpReason(rejection_)) + "\n", .headers = {}});
+    if (rejection_ != 0) return Respond(HttpRejection(rejection_));
     session().port().http->Serve(std::move(request_), {.too_large = too_large_, .bytes = input().Take(bytes)},
                                  sink_->inbox, sink_);
   }

@@ -37,14 +37,29 @@ absl::StatusOr<bool> WantsCairnFormat(const ClientMetadata& metadata) {
   return absl::InvalidArgumentError("cairn-snapshot-format must be cairn or etcd");
 }
 
-// Brings the member up to date, or returns what its state may lack. After the loss of a quorum that state is
-// the best there is, so only a member without any rejects the call. Blocks.
-absl::StatusOr<std::string> ConfirmStateOrWarn(const Backend& backend) {
-  constexpr std::chrono::seconds kConfirmTimeout{3};
-  if (raft::AwaitReadBarrier(backend.deps.group, kConfirmTimeout).ok()) return "";
+// Like a linearizable read, it outlasts an election. Blocks.
+bool ConfirmState(Backend& backend, std::chrono::milliseconds timeout) {
+  const raft::AwaitedStatus confirmed;
+  backend.leader_wait.ReadBarrier({.deadline = std::chrono::steady_clock::now() + timeout},
+                                  confirmed.Setter());
+  return confirmed.WaitFor(timeout).value_or(DeadlinePassed()).ok();
+}
+
+// Brings the member up to date, or returns what its state may lack. A job would replace a newer backup with
+// that state, so only a client that accepts it gets it. Blocks.
+absl::StatusOr<std::string> ConfirmStateOrWarn(Backend& backend, bool accepts_stale) {
+  constexpr std::chrono::milliseconds kBestEffortTimeout{3000};
+  if (ConfirmState(backend, accepts_stale ? kBestEffortTimeout : backend.options.leader_timeout)) return "";
+  if (backend.stopping.load()) return errors::Stopped();
   if (backend.IsUninitialized()) {
     return absl::FailedPreconditionError(
-        "this member has not received any of the cluster's data; take the snapshot from another one");
+        "this member has not yet received the cluster's data; take the snapshot from another one");
+  }
+  // Not Unavailable, which etcd's Go client retries on this stream without end.
+  if (!accepts_stale) {
+    return absl::FailedPreconditionError(
+        "no quorum confirms that this member is up to date; take the snapshot from another one, or accept "
+        "stale data with `cairnctl snapshot save --consistency s`");
   }
   const raft::GroupStatus group = backend.deps.group.status();
   std::string warning =
@@ -85,6 +100,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
     const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context().metadata);
     if (!cairn_format.ok()) return call_.Finish(cairn_format.status());
     cairn_format_ = *cairn_format;
+    accepts_stale_ = call_.context().metadata.snapshot_consistency == "serializable";
     BeginOrWait();
   }
 
@@ -142,8 +158,8 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   // On the worker's thread.
   absl::StatusOr<std::unique_ptr<BackupStream>> OpenSource() {
-    const Backend& backend = call_.backend();
-    CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend));
+    Backend& backend = call_.backend();
+    CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend, accepts_stale_));
     return backend.deps.maintenance.open_snapshot(
         cairn_format_ ? SnapshotFormat::kCairn : SnapshotFormat::kEtcd,
         {.program = backend.options.build_version,
@@ -200,6 +216,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   ServerCall& call_;
   bool cairn_format_ = false;
+  bool accepts_stale_ = false;
   bool queued_ = false;                 // A timer is set.
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.

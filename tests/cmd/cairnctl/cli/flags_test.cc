@@ -236,7 +236,7 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "endpoint health", .names = {"cluster"}},
       {.path = "endpoint hashkv", .names = {"cluster", "rev"}},
       {.path = "move-leader", .names = {}},
-      {.path = "snapshot save", .names = {}},
+      {.path = "snapshot save", .names = {"consistency"}},
       {.path = "snapshot status", .names = {}},
       {.path = "snapshot restore",  // The archive and the moment are ours.
        .names = {"archive", "archive-history", "archive-key-file", "bump-revision", "data-dir",

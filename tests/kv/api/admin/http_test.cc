@@ -23,7 +23,8 @@ TEST_F(Http, VersionIsThreeIntegers) {
   EXPECT_NE(http_response.find("Content-Type: application/json\r\n"), std::string::npos);
 }
 
-TEST_F(Http, EveryResponseAllowsOtherOrigins) {
+TEST_F(Http, AWildcardAllowsOtherOriginsInEveryResponse) {
+  options_.http_origins = {"*"};
   Start();
   for (const std::string path : {"/version", "/nowhere"}) {
     const std::string http_response = HttpGet(port_, path);
@@ -50,9 +51,28 @@ TEST_F(Http, OnlyListedOriginsMayReadResponses) {
   EXPECT_NE(good.find("Access-Control-Allow-Origin: http://good.example:8080\r\n"), std::string::npos);
   for (const std::string origin : {"", "Origin: http://good.example\r\n", "Origin: \r\n", "Origin: *\r\n"}) {
     const std::string bad = GetWith(port_, "/version", "Host: h\r\n" + origin);
-    EXPECT_EQ(StatusOf(bad), 200);
+    EXPECT_EQ(StatusOf(bad), origin.size() > 10 ? 403 : 200) << origin;
     EXPECT_EQ(bad.find("Access-Control"), std::string::npos) << origin;
   }
+}
+
+TEST_F(Http, OnlyItsOwnPagesAreServedByDefault) {
+  Start();
+  const auto status = [this](const std::string& host, const std::string& origin,
+                             const std::string& more = "") {
+    return StatusOf(GetWith(port_, "/version", "Host: " + host + "\r\nOrigin: " + origin + "\r\n" + more));
+  };
+  for (const std::string host :
+       {"127.0.0.1:2379", "[::1]:2379", "localhost:2379", "a.localhost:1", "etcd:2379"}) {
+    EXPECT_EQ(status(host, "http://" + host), 200) << host;
+    for (const std::string origin : {"https://site.example", "null", "http://localhost:3000"})
+      EXPECT_EQ(status(host, origin), 403) << host << origin;
+  }
+  EXPECT_EQ(status("site.example:2379", "http://site.example:2379"), 403) << "the name may have been rebound";
+  EXPECT_EQ(status("n1.example:2379", "https://n1.example:2379"), 200);
+  EXPECT_EQ(status("10.0.0.1:2379", "https://proxy.example", "Sec-Fetch-Site: same-origin\r\n"), 200);
+  EXPECT_EQ(status("10.0.0.1:2379", "https://proxy.example", "Sec-Fetch-Site: same-site\r\n"), 403);
+  EXPECT_EQ(StatusOf(GetWith(port_, "/version", "Host: proxy.example\r\n")), 200) << "no browser";
 }
 
 TEST_F(Http, OnlyListedHostsAreServed) {
@@ -73,6 +93,7 @@ TEST_F(Http, OnlyListedHostsAreServed) {
 
 TEST_F(Http, ARejectedHostDoesNotInheritThePreviousOrigin) {
   options_.http_hosts = {"good.example"};
+  options_.http_origins = {"*"};
   Start();
   RawClient client(port_);
   client.Send("GET /version HTTP/1.1\r\nHost: good.example\r\n\r\n");

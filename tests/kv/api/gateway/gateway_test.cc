@@ -45,7 +45,7 @@ TEST_F(GatewayTest, PutsRangesAndDeletes) {
   EXPECT_EQ(BodyOf(put), "{" + Header(2) + "}");
   EXPECT_NE(put.find("Content-Type: application/json\r\n"), std::string::npos);
   EXPECT_NE(put.find("Grpc-Metadata-Content-Type: application/grpc\r\n"), std::string::npos);
-  EXPECT_NE(put.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
+  EXPECT_EQ(put.find("Access-Control-Allow-Origin"), std::string::npos);
   EXPECT_EQ(
       Post("/v3/kv/put", R"({"key":"Zm9v","value":"YmFy","prev_kv":true})"),
       "200 {" + Header(3) +

@@ -35,6 +35,14 @@ TEST_F(KvService, PrevKvComesThroughBehindTheHeader) {
   EXPECT_EQ(response.prev_kv().value(), "old");
 }
 
+TEST_F(KvService, AMemberThatHasYetToApplyItsAdditionServesNoLocalRead) {
+  is_learner_ = true;
+  members_ = std::make_shared<const Members>(Members{.members = {{.id = raft::NodeId{0xb2}}}});
+  Start();
+  EXPECT_TRUE(Get("k", nullptr, true).ok());
+  EXPECT_EQ(group_.barriers(), 1U);
+}
+
 TEST_F(KvService, RangeWaitsForAReadBarrier) {
   Start();
   ASSERT_TRUE(Put("k", "v").ok());

@@ -34,7 +34,9 @@ inline std::string KeysAndLeases(test::MemberUnderTest& store) {
 class Archive : public ::testing::Test {
  protected:
   ChangeSource::Options Clock() {
-    return {.now = [this] { return WallTime{now_ + clock_error_}; }, .monotonic_ms = [this] { return now_; }};
+    return {.now = [this] { return WallTime{now_ + clock_error_}; },
+            .monotonic_ms = [this] { return now_; },
+            .clock_is_disputed = [this] { return disputed_; }};
   }
 
   Uploader Lead(ArchivedMember& member, int retention = 100, Pace pace = {}) {
@@ -113,11 +115,8 @@ class Archive : public ::testing::Test {
                                    moment, WallTime{now_}, IgnoreProgress);
     if (!target.ok()) return target.status().ToString();
     const test::TempDirectory directory;
-    warning_.clear();
     const auto contents =
-        RestoreTarget(objects_, catalog, *target, directory.path(),
-                      {.members = test::OneMember(),
-                       .on_warning = [this](const std::string& warning) { warning_ = warning; }});
+        RestoreTarget(objects_, catalog, *target, directory.path(), {.members = test::OneMember()});
     if (!contents.ok()) return contents.status().ToString();
     restored_bytes_ = 0;
     for (const auto& file : std::filesystem::recursive_directory_iterator(directory.path())) {
@@ -140,10 +139,10 @@ class Archive : public ::testing::Test {
 
   std::int64_t now_ = 1'772'373'900'000;
   std::int64_t clock_error_ = 0;  // The leader's.
+  bool disputed_ = false;
   RecentSegments recent_;
   int gaps_ = 0;
   std::uint64_t restored_bytes_ = 0;
-  std::string warning_;   // Of the last restore.
   std::string identity_;  // Of the last restore: what members must agree on.
   std::unique_ptr<MemoryObjects> owned_ = std::make_unique<MemoryObjects>();
   MemoryObjects& objects_ = *owned_;

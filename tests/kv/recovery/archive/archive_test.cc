@@ -40,7 +40,7 @@ TEST_F(Archive, RestoresRevisionsThroughFailuresCompactionsAndLeaderChanges) {
   std::map<std::int64_t, std::string> states;
   for (int i = 0; i < 400; ++i, ++now_) {
     ApplyRandomChange(random, a_.store);
-    const bool new_revision = states.try_emplace(a_.revision(), KeysAndLeases(a_.store)).second;
+    const bool new_revision = states.insert_or_assign(a_.revision(), KeysAndLeases(a_.store)).second;
     if (new_revision && i % 5 == 0) a_.CompactPhysically();
     if (i % 7 == 0 && run->Step().ok()) Clean(*run).IgnoreError();
     if (i % 60 == 0) run.emplace(Lead(a_));
@@ -50,6 +50,31 @@ TEST_F(Archive, RestoresRevisionsThroughFailuresCompactionsAndLeaderChanges) {
   EXPECT_EQ(gaps_, 0);
   EXPECT_FALSE(a_.source.holds_snapshots());
   for (std::int64_t at = a_.revision(); at > 1; at -= 11) ASSERT_EQ(Restored(Revision{at}), states[at]) << at;
+}
+
+TEST_F(Archive, ARevisionHasTheRowsThatChangedBeforeTheNext) {
+  TakeBase(a_, run_);
+  const std::string written = PutAndUpload("1");
+  EXPECT_EQ(Restored(Revision{2}), written);
+  const std::string earlier = identity_.substr(0, identity_.find(' '));
+  a_.store.Grant(5, 100);
+  const std::string state = KeysAndLeases(a_.store);
+  Step(run_);
+  a_.store.Put("k", "2");
+  a_.store.Grant(6, 100);
+  Step(run_);
+  EXPECT_EQ(Restored(Revision{2}), state);
+  EXPECT_FALSE(identity_.starts_with(earlier)) << "hosts with different rows must not form one cluster";
+}
+
+TEST_F(Archive, ARevisionTakesNoRowsFromADamagedUpload) {
+  TakeBase(a_, run_);
+  const std::string state = PutAndUpload("1");
+  for (int lease = 1; lease < 30; ++lease) a_.store.Grant(lease, 100);
+  Step(run_);
+  ASSERT_GT(Changes().size(), 3U);
+  Damage(Changes().back().name);
+  EXPECT_EQ(Restored(Revision{2}), state);
 }
 
 TEST_F(Archive, ARevisionSpansManySegments) {
@@ -266,26 +291,20 @@ class UndatedUser : public Archive {
   Uploader b_run_ = Lead(b_);
 };
 
-TEST_F(UndatedUser, TheAdvisedMomentCanBeRestored) {
-  Restored(Revision{2});
-  EXPECT_HAS(warning_, "user u. Repeat those changes, or restore with --to now");
-
-  Step(b_run_, 30);
-  Restored(Revision{2});
-  const Moment advised = ParseMoment(warning_.substr(warning_.rfind(' ') + 1)).value();
-  EXPECT_TRUE(std::holds_alternative<WallTime>(advised)) << warning_;
-  EXPECT_EQ(Restored(advised), KeysAndLeases(b_.store));
-  EXPECT_EQ(warning_, "");
+TEST_F(UndatedUser, AMomentWithinTheUploadIsRejectedAndTheAdvisedOneRestores) {
+  EXPECT_HAS(Restored(Revision{1}), "could work again: user u. Restore an earlier time, or --to 2,");
+  EXPECT_EQ(Restored(Revision{2}), KeysAndLeases(b_.store));
 }
 
-TEST_F(UndatedUser, NoMomentBeyondAGapIsAdvised) {
+TEST_F(UndatedUser, TheAdvisedMomentRestoresAlsoBeforeAGap) {
+  const std::string state = KeysAndLeases(b_.store);
   for (const char* value : {"2", "3"}) b_.store.Put("k", value);
   b_.CompactPhysically();
   b_.source.ReleaseOlderThan({});
   TakeBase(b_, b_run_);
   ASSERT_EQ(gaps_, 1);
-  Restored(Revision{2});
-  EXPECT_TRUE(warning_.ends_with("user u. Repeat those changes")) << warning_;
+  EXPECT_HAS(Restored(Revision{1}), "or --to 2,");
+  EXPECT_EQ(Restored(Revision{2}), state);
 }
 
 TEST_F(Archive, RetentionKeepsItsWholeSpanInFewObjects) {

@@ -106,10 +106,11 @@ class ArchiveSimulation : public ::testing::TestWithParam<std::uint64_t> {
   }
 
   // Mostly replays the records onto the recorded state of a base, which is much faster than onto a store.
-  std::optional<Rows> Restore(const Target& target) {
+  std::optional<Rows> Restore(Target target) {
     if (rng_.Chance(1, 250)) return RestoreOnDisk(target);
     for (const pb::Base* base : BasesFor(target)) {
       if (!VerifyBase(objects_, target.manifest->history(), *base, IgnoreProgress).ok()) continue;
+      if (target.time == kUnknownTime) target.index = *FindLastIndex(objects_, target, *base, IgnoreProgress);
       Rows contents = cluster_.StateAt(base->position()).contents;
       const auto apply = [&](const pb::Record& record) {
         const KeyValueView kv = KeyValueOf(record);
@@ -138,6 +139,11 @@ class ArchiveSimulation : public ::testing::TestWithParam<std::uint64_t> {
   void CheckRevision(Revision revision) {
     const auto target = Find(revision);
     const std::optional<Rows> restored = target.ok() ? Restore(*target) : std::nullopt;
+    if (restored && coverage_.problems.empty() && revision.value() < target->span->end().revision()) {
+      const auto next = std::ranges::upper_bound(cluster_.states(), revision, {}, &State::revision);
+      ASSERT_EQ(*restored, std::prev(next)->contents)
+          << "not the last state of revision " << revision.value();
+    }
     if (restored) return CheckState(revision, *restored);
     ASSERT_FALSE(Covers(coverage_, revision)) << "verify promises revision " << revision.value();
   }

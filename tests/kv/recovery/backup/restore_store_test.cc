@@ -126,13 +126,13 @@ TEST_F(Restore, AllMembersBeginWithTheSameHash) {
     old.Compact(50);
     backup = Make(*old.database().MakeImage());
   }
-  ASSERT_TRUE(Run(backup, "one", recovery::kRevisionBump).ok());
-  ASSERT_TRUE(Run(backup, "two", recovery::kRevisionBump).ok());
+  ASSERT_TRUE(Run(backup, "one", kRevisionBump).ok());
+  ASSERT_TRUE(Run(backup, "two", kRevisionBump).ok());
   MemberUnderTest one(Path("one"));
   MemberUnderTest two(Path("two"));
   const auto hash = one.reader().HashKv(Revision{0});
   ASSERT_TRUE(hash.ok()) << hash.status();
-  EXPECT_EQ(hash->hashed, Revision{recovery::kRevisionBump + 101});
+  EXPECT_EQ(hash->hashed, Revision{kRevisionBump + 101});
   EXPECT_EQ(hash->hash, two.reader().HashKv(Revision{0})->hash);
 }
 

@@ -19,6 +19,12 @@ class MemoryStoreDirectory final : public StoreDirectory {
   absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage(const OpenedStore& store) override;
   absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) override;
   void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
+  [[nodiscard]] bool is_unconfirmed_copy() const override { return is_unconfirmed_copy_; }
+  absl::Status MarkUnconfirmedCopy() override {
+    is_unconfirmed_copy_ = true;
+    return absl::OkStatus();
+  }
+  void ConfirmCopy() override { is_unconfirmed_copy_ = false; }
 
   // The current store, for tests that flush it or count writes directly.
   MemoryKv& current() { return *current_; }
@@ -34,6 +40,7 @@ class MemoryStoreDirectory final : public StoreDirectory {
 
   std::shared_ptr<MemoryKv> current_;
   std::shared_ptr<Transfer> transfer_ = std::make_shared<Transfer>();
+  bool is_unconfirmed_copy_ = false;
 };
 
 }  // namespace cairn::kv

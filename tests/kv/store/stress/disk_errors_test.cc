@@ -196,6 +196,36 @@ TEST_F(DiskErrors, ADefragmentationWithoutSpaceFailsAlone) {
   EXPECT_EQ(PutAndFlush("last"), absl::OkStatus());
 }
 
+// Left to RocksDB 7.8, a file whose first block cannot be read a second time is ingested without its keys.
+TEST_F(DiskErrors, AnIngestionWithAFailedReadIsWholeOrFails) {
+  constexpr int kRows = 1000;  // Several blocks, and above StoreOptions::ingest_bytes.
+  const auto key_of = [](int round, int row) { return fmt::format("{:04}{:0100}", round, row); };
+  const std::thread::id ingester = std::this_thread::get_id();
+  for (int skipped = 0; skipped == 0 || failures_ > 0; ++skipped) {
+    SCOPED_TRACE(skipped);
+    absl::Status ingested;
+    {
+      const std::unique_ptr<BulkWrite> bulk = kv_->NewBulkWrite();
+      for (int row = 0; row < kRows; ++row) {
+        for (const Family family : {Family::kIndex, Family::kVersions})
+          ASSERT_EQ(bulk->Put(family, key_of(skipped, row), "value"), absl::OkStatus());
+      }
+      FailOnce(EIO, skipped,
+               [ingester](Io io) { return io == Io::kRead && std::this_thread::get_id() == ingester; });
+      ingested = bulk->Finish();
+      disk_.SetPolicy({});
+    }
+    EXPECT_FALSE(absl::IsDataLoss(ingested)) << ingested;
+    ASSERT_EQ(Reopen(), absl::OkStatus());
+    int found = 0;
+    for (int row = 0; row < kRows; ++row) {
+      for (const Family family : {Family::kIndex, Family::kVersions})
+        found += kv_->Get(family, key_of(skipped, row)).value() != nullptr ? 1 : 0;
+    }
+    ASSERT_TRUE(found == 2 * kRows || (found == 0 && !ingested.ok())) << found << " rows, " << ingested;
+  }
+}
+
 TEST_F(DiskErrors, DamageThatACompactionFindsIsReported) {
   std::fstream(kv_->Tables().front()).seekp(3).put('!');
   // Flushes do not wait for that compaction, because a second one merges their tables within level 0.

@@ -35,6 +35,16 @@ TEST(StateVerdict, OneAgainstOneNamesBoth) {
   EXPECT_EQ(verdict.text.find("as the others"), std::string::npos) << verdict.text;
 }
 
+TEST(StateVerdict, AnUnconfirmedCopyMakesNoMajority) {
+  const MemberState source{.endpoint = "a", .digest = 1, .hash = 2};
+  const MemberState copy{.endpoint = "c", .digest = 1, .hash = 2, .unconfirmed_copy = true};
+  EXPECT_TRUE(CompareStates({source, copy}).equal);
+  const StateVerdict verdict = CompareStates({source, {.endpoint = "b", .digest = 3, .hash = 2}, copy});
+  EXPECT_TRUE(verdict.damaged);
+  EXPECT_EQ(verdict.text.find("differs from that of the majority"), std::string::npos) << verdict.text;
+  EXPECT_TRUE(verdict.text.ends_with("it is only a copy of another member\n")) << verdict.text;
+}
+
 TEST(StateVerdict, AnUnreachableMemberIsNeitherDamagedNorEqual) {
   const StateVerdict verdict = CompareStates({{.endpoint = "a", .digest = 1, .hash = 2},
                                               {.endpoint = "b", .failure = "cannot connect"},

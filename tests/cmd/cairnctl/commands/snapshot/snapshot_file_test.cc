@@ -65,5 +65,15 @@ TEST_F(SnapshotFileTest, AFailedDownloadKeepsTheOldFile) {
   EXPECT_FALSE(fs::exists(path_ + ".part"));
 }
 
+TEST_F(SnapshotFileTest, AnOverlappingDownloadIsRejected) {
+  std::ofstream(path_ + ".part") << "left by a killed run";
+  const auto first = SnapshotFileWriter::Create(path_);
+  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_TRUE((*first)->Append(Whole(2 << 20)).ok());
+  EXPECT_TRUE(absl::IsAborted(Save(Whole(512))));
+  ASSERT_TRUE((*first)->Finish().ok());
+  EXPECT_TRUE(Content() == Whole(2 << 20));
+}
+
 }  // namespace
 }  // namespace cairn::ctl
