@@ -4,7 +4,7 @@ cairn_library(cairn_jepsen_history
           history/foreign/edn.cc history/foreign/edn_writer.cc history/foreign/jepsen_calls.cc history/foreign/jepsen_events.cc
           history/foreign/jepsen_files.cc
           model/append_text.cc model/register.cc model/simulated_store.cc
-  DEPS cairn_base absl::flat_hash_map cairn_json)
+  DEPS cairn_utf8 cairn_base absl::flat_hash_map cairn_json)
 
 add_subdirectory(checker)
 add_subdirectory(report)

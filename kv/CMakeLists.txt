@@ -8,7 +8,6 @@ cairn_layers(
   recovery/objects recovery/backup recovery/repair recovery/archive etcd/format etcd/compare etcd/swap etcd/takeover
   node)
 
-find_package(Boost 1.81 CONFIG REQUIRED)
 find_library(CAIRN_CRYPT crypt REQUIRED)
 
 # A library is defined in the lowest folder that has all its sources. Libraries are few, because each compiles the same
@@ -21,7 +20,7 @@ cairn_library(cairn_kv_model
   SOURCES model/alarm.cc model/command.cc model/errors.cc model/key_value.cc model/member.cc model/message_writer.cc
           model/prefix_quota.cc model/range.cc model/stamp.cc model/text.cc model/wire.cc
           limits/shared_limit.cc
-  DEPS cairn_base absl::inlined_vector absl::synchronization absl::time)
+  DEPS cairn_base cairn_utf8 absl::inlined_vector absl::synchronization absl::time)
 
 cairn_library(cairn_store
   SOURCES auth/change.cc auth/errors.cc auth/jwt_signer.cc auth/password.cc auth/password_queue.cc auth/rights.cc auth/state.cc
@@ -33,7 +32,7 @@ cairn_library(cairn_store
           store/attached_keys.cc store/compare.cc store/deletion_price.cc store/digest.cc store/generation.cc
           store/record_cache.cc store/store.cc store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc store/writer.cc
           store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/plan.cc store/compaction/reclaimer.cc
-          store/compaction/steps.cc store/compaction/table_merges.cc store/compaction/tombstones.cc
+          store/compaction/steps.cc store/compaction/table_merges.cc
           store/count/count_keys.cc store/count/key_change_log.cc store/count/rank_cache.cc store/count/stored_ranks.cc
           store/directory/disk_store_directory.cc store/directory/incoming_files.cc store/directory/snapshot_transfer.cc
           store/directory/store_directory.cc
@@ -43,7 +42,7 @@ cairn_library(cairn_store
           store/rocksdb/paced_writes.cc store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc
           store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
           store/rocksdb/rocks_tables.cc
-          store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc store/schema/format_upgrade.cc
+          store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc
           store/schema/lease_rows.cc store/schema/schema.cc store/schema/session_rows.cc store/schema/stored_responses.cc
           store/schema/version_rows.cc
           store/stamps/read_stamps.cc store/stamps/resolve_time.cc store/stamps/stamp_clock.cc store/stamps/stamp_rows.cc
@@ -53,13 +52,13 @@ cairn_library(cairn_store
   PCH grpc)
 
 cairn_library(cairn_apply
-  SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/quiet_ranges.cc watch/range_index.cc watch/response.cc
+  SOURCES watch/catch_up.cc watch/event_ring.cc watch/hub.cc watch/progress_request.cc watch/range_index.cc watch/response.cc
           watch/stream.cc watch/watcher.cc
           apply/alarm.cc apply/auth.cc apply/authorize.cc apply/cluster_version.cc apply/command_keys.cc apply/command_table.cc
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
           apply/state_machine.cc apply/txn.cc apply/validate.cc
-          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc space/space_account.cc
+          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc space/space_account.cc space/store_size.cc
   DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable
        absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::synchronization Boost::headers
   PCH grpc)
@@ -104,8 +103,8 @@ cairn_library(cairn_node
           node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
           node/node_tls.cc
           node/parts/archive.cc node/parts/backups.cc node/parts/clock_comparison.cc
-          node/parts/initial_version.cc node/parts/jobs.cc node/parts/part.cc
-          node/parts/prefix_quotas.cc node/parts/quiet_range_exchange.cc node/parts/repair.cc node/parts/root_password.cc
+          node/parts/jobs.cc node/parts/part.cc
+          node/parts/prefix_quotas.cc node/parts/repair.cc node/parts/root_password.cc node/parts/space_jobs.cc
           node/parts/takeover.cc node/parts/tracing.cc
           node/resources/memory_budgets.cc
           node/supervision/await_admission.cc node/supervision/enrollment_service.cc node/supervision/found_from_backup.cc

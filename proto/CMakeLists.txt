@@ -13,7 +13,7 @@ cairn_proto_library(cairn_proto_session MESSAGES cairn/session.proto STUBS cairn
 # Messages that requests or bulk data pass through.
 cairn_proto_library(cairn_proto_server
   MESSAGES cairn/archive.proto cairn/auth_state.proto cairn/backup.proto cairn/command.proto cairn/etcd_wal.proto cairn/history.proto
-           cairn/quiet_ranges.proto cairn/quota_state.proto cairn/raft_wire.proto cairn/snapshot.proto cairn/traced_entries.proto
+           cairn/quota_state.proto cairn/raft_wire.proto cairn/snapshot.proto cairn/traced_entries.proto
            otlp/trace.proto
   DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_admin

@@ -5,6 +5,10 @@ add_subdirectory(transport)
 
 cairn_library(cairn_json SOURCES json/json.cc DEPS nlohmann_json::nlohmann_json)
 
+find_package(Boost 1.81 CONFIG REQUIRED GLOBAL)
+# Apart from cairn_base, which the installed client links without Boost.
+cairn_library(cairn_utf8 SOURCES utf8/utf8.cc DEPS Boost::headers PCH none)
+
 cairn_library(cairn_replica
   SOURCES lineage/lineage.cc
           replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc

@@ -19,7 +19,7 @@ cairn_library(cairnctl_parts
           commands/kv/txn.cc
           commands/kv/watch.cc
           commands/lease/lease.cc commands/lease/lock.cc
-          commands/member/cluster_finish_upgrade.cc commands/member/cluster_resize.cc commands/member/member.cc
+          commands/member/cluster_resize.cc commands/member/member.cc
           commands/member/member_arguments.cc commands/member/member_replace.cc commands/member/new_member.cc
           commands/member/replace_planner.cc
           commands/migrate/cluster_checks.cc commands/migrate/migrate_check.cc commands/migrate/migrate_live.cc
@@ -29,7 +29,7 @@ cairn_library(cairnctl_parts
           commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
           commands/snapshot/snapshot_status.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc
-          commands/transfer/json_scanner.cc commands/transfer/record_reader.cc
+          commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/quota_forecast.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
           launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc

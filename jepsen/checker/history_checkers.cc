@@ -119,7 +119,7 @@ HistoryVerdict CheckUnfencedLockHistory(const History& history) {
       RunChecker("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
   // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
   if (verdict.reason.find("two holders") != std::string::npos) {
-    verdict.reason += "; this is why fencing is needed (docs/locks.md)";
+    verdict.reason += "; this is why fencing is needed (docs/applications/locks.md)";
   }
   return verdict;
 }

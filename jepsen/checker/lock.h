@@ -32,7 +32,7 @@ struct LockOperation {
 // - "lost update": a write replaced a value that it had not read.
 // - "fencing": a write was accepted after one with a higher token.
 // `fenced` skips "two holders": a paused client can always overlap its successor, and fencing makes that
-// harmless (docs/locks.md).
+// harmless (docs/applications/locks.md).
 Analysis CheckLocks(std::span<const LockOperation> history, bool fenced);
 
 }  // namespace cairn::jepsen

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <system_error>
 
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::jepsen {
 

@@ -1,17 +1,13 @@
 #include "jepsen/history/line_reader.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
-#include <utility>
 
 #include "raft/base/errno_text.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -33,9 +29,10 @@ std::string_view EncodingProblem(std::string_view head) {
 }  // namespace
 
 absl::StatusOr<FileLineReader> FileLineReader::Open(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) return absl::NotFoundError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
-  return FileLineReader(file, path);
+  FileLineReader reader(path);
+  if (!reader.file_.is_open())
+    return absl::NotFoundError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
+  return reader;
 }
 
 bool FileLineReader::Next() {
@@ -50,58 +47,29 @@ bool FileLineReader::Next() {
 }
 
 bool FileLineReader::NextVerbatim() {
-  if (!status_.ok()) return false;
-  std::size_t searched = 0;
-  while (true) {
-    const char* const begin = buffer_.data() + at_;
-    const auto* const end =
-        static_cast<const char*>(std::memchr(begin + searched, '\n', filled_ - at_ - searched));
-    if (end != nullptr) {
-      line_ = {begin, static_cast<std::size_t>(end - begin)};
-      at_ += line_.size() + 1;
-      break;
-    }
-    searched = filled_ - at_;
-    if (Refill()) continue;
-    if (!status_.ok() || at_ == filled_) return false;
-    line_ = {buffer_.data() + at_, filled_ - at_};  // An unterminated last line.
-    at_ = filled_;
-    break;
-  }
-  // Strip byte order marks from any line, since files get concatenated.
-  line_ = SkipByteOrderMarks(line_);
+  if (!status_.ok() || (at_ >= buffer_.size() && !Refill())) return false;
+  const std::size_t end = std::min(buffer_.find('\n', at_), buffer_.size());
+  line_ = std::string_view(buffer_).substr(at_, end - at_);
+  at_ = end + 1;
   ++number_;
   return true;
 }
 
 bool FileLineReader::Refill() {
-  std::memmove(buffer_.data(), buffer_.data() + at_, filled_ - at_);
-  filled_ -= at_;
+  std::string bytes(kReadBufferBytes, '\0');
+  bytes.resize(static_cast<std::size_t>(file_.read(bytes.data(), std::ssize(bytes)).gcount()));
+  if (const std::string_view problem = number_ == 0 ? EncodingProblem(bytes) : ""; !problem.empty()) {
+    status_ = absl::InvalidArgumentError(fmt::format("{} {}", path_, problem));
+    return false;
+  }
+  if (std::string rest; std::getline(file_, rest)) bytes += rest + '\n';
+  absl::StatusOr<std::string> text = DecodeText(bytes);
+  if (!text.ok()) status_ = Annotate(text.status(), path_);
+  if (file_.bad())
+    status_ = absl::UnavailableError(fmt::format("cannot read {}: {}", path_, ErrnoText(errno)));
+  buffer_ = std::move(text).value_or("");
   at_ = 0;
-  if (buffer_.size() - filled_ < kReadBufferBytes / 2)
-    buffer_.resize(std::max(kReadBufferBytes, buffer_.size() * 2));
-  ssize_t count = 0;
-  do {
-    count = ::read(file_.get(), buffer_.data() + filled_, buffer_.size() - filled_);
-  } while (count < 0 && errno == EINTR);
-  if (count < 0) status_ = absl::UnavailableError(fmt::format("cannot read {}: {}", path_, ErrnoText(errno)));
-  if (count <= 0) return false;
-  Accept(static_cast<std::size_t>(count));
-  const std::string_view problem = number_ == 0 ? EncodingProblem({buffer_.data(), filled_}) : "";
-  if (!problem.empty()) status_ = absl::InvalidArgumentError(fmt::format("{} {}", path_, problem));
-  return problem.empty();
-}
-
-void FileLineReader::Accept(std::size_t count) {
-  const std::string_view fresh(buffer_.data() + filled_, count);
-  if (!after_cr_ && fresh.find('\r') == std::string_view::npos) {
-    filled_ += count;
-    return;
-  }
-  for (const char c : fresh) {
-    if (c != '\n' || !after_cr_) buffer_[filled_++] = c == '\r' ? '\n' : c;
-    after_cr_ = c == '\r';
-  }
+  return status_.ok() && !buffer_.empty();
 }
 
 absl::Status FileLineReader::ErrorHere(std::string_view reason) const {

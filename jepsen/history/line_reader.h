@@ -4,10 +4,9 @@
 #include <absl/status/statusor.h>
 
 #include <cstddef>
+#include <fstream>
 #include <string>
 #include <string_view>
-
-#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 
@@ -31,21 +30,17 @@ class FileLineReader {
   absl::Status ErrorHere(std::string_view reason) const;
 
  private:
-  FileLineReader(int file, std::string path) : file_(file), path_(std::move(path)) {}
+  explicit FileLineReader(const std::string& path) : file_(path, std::ios::binary), path_(path) {}
 
-  // Moves the unread bytes to the front of the buffer and reads more. Returns false at EOF or on an error.
+  // Replaces the buffer with the next whole lines. Returns false at EOF or on an error.
   bool Refill();
-  // Adds the `count` bytes just read to the filled part, converting CRLF and CR to LF.
-  void Accept(std::size_t count);
 
-  UniqueFd file_;
+  std::ifstream file_;
   std::string path_;
   std::string buffer_;
-  std::size_t at_ = 0;      // Offset of the next line in buffer_.
-  std::size_t filled_ = 0;  // Valid bytes in buffer_.
+  std::size_t at_ = 0;  // Offset of the next line in buffer_.
   std::string_view line_;
   std::size_t number_ = 0;
-  bool after_cr_ = false;
   absl::Status status_;
 };
 

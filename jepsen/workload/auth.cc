@@ -87,8 +87,8 @@ absl::Status RestrictedClient::Attempt(LoadClient& client, Effect effect, std::s
     if (error == "etcdserver: permission denied" || error.starts_with("etcdserver: authentication failed")) {
       operation.fields["denied"] = true;
     }
-    if (kv::client::IsStaleToken(error)) token_.clear();
-    const bool rejected = kv::client::IsAuthRefusal(error);
+    if (IsStaleToken(kv::client::ErrorOf(error))) token_.clear();
+    const bool rejected = IsAuthRefusal(kv::client::ErrorOf(error));
     return kv::client::ToStatus(
         {.code = static_cast<absl::StatusCode>(status.error_code()),
          .message = error,

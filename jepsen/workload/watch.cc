@@ -176,7 +176,7 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const RecordedWatc
   };
   bool more = stream->Write(CreateRequest(options));
   while (more && stream->Read(&response)) {
-    if (response.canceled() && token.MaybeRefresh(response.cancel_reason())) break;
+    if (response.canceled() && token.MaybeRefresh(kv::client::ErrorOf(response.cancel_reason()))) break;
     more = recording.On(response) && !enough(recording.end().next);
     if (more && options.progress && client.rng().Chance(1, options.slow ? 5 : 20)) {
       pb::WatchRequest request;
@@ -188,7 +188,7 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const RecordedWatc
   }
   // The next watch resumes from here.
   context.TryCancel();
-  token.MaybeRefresh(stream->Finish().error_message());
+  token.MaybeRefresh(kv::client::ErrorOf(stream->Finish()));
   return recording.end();
 }
 

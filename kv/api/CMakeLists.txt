@@ -16,7 +16,7 @@ find_library(CAIRN_NGHTTP2 nghttp2 REQUIRED)
 # Separate, because its fuzzers need no services.
 cairn_library(cairn_api_http2
   SOURCES protocol/call_stream.cc protocol/errors.cc protocol/methods.cc protocol/peer_messages.cc protocol/wire.cc
-          port/http2/buffer_pool.cc port/http2/diversion.cc port/http2/flow_control.cc port/http2/frame_limits.cc
+          port/http2/buffer_pool.cc port/http2/flow_control.cc port/http2/frame_limits.cc
           port/http2/grpc_framing.cc
           port/http2/grpc_stream.cc port/http2/http2_connection.cc port/http2/http2_server.cc port/http2/http2_session.cc
           port/http2/http2_stream.cc port/http2/http_stream.cc port/http2/request_head.cc port/http2/stream_buffer.cc
@@ -57,7 +57,7 @@ cairn_library(cairn_api
           services/auth_service.cc services/cluster_service.cc services/diagnostics.cc services/dispatch.cc
           services/health_service.cc services/history_service.cc services/internal_request.cc services/kv_service.cc
           services/lease_service.cc services/maintenance_service.cc services/member_details.cc services/migration_service.cc
-          services/raise_version.cc services/results.cc services/session_service.cc services/space_check.cc
+          services/results.cc services/session_service.cc services/space_check.cc
           services/disk_admission.cc
           services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
           services/concurrency/queue_call.cc services/concurrency/queue_cleanup.cc services/concurrency/queue_key.cc

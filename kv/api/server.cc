@@ -11,7 +11,6 @@
 #include "kv/api/backend/start_timeline.h"
 #include "kv/api/gateway/gateway.h"
 #include "kv/api/port/http/http_server.h"
-#include "kv/api/port/http2/diversion.h"
 #include "kv/api/port/net/acceptor.h"
 #include "kv/api/port/net/socket.h"
 #include "kv/api/rpc/poller.h"
@@ -25,7 +24,6 @@ namespace {
 
 using api::Acceptor;
 using api::Backend;
-using api::Diversion;
 using api::Gateway;
 using api::HttpBody;
 using api::HttpRequest;
@@ -34,6 +32,7 @@ using api::HttpRoutes;
 using api::HttpServer;
 using api::Poller;
 using api::ProbePort;
+using api::StartTimeline;
 using std::chrono::steady_clock;
 
 // How long clients get to read their last responses at shutdown; ample even on a busy machine.
@@ -74,7 +73,7 @@ class OnePortServer final : public ApiServer {
           });
         });
     routes_.SetPost(http_->poster());
-    backend_.limits.Tick(steady_clock::now(), 0);  // The first scrape must have all series.
+    backend_.limits.Tick(steady_clock::now(), {});  // The first scrape must have all series.
     StartPollers();
     acceptor_->Start(std::bind_front(&OnePortServer::AddHttp2, this),
                      std::bind_front(&OnePortServer::AddHttp1, this));
@@ -140,7 +139,7 @@ class OnePortServer final : public ApiServer {
                            .keepalive_interval = options.keepalive_interval,
                            .keepalive_timeout = options.keepalive_timeout,
                            .settings_timeout = options.half_open_deadline,
-                           .diversion = &diversion_});
+                           .holds_handshakes = std::bind_front(&OnePortServer::HoldsHandshakes, this)});
     const auto start = [this](const char* name) -> Poller& {
       Poller::Options poller{.name = name, .begin_call = &api::DispatchCall};
       if (pollers_.empty()) poller.on_tick = std::bind_front(&OnePortServer::Tick, this);
@@ -155,10 +154,12 @@ class OnePortServer final : public ApiServer {
     backend_.lease_promises.Tick();
     backend_.lease_renewals.Tick(now);
     backend_.leader_wait.Tick(now);
-    backend_.start_gate->Tick(now, backend_.leader_wait.leaderless_time());
     if (!Serves()) start_mode_ = start_timeline_.Step(now, Follows());
+    backend_.start_gate->SetCatchingUp(start_mode_ == StartTimeline::Mode::kCatchesUp);
+    backend_.start_gate->Tick(now, backend_.leader_wait.leaderless_time());
     backend_.requests.Tick();
-    backend_.limits.Tick(now, backend_.deps.reader.sizes().leases);
+    const Reader::Sizes sizes = backend_.deps.reader.sizes();
+    backend_.limits.Tick(now, {.leases = sizes.leases, .sessions = sizes.sessions});
   }
 
   // Whether the start is over. A member that has enrolled itself rejects most calls until it is promoted.
@@ -177,8 +178,8 @@ class OnePortServer final : public ApiServer {
     return status.leader && !status.is_leader();
   }
 
-  Diversion::Mode DiversionMode() {
-    return Serves() || backend_.draining.load() ? Diversion::Mode::kOff : start_mode_.load();
+  bool HoldsHandshakes() {
+    return !Serves() && !backend_.draining && start_mode_ != StartTimeline::Mode::kAlone;
   }
 
   [[nodiscard]] bool MayConnect(int descriptor) {
@@ -276,10 +277,9 @@ class OnePortServer final : public ApiServer {
   }
 
   Backend backend_;
-  api::StartTimeline start_timeline_{backend_.started, backend_.options.min_stream_grace};  // For Tick().
-  std::atomic<Diversion::Mode> start_mode_{Diversion::Mode::kUndecided};
+  StartTimeline start_timeline_{backend_.started, backend_.options.min_stream_grace};  // For Tick().
+  std::atomic<StartTimeline::Mode> start_mode_{StartTimeline::Mode::kUndecided};
   std::atomic<bool> serves_{false};
-  Diversion diversion_{[this] { return DiversionMode(); }, [this] { return backend_.IsLearner(); }};
   api::Diagnostics diagnostics_{backend_};
   HttpRoutes routes_{backend_, api::HttpPort::kClient};
   api::ProfileRoutes profiles_{backend_};

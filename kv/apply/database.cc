@@ -64,12 +64,6 @@ class StoreDatabase final : public KvDatabase {
     CAIRN_ASSIGN_OR_RETURN(const auto row, generation->kv().Get(Family::kMeta, schema::kOriginRow));
     return row != nullptr;
   }
-  [[nodiscard]] absl::StatusOr<bool> WantsNewestVersion() const override {
-    const std::shared_ptr<Generation> generation = store_->generation();
-    CAIRN_ASSIGN_OR_RETURN(const auto row, generation->kv().Get(Family::kMeta, schema::kRaiseVersionRow));
-    return row != nullptr || (generation->state().revision == kFirstRevision &&
-                              generation->cluster_version() == kFirstClusterVersion);
-  }
   absl::StatusOr<std::optional<std::string>> SeekLeasedKey(LeaseId id, std::string_view from) override {
     return SeekAttachedKey(store_->generation()->kv(), id, from);
   }

@@ -112,8 +112,6 @@ class KvDatabase {
   // Whether the cluster began with etcd's data directories. Snapshots carry this, but a restore drops it.
   // Reads the store. Thread-safe.
   [[nodiscard]] virtual absl::StatusOr<bool> WasConvertedFromEtcd() const = 0;
-  // Whether a cluster that is founded on this store takes the newest cluster version.
-  [[nodiscard]] virtual absl::StatusOr<bool> WantsNewestVersion() const = 0;
   // An auth::Rights::Seek over the keys of a lease: a result above `from` need not be attached. Thread-safe.
   virtual absl::StatusOr<std::optional<std::string>> SeekLeasedKey(LeaseId id, std::string_view from) = 0;
 

@@ -117,10 +117,15 @@ CachedResponse ResponseToCache(const ApplyContext& context, const KvResult& resu
   return response;
 }
 
+// The cache keeps the error of kPlaceholderTxn as it is, because release 0.7.0 must get the same state.
+absl::Status StatusForClient(absl::Status cached) {
+  return !cached.ok() && cached == errors::UndecodableTxn() ? errors::NoSpace() : std::move(cached);
+}
+
 absl::StatusOr<std::unique_ptr<KvResult>> ReplayCachedResponse(std::string_view cached) {
   CAIRN_ASSIGN_OR_RETURN(CachedResponse response, schema::DecodeResponse(cached));
   auto result = std::make_unique<KvResult>();
-  result->status = std::move(response.status);
+  result->status = StatusForClient(std::move(response.status));
   result->revision = response.revision;
   if (!response.body.empty()) result->body.push_back(Bytes::Own(std::move(response.body)));
   return result;
@@ -143,6 +148,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndCache(ApplyContext& context, c
   context.writer.CacheResponse(envelope.position.session, envelope.position.sequence,
                                ResponseToCache(context, *result, acknowledged));
   RefreshSessionDeadline(context, envelope.position.session);
+  result->status = StatusForClient(std::move(result->status));
   return result;
 }
 

@@ -164,7 +164,6 @@ absl::Status KvStateMachine::Commit() {
     } else if (!visible.revisions.empty()) {
       feed_->OnRevisions(visible.revisions);
     }
-    if (visible.compacted) feed_->OnCompacted(*visible.compacted);
   }
   for (AppliedLogin& login : std::exchange(auth_effects_.logins, {})) {
     if (options_.on_login) options_.on_login(std::move(login));
@@ -197,8 +196,7 @@ void KvStateMachine::DeliverDigestReports() {
 std::uint64_t KvStateMachine::unflushed_bytes() const { return store_.generation()->kv().unflushed_bytes(); }
 
 bool KvStateMachine::has_compaction_backlog() const {
-  const std::shared_ptr<Generation> generation = store_.generation();
-  return generation->compactor().status().lagging || generation->kv().has_compaction_backlog();
+  return store_.generation()->kv().has_compaction_backlog();
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> KvStateMachine::OpenSnapshot() {

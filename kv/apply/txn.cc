@@ -163,8 +163,7 @@ absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::string_view body) {
   TxnRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RejectedResult(context,
-                          absl::InvalidArgumentError("the body of the transaction cannot be decoded"));
+    return RejectedResult(context, errors::UndecodableTxn());
   }
   if (absl::Status status = CheckTxn(request, kAnyNumberOfOps);
       !status.ok() && !(context.allow_overlapping_writes && status == errors::DuplicateKey())) {

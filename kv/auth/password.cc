@@ -16,8 +16,9 @@
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv::auth {
 namespace {
@@ -125,7 +126,8 @@ std::string PasswordIn(std::string_view text) {
 
 absl::StatusOr<std::string> ParseRootPassword(std::string_view text) {
   constexpr std::size_t kBcryptBytes = 72;
-  std::string password = PasswordIn(text);
+  // Only one line of UTF-8 passes below, and decoding changes no byte of that.
+  std::string password = PasswordIn(DecodeText(text).value_or(""));
   if (password.empty() || password.size() > kBcryptBytes || text.size() >= kPasswordFileBytes ||
       !IsUtf8(password) || password.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos)
     return absl::FailedPreconditionError(

@@ -4,7 +4,7 @@ cairn_library(cairn_checked_channel SOURCES checked_channel.cc DEPS gRPC::grpc++
 cairn_library(cairn_client
   SOURCES auth.cc call.cc cluster.cc election.cc election_view.cc endpoint.cc endpoints.cc failure.cc health_memory.cc keep_alive.cc
           connect_diagnosis.cc hosts_file.cc keep_alive_schedule.cc kv.cc lease.cc lock.cc login.cc maintenance.cc pipeline.cc queue_keys.cc queue_place.cc
-          retry.cc rotation.cc session.cc snapshot.cc tls.cc wait.cc watch.cc watch_cursor.cc write_session.cc
+          retry.cc rotation.cc server_error.cc session.cc silence_monitor.cc snapshot.cc tls.cc wait.cc watch.cc watch_cursor.cc write_session.cc
   DEPS cairn_base cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session cairn_tls_dial cairn_checked_channel absl::strings
   PCH grpc)
 

@@ -19,15 +19,15 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
   if ((kind == CallKind::kWrite || kind == CallKind::kInSession) && outcome == Outcome::kUnknown) {
     return "the request may or may not have been applied: read the current state before you retry";
   }
-  const std::string message = attempt.status.error_message();
-  if (!attempt.sent) return ConnectAdvice(message);
-  if (message == "etcdserver: no leader") {
+  if (!attempt.sent) return ConnectAdvice(attempt.status.error_message());
+  const ServerError error = ErrorOf(attempt.status);
+  if (error == ServerError::kNoLeader) {
     return "the cluster has no leader: check that a majority of its nodes is running";
   }
-  if (message.starts_with("etcdserver: request timed out")) {
+  if (error == ServerError::kTimedOut) {
     return "the node did not reach a quorum in time: check that a majority of the nodes is running";
   }
-  if (message == "etcdserver: too many requests") return "the cluster is overloaded: try again later";
+  if (error == ServerError::kTooManyRequests) return "the cluster is overloaded: try again later";
   if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
     return "the node may be unresponsive or without a quorum: use another endpoint or a longer timeout";
   }
@@ -40,15 +40,10 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
 std::string Message(const CallOptions& options, const Attempt& attempt) {
   const std::string& error = attempt.status.error_message();
   if (!attempt.sent) return error;
-  if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED &&
-      !error.starts_with("etcdserver")) {
+  if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !IsFromMember(ErrorOf(error))) {
     return fmt::format("no response within {}", Seconds(options.timeout));
   }
   return error;
-}
-
-bool IsConnectTimeout(const Attempt& attempt) {
-  return !attempt.sent && attempt.status.error_message().ends_with(": timed out");
 }
 
 // CallOptions::attempt_timeout, which grows so that a request that is slow on every member can finish.
@@ -74,12 +69,14 @@ enum class AtLearner : std::uint8_t { kWait, kFail };
 // One call's attempts.
 class AttemptLoop {
  public:
-  AttemptLoop(CallKind kind, const CallOptions& options, CallPorts& ports, AtLearner at_learner)
+  AttemptLoop(CallKind kind, const CallOptions& options, CallPorts& ports, AtLearner at_learner,
+              milliseconds spent = {})
       : kind_(kind),
         at_learner_(at_learner),
         options_(options),
         ports_(ports),
         start_(ports.Now()),
+        timeout_(options.timeout - spent),
         attempt_timeout_(options),
         backoff_(options.backoff, static_cast<std::uint64_t>(start_.time_since_epoch().count())) {}
 
@@ -89,14 +86,13 @@ class AttemptLoop {
       const bool after_dial_timeout = Left() == milliseconds(0);
       for (const std::size_t endpoint : order) {
         // At least one attempt is always made, so that there is an error to report.
-        if (last_endpoint_.has_value() && Used() >= options_.timeout) return TimedOut();
+        if (last_endpoint_.has_value() && Used() >= timeout_) return TimedOut();
         last_endpoint_ = endpoint;
         last_ = attempt(endpoint, TimeFor(order.size()));
-        if (last_.status.error_message().starts_with("etcdserver: ") &&
-            Judge(kind_, last_) == Verdict::kTryElsewhere) {
+        if (IsFromMember(ErrorOf(last_.status)) && Judge(kind_, last_) == Verdict::kTryElsewhere) {
           rejection_ = {endpoint, last_};
         }
-        if (!IsConnectTimeout(last_)) cause_ = {endpoint, last_};
+        if (!last_.connect_timed_out) cause_ = {endpoint, last_};
         attempt_timeout_.Observe(last_.status, order.size());
         any_sent_ = any_sent_ || last_.sent;
         if (OutcomeOf(last_) == Outcome::kUnknown) outcome_ = Outcome::kUnknown;
@@ -126,15 +122,14 @@ class AttemptLoop {
   milliseconds Used() const { return std::chrono::duration_cast<milliseconds>(ports_.Now() - start_); }
 
   milliseconds Left() const {
-    const milliseconds budget =
-        any_sent_ ? options_.timeout : std::min(options_.timeout, options_.dial_timeout);
+    const milliseconds budget = any_sent_ ? timeout_ : std::min(timeout_, options_.dial_timeout);
     return std::max(milliseconds(0), budget - Used());
   }
 
   // A retryable request fails over after the attempt timeout. A kWrite cannot be resent, so it gets all the
   // remaining time.
   milliseconds TimeFor(std::size_t endpoints) const {
-    const milliseconds left = std::max(milliseconds(1), options_.timeout - Used());
+    const milliseconds left = std::max(milliseconds(1), timeout_ - Used());
     return kind_ != CallKind::kWrite && endpoints > 1 ? std::min(left, attempt_timeout_.value()) : left;
   }
 
@@ -162,6 +157,7 @@ class AttemptLoop {
   const CallOptions& options_;
   CallPorts& ports_;
   const SteadyTime start_;
+  const milliseconds timeout_;  // What was left of the call's at the start.
   AttemptTimeout attempt_timeout_;
   Backoff backoff_;
   std::optional<std::size_t> last_endpoint_;
@@ -224,12 +220,11 @@ Caller::Caller(Endpoints& endpoints) : endpoints_(endpoints) {
   }
 }
 
-absl::Status Caller::Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
-                         Invoke invoke) {
-  if (kind == CallKind::kInSession) return RunInSession(CallKind::kWrite, options, only, invoke);
-  if (kind == CallKind::kInSessionOrRepeatable)
-    return RunInSession(CallKind::kRepeatable, options, only, invoke);
-  return RunAttempts(kind, options, only, invoke);
+absl::Status Caller::Run(Plan plan, const CallOptions& options, Invoke invoke) {
+  if (plan.kind != CallKind::kInSession && plan.kind != CallKind::kInSessionOrRepeatable)
+    return RunAttempts(plan, options, invoke);
+  plan.kind = plan.kind == CallKind::kInSession ? CallKind::kWrite : CallKind::kRepeatable;
+  return RunInSession(plan, options, invoke);
 }
 
 absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
@@ -245,22 +240,23 @@ absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
   return opened->id();
 }
 
-absl::Status Caller::RunInSession(CallKind without, const CallOptions& options,
-                                  std::optional<std::size_t> only, Invoke invoke) {
+absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke invoke) {
   const SteadyTime end = std::chrono::steady_clock::now() + options.timeout;
   CallOptions left = options;
   while (true) {
     const absl::StatusOr<std::shared_ptr<SessionNumbers>> numbers =
-        session_.Get(left.timeout, [&] { return OpenSession(left, only); });
+        session_.Get(left.timeout, [&] { return OpenSession(left, plan.only); });
     if (!numbers.ok()) return numbers.status();
-    left.timeout = LeftUntil(end);
-    if (*numbers == nullptr) return RunAttempts(without, left, only, invoke);
+    plan.spent = options.timeout - LeftUntil(end);
+    if (*numbers == nullptr) return RunAttempts(plan, options, invoke);
     const std::uint64_t number = (*numbers)->Take();
-    absl::Status status = RunAttempts(CallKind::kInSession, left, only,
-                                      [&](std::size_t endpoint, grpc::ClientContext& context) {
-                                        (*numbers)->Stamp(number, context);
-                                        return invoke(endpoint, context);
-                                      });
+    Plan in_session = plan;
+    in_session.kind = CallKind::kInSession;
+    absl::Status status =
+        RunAttempts(in_session, options, [&](std::size_t endpoint, grpc::ClientContext& context) {
+          (*numbers)->Stamp(number, context);
+          return invoke(endpoint, context);
+        });
     (*numbers)->GiveBack(number);
     if (!IsSessionLost(status)) return status;
     session_.Forget(*numbers);
@@ -270,18 +266,18 @@ absl::Status Caller::RunInSession(CallKind without, const CallOptions& options,
   }
 }
 
-absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
-                                 Invoke invoke) {
-  LivePorts ports(endpoints_, only);
+absl::Status Caller::RunAttempts(const Plan& plan, const CallOptions& options, Invoke invoke) {
+  const auto call_end = std::chrono::system_clock::now() + options.timeout - plan.spent;
+  LivePorts ports(endpoints_, plan.only);
   CallToken token(endpoints_.login());
-  const bool fails_over = !only.has_value() && endpoints_.size() > 1;
-  const milliseconds dial_timeout = std::min(options.dial_timeout, options.timeout);
+  const bool fails_over = !plan.only.has_value() && endpoints_.size() > 1;
+  const milliseconds dial_timeout = std::min(options.dial_timeout, options.timeout - plan.spent);
   const SteadyTime dial_end = std::chrono::steady_clock::now() + dial_timeout;
   bool any_connected = false;
   // The login and the probe fail over even for a write, so they do not get the write's whole timeout.
   AttemptTimeout preparation(options);
   // A call to a fixed endpoint asks about that member as it is now.
-  AttemptLoop loop(kind, options, ports, only.has_value() ? AtLearner::kFail : AtLearner::kWait);
+  AttemptLoop loop(plan.kind, options, ports, plan.only ? AtLearner::kFail : AtLearner::kWait, plan.spent);
   return loop.Run([&](std::size_t endpoint, milliseconds time) {
     const auto now = std::chrono::system_clock::now();
     const SteadyTime end = std::chrono::steady_clock::now() + time;
@@ -289,7 +285,11 @@ absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std:
         std::min(time, fails_over ? endpoints_.ConnectShare(dial_timeout) : dial_timeout);
     if (fails_over && !any_connected) connect_timeout = std::min(connect_timeout, LeftUntil(dial_end));
     const grpc::Status connected = endpoints_.Connect(endpoint, now + connect_timeout);
-    if (!connected.ok()) return Attempt{.status = connected, .sent = false};
+    if (!connected.ok()) {
+      return Attempt{.status = connected,
+                     .sent = false,
+                     .connect_timed_out = std::chrono::system_clock::now() >= now + connect_timeout};
+    }
     any_connected = true;
 
     const auto preparation_timeout = [&] {
@@ -300,35 +300,31 @@ absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std:
       return Attempt{.status = status, .login_failed = true};
     };
     // A write that cannot be repeated would be lost at a member that hangs behind an open connection.
-    if (kind == CallKind::kWrite && fails_over && !endpoints_.RespondedRecently(endpoint)) {
-      const grpc::Status probed = Probe(endpoint, token, preparation_timeout());
+    if (plan.kind == CallKind::kWrite && fails_over && !endpoints_.RespondedRecently(endpoint)) {
+      const grpc::Status probed = CheckResponds(endpoint, token, preparation_timeout());
       if (!probed.ok()) return not_sent(probed);
     }
+    const bool is_monitored = plan.is_unary && fails_over && plan.kind != CallKind::kWrite;
     while (true) {
       grpc::ClientContext context;
-      context.set_deadline(now + time);
+      context.set_deadline(is_monitored ? std::max(call_end, now + time) : now + time);
       const grpc::Status login = token.Attach(endpoint, preparation_timeout(), context);
       if (!login.ok()) return not_sent(login);
-      const grpc::Status status = invoke(endpoint, context);
-      const std::string error = status.error_message();
+      const auto call = [&] { return invoke(endpoint, context); };
+      const grpc::Status status = is_monitored ? silence_.Monitor(endpoint, time, context, call) : call();
+      const ServerError error = ErrorOf(status);
       if (token.MaybeRefresh(error)) continue;
       return Attempt{.status = status, .new_token_rejected = token.IsNewTokenRejected(error)};
     }
   });
 }
 
-grpc::Status Caller::Probe(std::size_t endpoint, CallToken& token, milliseconds timeout) {
+grpc::Status Caller::CheckResponds(std::size_t endpoint, CallToken& token, milliseconds timeout) {
   grpc::ClientContext context;
   if (grpc::Status login = token.Attach(endpoint, timeout, context); !login.ok()) return login;
-  context.set_deadline(std::chrono::system_clock::now() + timeout);
-  RequireLeader(context);
-  pb::MemberListRequest request;
-  request.set_linearizable(true);
-  pb::MemberListResponse response;
-  const grpc::Status status = std::get<std::unique_ptr<pb::Cluster::Stub>>(stubs_[endpoint])
-                                  ->MemberList(&context, request, &response);
-  const bool disconnected = status.error_code() == grpc::StatusCode::UNAVAILABLE &&
-                            !status.error_message().starts_with("etcdserver: ");
+  const grpc::Status status = Probe(endpoints_, endpoint, /*linearizable=*/true, timeout, context);
+  const bool disconnected =
+      status.error_code() == grpc::StatusCode::UNAVAILABLE && !IsFromMember(ErrorOf(status));
   return disconnected || status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED ? status
                                                                                     : grpc::Status::OK;
 }

@@ -16,6 +16,7 @@
 #include "kv/client/require_leader.h"
 #include "kv/client/response_check.h"
 #include "kv/client/retry.h"
+#include "kv/client/silence_monitor.h"
 #include "kv/client/write_session.h"
 
 namespace cairn::kv::client {
@@ -25,8 +26,8 @@ struct CallOptions {
   std::chrono::milliseconds timeout{5000};
   // The call fails after this time if no endpoint could be reached.
   std::chrono::milliseconds dial_timeout{2000};
-  // A request that may be repeated goes to the next endpoint after this time without a response. The time
-  // doubles whenever as many attempts have timed out as there are endpoints.
+  // A request that may be repeated goes to the next endpoint if its member is silent for this long. The time
+  // doubles whenever as many members were silent as there are endpoints.
   std::chrono::milliseconds attempt_timeout{2000};
   // Pauses between rounds over all endpoints.
   Backoff::Options backoff = {};
@@ -70,12 +71,14 @@ class Caller {
                                                              Response*)) {
     Response response;
     const CallOptions sized = ForRequestOf(request.ByteSizeLong(), options);
-    absl::Status status = Run(kind, sized, only, [&](std::size_t endpoint, grpc::ClientContext& context) {
-      if (NeedsLeader(request)) RequireLeader(context);
-      return RejectEmpty(
-          (std::get<std::unique_ptr<Stub>>(stubs_[endpoint]).get()->*method)(&context, request, &response),
-          response);
-    });
+    absl::Status status =
+        Run({.kind = kind, .only = only, .is_unary = true}, sized,
+            [&](std::size_t endpoint, grpc::ClientContext& context) {
+              if (NeedsLeader(request)) RequireLeader(context);
+              return RejectEmpty((std::get<std::unique_ptr<Stub>>(stubs_[endpoint]).get()->*method)(
+                                     &context, request, &response),
+                                 response);
+            });
     if (!status.ok()) return status;
     return response;
   }
@@ -84,16 +87,17 @@ class Caller {
   template <typename Stub>
   absl::Status Converse(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                         absl::FunctionRef<grpc::Status(Stub& stub, grpc::ClientContext& context)> talk) {
-    return Run(kind, options, only, [&](std::size_t endpoint, grpc::ClientContext& context) {
-      return talk(*std::get<std::unique_ptr<Stub>>(stubs_[endpoint]), context);
-    });
+    return Run({.kind = kind, .only = only}, options,
+               [&](std::size_t endpoint, grpc::ClientContext& context) {
+                 return talk(*std::get<std::unique_ptr<Stub>>(stubs_[endpoint]), context);
+               });
   }
 
   // Like Converse(), for a service whose stub the caller makes.
   absl::Status CallOnChannel(
       CallKind kind, const CallOptions& options,
       absl::FunctionRef<grpc::Status(const std::shared_ptr<grpc::Channel>&, grpc::ClientContext&)> talk) {
-    return Run(kind, options, std::nullopt, [&](std::size_t endpoint, grpc::ClientContext& context) {
+    return Run({.kind = kind}, options, [&](std::size_t endpoint, grpc::ClientContext& context) {
       return talk(endpoints_.channel(endpoint), context);
     });
   }
@@ -111,18 +115,24 @@ class Caller {
                            std::unique_ptr<v1::Members::Stub>, std::unique_ptr<v1::Integrity::Stub>,
                            std::unique_ptr<v1::Session::Stub>, std::unique_ptr<pb::Auth::Stub>>;
 
-  absl::Status Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only, Invoke invoke);
-  absl::Status RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
-                           Invoke invoke);
+  struct Plan {
+    CallKind kind;
+    std::optional<std::size_t> only = {};
+    bool is_unary = false;                 // A stream shows by its own messages that the member responds.
+    std::chrono::milliseconds spent = {};  // Of the timeout, before the first attempt.
+  };
+
+  absl::Status Run(Plan plan, const CallOptions& options, Invoke invoke);
+  absl::Status RunAttempts(const Plan& plan, const CallOptions& options, Invoke invoke);
+  // Falls back to the plan's kind if the cluster has no sessions.
+  absl::Status RunInSession(Plan plan, const CallOptions& options, Invoke invoke);
   // Not OK if the member does not respond to a linearizable read within `timeout`. Any response will do.
-  grpc::Status Probe(std::size_t endpoint, CallToken& token, std::chrono::milliseconds timeout);
-  // Falls back to the kind `without` if the cluster has no sessions.
-  absl::Status RunInSession(CallKind without, const CallOptions& options, std::optional<std::size_t> only,
-                            Invoke invoke);
+  grpc::Status CheckResponds(std::size_t endpoint, CallToken& token, std::chrono::milliseconds timeout);
 
   Endpoints& endpoints_;
   std::vector<Stubs> stubs_;  // One set per endpoint; fixed after construction.
   WriteSession session_;
+  SilenceMonitor silence_{endpoints_};
 };
 
 }  // namespace cairn::kv::client

@@ -101,10 +101,11 @@ std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const Chann
   arguments.SetInt("grpc.http2.ping_timeout_ms", static_cast<int>(options.keepalive_timeout.count()));
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  // A member that is starting knows this client by these two (kv/api/port/http2/diversion.h). It then holds
-  // no handshake and ends no connection, but rejects the calls that can fail over.
   arguments.SetUserAgentPrefix("cairn-client");
-  arguments.SetInt(GRPC_ARG_HTTP2_HPACK_TABLE_SIZE_DECODER, 4099);
+  // A member that is starting knows this client by this value (kv/api/port/http2/http2_connection.h). It then
+  // holds no handshake and ends no connection, but rejects the calls that can fail over.
+  constexpr int kOwnClientTableSize = 4099;
+  arguments.SetInt(GRPC_ARG_HTTP2_HPACK_TABLE_SIZE_DECODER, kOwnClientTableSize);
   ConfigureResolver(endpoint, arguments);
   if (options.own_connection) arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return MakeCheckedChannel(endpoint.target, CredentialsOf(endpoint), arguments);

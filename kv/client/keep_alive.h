@@ -1,23 +1,18 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <grpcpp/alarm.h>
-#include <grpcpp/completion_queue.h>
 
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <memory>
 #include <mutex>
 #include <optional>
-#include <string>
 #include <thread>
 
-#include "kv/client/bidi_stream.h"
 #include "kv/client/endpoints.h"
 #include "kv/client/keep_alive_schedule.h"
 #include "kv/client/proto.h"
-#include "kv/client/rotation.h"
+#include "kv/client/resuming_stream.h"
 
 namespace cairn::kv::client {
 
@@ -61,42 +56,16 @@ class KeepAlive {
   void Stop();
 
  private:
-  struct Stream;
-
-  void Run();
   // The renewal loop. Returns the status for `ended`.
   absl::Status Renew();
-  // Opens a stream, sends a request or cancels the stream, whichever is due.
-  absl::Status DoWhatIsDue(SteadyTime now);
-  SteadyTime NextDue() const;
-  absl::Status Open(SteadyTime now);
-  void Ask(SteadyTime now);
-  // An error ends the renewal loop.
-  absl::Status OnAnswer();
-  // Handles the stream's status: fails over, unless access is denied.
-  absl::Status OnStreamEnd();
-  void FailOver();
-  void GiveUp(std::string trouble);
-  void Remember(std::string trouble);
-  absl::Status Lost() const;
+  absl::Status OnAnswer();  // An error ends the renewal loop.
 
-  Endpoints& endpoints_;
   const KeepAliveOptions options_;
   const KeepAliveCallbacks callbacks_;
-
   std::atomic<bool> stopped_ = false;
   std::once_flag stop_once_;
-  grpc::CompletionQueue queue_;
-  grpc::Alarm wake_;  // Set by Stop(), to wake the thread.
-
-  // Only the thread touches these.
-  KeepAliveSchedule schedule_;
-  Rotation rotation_;
-  CallToken token_{endpoints_.login()};
-  std::unique_ptr<Stream> stream_;  // At rotation_.endpoint(). Null between streams.
-  std::string last_trouble_;
-  std::size_t troubled_endpoint_;  // The endpoint of last_trouble_.
-
+  KeepAliveSchedule schedule_;  // Only the thread uses it.
+  ResumingStream<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse> stream_;
   std::thread thread_;  // Last: it uses the other fields.
 };
 

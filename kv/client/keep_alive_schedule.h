@@ -25,8 +25,6 @@ class KeepAliveSchedule {
   bool asked() const { return asked_at_.has_value(); }
   // When to send; SteadyTime::max() while a request is in flight.
   SteadyTime next_request() const { return asked() ? SteadyTime::max() : next_; }
-  // When to fail over; SteadyTime::max() unless a request is in flight.
-  SteadyTime answer_due() const { return asked() ? *asked_at_ + patience() : SteadyTime::max(); }
   // The response timeout. At most the renewal interval, which leaves time to try other members.
   std::chrono::milliseconds patience() const;
 

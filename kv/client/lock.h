@@ -13,7 +13,7 @@ namespace cairn::kv::client {
 //
 // The lease can expire while this process is paused, and another session can then acquire the lock. So add
 // StillHeld() to protected transactions, or send token() to a resource that rejects lower tokens
-// (docs/locks.md).
+// (docs/applications/locks.md).
 //
 // Not thread-safe, but another thread can end a wait with WaitOptions::cancel. The session must outlive it.
 // Objects with the same session and name are the same lock. The destructor does not release it.

@@ -48,6 +48,12 @@ Login::Result Login::Get(std::size_t endpoint, std::chrono::milliseconds timeout
   return result;
 }
 
+Login::Token Login::cached() {
+  if (has_fixed_token()) return Get(0, {}).token;
+  const absl::MutexLock lock(&mu_);
+  return last_.token;
+}
+
 void Login::Invalidate(const Token& token) {
   const absl::MutexLock lock(&mu_);
   if (last_.token == token) last_.token = nullptr;
@@ -87,8 +93,7 @@ Login::Result Login::AuthenticateAt(std::size_t endpoint,
   pb::AuthenticateResponse response;
   const grpc::Status status = RejectEmpty(
       pb::Auth::NewStub(endpoints_.channel(endpoint))->Authenticate(&context, request, &response), response);
-  if (!status.ok() && !status.error_message().ends_with("authentication is not enabled"))
-    return {.status = status};
+  if (!status.ok() && ErrorOf(status) != ServerError::kAuthNotEnabled) return {.status = status};
   return CheckedToken(response.token(),
                       {grpc::StatusCode::DATA_LOSS, "the server sent a malformed auth token"});
 }
@@ -107,9 +112,9 @@ bool CallToken::Refresh() {
   return ++refreshes_ <= kMaxRefreshes;
 }
 
-bool CallToken::MaybeRefresh(std::string_view error) { return IsStaleToken(error) && Refresh(); }
+bool CallToken::MaybeRefresh(ServerError error) { return IsStaleToken(error) && Refresh(); }
 
-bool CallToken::IsNewTokenRejected(std::string_view error) const {
+bool CallToken::IsNewTokenRejected(ServerError error) const {
   return token_ != nullptr && !login_.has_fixed_token() && IsRejectedToken(error);
 }
 

@@ -9,8 +9,9 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
+
+#include "kv/client/server_error.h"
 
 namespace cairn::kv::client {
 
@@ -35,6 +36,8 @@ class Login {
 
   // The cached token, or else a new one, for which `endpoint` is tried first.
   Result Get(std::size_t endpoint, std::chrono::milliseconds timeout) ABSL_LOCKS_EXCLUDED(mu_);
+  // The token that Get() would return at once, or null.
+  Token cached() ABSL_LOCKS_EXCLUDED(mu_);
   // Does nothing if another caller has already replaced the token.
   void Invalidate(const Token& token) ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -67,11 +70,11 @@ class CallToken {
   grpc::Status Attach(std::size_t endpoint, std::chrono::milliseconds timeout, grpc::ClientContext& context);
   // Invalidates the token last attached. Returns whether to retry.
   bool Refresh();
-  // The same, if a new token can cure `error`: a status message or a watch's cancel reason.
-  bool MaybeRefresh(std::string_view error);
+  // The same, if a new token can cure `error`.
+  bool MaybeRefresh(ServerError error);
   // After MaybeRefresh() declined: whether the login works, but its tokens are rejected. Another member, or
   // this one after a pause, may accept the next.
-  [[nodiscard]] bool IsNewTokenRejected(std::string_view error) const;
+  [[nodiscard]] bool IsNewTokenRejected(ServerError error) const;
   // The server accepted the token, so the count of refreshes starts over.
   void Accepted() { refreshes_ = 0; }
 

@@ -17,11 +17,7 @@ absl::StatusOr<pb::HashKVResponse> Maintenance::HashKv(std::size_t endpoint, std
                                                        const CallOptions& options) {
   pb::HashKVRequest request;
   request.set_revision(revision);
-  absl::StatusOr<pb::HashKVResponse> response =
-      caller_.Call(CallKind::kRead, options, endpoint, request, &pb::Maintenance::Stub::HashKV);
-  // Members of earlier releases send 0 where current ones send this value.
-  if (response.ok() && response->hash() == 0) response->set_hash(0xffffffff);
-  return response;
+  return caller_.Call(CallKind::kRead, options, endpoint, request, &pb::Maintenance::Stub::HashKV);
 }
 
 absl::StatusOr<v1::DigestResponse> Maintenance::Digest(std::size_t endpoint, std::uint64_t index,
@@ -60,7 +56,7 @@ absl::Status Maintenance::Snapshot(std::size_t endpoint, const CallOptions& opti
         ToStatus(token.Attach(endpoint, options.timeout, context), endpoints.name(endpoint)));
     absl::Status status = ReceiveSnapshot(endpoints.channel(endpoint), context, endpoints.name(endpoint),
                                           options.timeout, receive);
-    if (begun || !token.MaybeRefresh(MessageOf(status))) return status;
+    if (begun || !token.MaybeRefresh(ErrorOf(status))) return status;
   }
 }
 

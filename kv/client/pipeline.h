@@ -1,23 +1,22 @@
 #pragma once
 
-#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
-#include <grpcpp/alarm.h>
-#include <grpcpp/completion_queue.h>
 
 #include <chrono>
+#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
-#include <string>
+#include <thread>
+#include <vector>
 
-#include "kv/client/bidi_stream.h"
 #include "kv/client/client.h"
-#include "kv/client/rotation.h"
+#include "kv/client/resuming_stream.h"
 
 namespace cairn::kv::client {
 
@@ -25,17 +24,17 @@ struct PipelineOptions {
   // Limits on the commands in flight. Send() blocks above them.
   std::size_t window = 4096;
   std::size_t window_bytes = std::size_t{4} << 20;
-  // Fail over after this time without a response, or after half of `patience` while most members are slow.
+  // Fail over if the member is silent for this long. One that awaits a commit sends heartbeats.
   std::chrono::milliseconds silence{2000};
-  // The pipeline fails after this time without a response from any member.
+  // Send() and Flush() fail once they have waited for this long without an answer.
   std::chrono::milliseconds patience{15'000};
-  CallOptions call = {};  // For opening the session.
+  CallOptions call = {};  // For opening and renewing the session.
 };
 
 // Pipelined puts, deletes and transactions. Commands are applied exactly once and in Send() order, even
 // across failovers, and responses arrive in that order.
 //
-// A pipeline has no thread: Send() and Flush() do the I/O and call `on_answer`. Not thread-safe. The client
+// A thread of the pipeline does the I/O, and Send() and Flush() call `on_answer`. Not thread-safe. The client
 // must outlive it. On etcd, Open() returns Unimplemented.
 class Pipeline {
  public:
@@ -45,7 +44,7 @@ class Pipeline {
 
   static absl::StatusOr<std::unique_ptr<Pipeline>> Open(Client& client, OnAnswer on_answer,
                                                         const PipelineOptions& options = {});
-  // Abandons the commands in flight, which may still be applied.
+  // Abandons the commands in flight, which may still be applied. Waits for a call about the session.
   ~Pipeline();
 
   Pipeline(const Pipeline&) = delete;
@@ -56,15 +55,11 @@ class Pipeline {
   absl::Status Send(pb::RequestOp command);
   // Waits for all responses.
   absl::Status Flush();
-  // Like Flush(), but returns early once the caller has more to send. `await_input` waits at most `wait` for
-  // that, and returns whether it has.
-  absl::Status FlushUnless(absl::FunctionRef<bool(std::chrono::milliseconds wait)> await_input);
 
   // The number of failovers.
-  [[nodiscard]] std::int64_t resumptions() const { return resumptions_; }
+  [[nodiscard]] std::int64_t resumptions() const { return stream_.failovers(); }
 
  private:
-  using Rpc = BidiStream<v1::PipelineRequest, v1::PipelineResponse>;
   struct Unanswered {
     pb::RequestOp command;
     std::size_t bytes;
@@ -75,52 +70,41 @@ class Pipeline {
   [[nodiscard]] bool IsFull() const {
     return unanswered_.size() > options_.window || bytes_ > options_.window_bytes;
   }
-  // Opens a stream if needed, writes queued commands, and waits for one completion until `deadline`.
-  absl::Status Step(SteadyTime deadline);
-  void RestartTimeouts();
-  absl::Status OpenStream();
-  bool MemberHangs();
-  void WriteWhatWaits();
-  void OnTag(StreamTag tag, bool ok);
-  absl::Status OnResponse();
-  // Fails over, or ends the pipeline with the stream's error.
-  absl::Status OnStreamEnd();
-  // REQUIRES: no pending command can have taken effect.
-  absl::Status ReplaceSession();
-  // REQUIRES: no command is pending.
-  absl::Status ReplaceIdleSession();
-  absl::Status End(const grpc::Status& status);
-  absl::Status FailOver(const grpc::Status& status);
+  [[nodiscard]] bool ShouldWrite() const;
+  // On the caller's thread: passes on the answers until `is_done` holds.
+  absl::Status AwaitAnswers(std::unique_lock<std::mutex>& lock, bool (*is_done)(const Pipeline&));
+
+  // On the pipeline's thread. An error ends the pipeline.
+  absl::Status Step(std::unique_lock<std::mutex>& lock);
+  absl::Status MaintainSession(std::unique_lock<std::mutex>& lock);
+  [[nodiscard]] v1::PipelineRequest NextRequest() const;
+  void WriteCommands();
+  absl::Status OnResponse(v1::PipelineResponse& response);
+  absl::Status OnStreamEnd(StreamEvent event);
+  [[nodiscard]] absl::Status EndingWith(const absl::Status& cause) const;
 
   Caller& caller_;
-  Endpoints& endpoints_;
-  std::int64_t session_;
+  const OnAnswer on_answer_;
+  const PipelineOptions options_;
+  ResumingStream<v1::PipelineRequest, v1::PipelineResponse> stream_;
+  std::uint64_t delivered_ = 0;  // To `on_answer`.
+
+  std::mutex mu_;  // Guards all that follows. It is not held during a wait, a call or `on_answer`.
+  std::condition_variable progress_;
+  std::optional<std::int64_t> session_;  // Empty: it was lost while no command was in doubt.
+  SteadyTime renew_at_;
   std::uint64_t before_session_ = 0;  // Commands completed in earlier sessions; a session counts from 1.
   // A command with a lower number was written on a stream that broke, so it may have taken effect.
   std::uint64_t in_doubt_below_ = 0;
-  const OnAnswer on_answer_;
-  const PipelineOptions options_;
-
-  std::deque<Unanswered> unanswered_;  // In the order of their numbers.
-  std::uint64_t first_ = 1;            // Number of the front, or of the next command.
-  std::size_t bytes_ = 0;              // Total size of `unanswered_`.
-  std::size_t written_ = 0;            // How many of them were written to the current stream.
-  SteadyTime last_answer_;             // Or when the queue became non-empty.
-  SteadyTime paused_at_;               // When the last step stopped waiting.
-
-  grpc::CompletionQueue queue_;
-  grpc::Alarm wake_;  // Never set; CloseQueue() requires it.
-  Rotation rotation_;
-  CallToken token_{endpoints_.login()};
-  std::unique_ptr<Rpc> stream_;  // Null: none is open.
-  bool started_ = false;         // The stream accepts writes.
-  SteadyTime respond_by_;        // Failover deadline.
-  // With the defaults, half of the patience exceeds the 7 s that a member gives a commit, and leaves time for
-  // a failover.
-  SilenceLimit silence_{endpoints_.size(), options_.silence, options_.patience / 2};
-  std::int64_t resumptions_ = 0;
-  std::string last_trouble_;
+  std::deque<Unanswered> unanswered_;            // In the order of their numbers.
+  std::uint64_t first_ = 1;                      // Number of the front, or of the next command.
+  std::size_t bytes_ = 0;                        // Total size of `unanswered_`.
+  std::size_t written_ = 0;                      // How many of them were written to the current stream.
+  std::vector<v1::PipelineResponse> responses_;  // Not yet passed on.
+  bool caller_waits_ = false;
+  absl::Status trouble_ = stream_.failure();  // The last error that was retried.
   std::optional<absl::Status> ended_;
+  std::thread thread_;  // Last: it uses the other fields.
 };
 
 }  // namespace cairn::kv::client

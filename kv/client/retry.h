@@ -3,9 +3,9 @@
 #include <grpcpp/support/status.h>
 
 #include <chrono>
-#include <string_view>
 
 #include "kv/client/failure.h"
+#include "kv/client/server_error.h"
 #include "raft/base/rng.h"
 
 namespace cairn::kv::client {
@@ -22,7 +22,8 @@ enum class CallKind {
 // The result of one attempt at one endpoint.
 struct Attempt {
   grpc::Status status;
-  bool sent = true;           // False if connecting failed, so the server never saw the request.
+  bool sent = true;  // False if connecting failed, so the server never saw the request.
+  bool connect_timed_out = false;
   bool login_failed = false;  // The status is that of the login or probe; the request itself was not sent.
   bool new_token_rejected = false;  // See CallToken::IsNewTokenRejected().
 };
@@ -47,15 +48,11 @@ bool IsRefusedForGood(const Attempt& attempt);
 // Whether a call failed because the cluster does not know the session any more.
 bool IsSessionLost(const absl::Status& status);
 
-// Whether a new login can cure `error`: a status message or a watch's cancel reason.
-bool IsStaleToken(std::string_view error);
-// The same, and the request had a token.
-bool IsRejectedToken(std::string_view error);
-// A stale or missing token, or a missing permission. The attempt was not applied; an earlier one may have
-// been.
-bool IsAuthRefusal(std::string_view error);
 // Whether a login failed for a reason that no retry changes, such as a wrong password.
 bool IsFinalLoginFailure(const grpc::Status& status);
+
+// Whether a stream that ended with `status` may work on another member, or later.
+bool IsWorthResuming(const grpc::Status& status);
 
 // Whether the member or its connection caused the failure, rather than the request.
 bool IsEndpointFailure(const Attempt& attempt);

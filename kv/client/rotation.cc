@@ -27,22 +27,4 @@ void Rotation::Failed(SteadyTime now) {
   endpoint_ = (endpoint_ + 1) % endpoints_;
 }
 
-SilenceLimit::SilenceLimit(std::size_t endpoints, std::chrono::milliseconds usual,
-                           std::chrono::milliseconds raised)
-    : endpoints_(endpoints), usual_(usual), raised_(std::max(usual, raised)) {}
-
-void SilenceLimit::Await(SteadyTime now) {
-  if (last_was_quick_ && now - last_slow_response_ >= usual_) is_raised_ = false;
-}
-
-void SilenceLimit::Exceeded() {
-  if (++silent_streams_ > endpoints_ / 2) is_raised_ = true;
-}
-
-void SilenceLimit::Responded(SteadyTime since, SteadyTime now) {
-  silent_streams_ = 0;
-  last_was_quick_ = 2 * (now - since) <= usual_;
-  if (!last_was_quick_) last_slow_response_ = now;
-}
-
 }  // namespace cairn::kv::client

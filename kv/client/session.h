@@ -42,7 +42,8 @@ class Session {
   // Signalled when renewal ends for any reason. Its callbacks run on the keepalive thread or in Close(), and
   // must not close the session.
   //
-  // A paused process may learn of an expiry late, so protected writes need fencing (docs/locks.md).
+  // A paused process may learn of an expiry late, so protected writes need fencing
+  // (docs/applications/locks.md).
   std::stop_token lost() const { return lost_.get_token(); }
   // OK while the lease is being renewed. Otherwise:
   //   Cancelled: Close() was called.

@@ -1,10 +1,6 @@
 #pragma once
 
-#include <absl/base/thread_annotations.h>
 #include <absl/status/statusor.h>
-#include <absl/synchronization/mutex.h>
-#include <grpcpp/alarm.h>
-#include <grpcpp/completion_queue.h>
 
 #include <atomic>
 #include <chrono>
@@ -12,10 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "kv/client/bidi_stream.h"
 #include "kv/client/endpoints.h"
 #include "kv/client/proto.h"
-#include "kv/client/rotation.h"
+#include "kv/client/resuming_stream.h"
 #include "kv/client/watch_cursor.h"
 
 namespace cairn::kv::client {
@@ -44,7 +39,6 @@ struct WatchOptions {
 class Watcher {
  public:
   Watcher(Endpoints& endpoints, WatchOptions options);
-  ~Watcher();
 
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
@@ -74,51 +68,30 @@ class Watcher {
   // How often the watch has resumed on a new stream.
   std::int64_t resumptions() const { return streams_confirmed_ > 0 ? streams_confirmed_ - 1 : 0; }
   // Streams that broke, or could not be opened.
-  std::int64_t failures() const { return failures_; }
+  std::int64_t failures() const { return stream_.failovers(); }
   // Duplicate events that were dropped.
   std::int64_t repeated_events() const { return cursor_.repeated_events(); }
 
  private:
-  struct Stream;
-
-  // Opens a stream when due, cancels an unconfirmed one, and handles Stop() and RequestProgress(). An error
-  // ends the watch.
+  // Handles Stop(), RequestProgress() and a watch that has never opened. An error ends the watch.
   absl::Status DoWhatIsDue();
-  absl::Status Open();
-  // Cancels the stream and waits for its status.
-  void CloseStream();
-  void OnTag(StreamTag tag, bool ok);
   void Create();
-  // Fails over, or ends the watch with the stream's error.
-  absl::Status OnStreamEnd();
-  void RetryLater();
   // How long one member may take for the login, and to confirm the watch.
   std::chrono::milliseconds OpenTimeout() const;
   // Handles a received message. Returns the result for Next(), if there is one yet.
-  std::optional<absl::StatusOr<pb::WatchResponse>> OnResponse();
+  std::optional<absl::StatusOr<pb::WatchResponse>> OnResponse(pb::WatchResponse response);
   std::optional<absl::StatusOr<pb::WatchResponse>> OnCancelled(const pb::WatchResponse& response);
   absl::Status End(absl::Status status);
-  void CheckOpenTimeout();
-  SteadyTime NextOwnDeadline() const;
 
   Endpoints& endpoints_;
   const WatchOptions options_;
   WatchCursor cursor_;
-  Rotation rotation_;
-  CallToken token_{endpoints_.login()};
-
-  grpc::CompletionQueue queue_;
-  grpc::Alarm wake_;
-  absl::Mutex wake_mu_;
-  bool wake_set_ ABSL_GUARDED_BY(wake_mu_) = false;  // The alarm is pending.
+  ResumingStream<pb::WatchRequest, pb::WatchResponse> stream_;
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> progress_wanted_ = false;
-
-  std::unique_ptr<Stream> stream_;  // At rotation_.endpoint(). Null between streams.
-  const SteadyTime created_at_;
+  const SteadyTime first_open_by_;
+  bool is_confirmed_ = false;  // The server has sent `created` on this stream.
   std::int64_t streams_confirmed_ = 0;
-  std::int64_t failures_ = 0;
-  std::string last_trouble_;
   absl::Status rejection_;  // A learner's. It is the result if the watch never opens.
   std::optional<pb::WatchResponse> cancellation_;
   std::optional<absl::Status> ended_;  // Once set, every Next() returns it.

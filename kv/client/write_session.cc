@@ -4,8 +4,8 @@
 
 #include <string>
 
+#include "kv/client/server_error.h"
 #include "raft/base/assert.h"
-#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 
@@ -53,10 +53,10 @@ absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::m
     return numbers_;
   }
   if (absl::IsUnavailable(id.status()) || absl::IsDeadlineExceeded(id.status())) return id.status();
-  // The write would only repeat the failed login.
-  if (MessageOf(id.status()).find("authentication failed") != std::string_view::npos) return id.status();
-  // The wait for a learner's promotion has used up the write's time.
-  if (MessageOf(id.status()).ends_with("not supported for learner")) return id.status();
+  // The write would only repeat the failed login, and the wait for a learner's promotion has used up its
+  // time.
+  const ServerError error = ErrorOf(id.status());
+  if (error == ServerError::kLoginFailed || error == ServerError::kLearner) return id.status();
   if (absl::IsUnimplemented(id.status())) offered_ = false;
   return nullptr;
 }

@@ -1,6 +1,8 @@
 #include "kv/config/flag_syntax.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
+#include <absl/time/time.h>
 
 #include <algorithm>
 #include <array>
@@ -62,37 +64,12 @@ std::optional<std::int64_t> ParseNumber(std::string_view text) {
 }
 
 std::optional<std::int64_t> ParseMilliseconds(std::string_view text, FlagDialect dialect) {
-  struct Unit {
-    std::string_view name;
-    double milliseconds;
-  };
-  // Longer names first: "ms" begins like "m".
-  constexpr auto kUnits = std::to_array<Unit>({{"ns", 1e-6},
-                                               {"us", 1e-3},
-                                               {"µs", 1e-3},
-                                               {"\u03bcs", 1e-3},
-                                               {"ms", 1},
-                                               {"s", 1e3},
-                                               {"m", 6e4},
-                                               {"h", 3.6e6}});
-  const bool client = dialect == FlagDialect::kClient;
-  if (!client && text.starts_with('+')) text.remove_prefix(1);
-  if (text == "0") return 0;
-  if (text.empty()) return std::nullopt;
-  double total = 0;
-  while (!text.empty()) {
-    double number = 0;
-    const auto [stopped, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || !std::isfinite(number) || number < 0) return std::nullopt;
-    text.remove_prefix(static_cast<std::size_t>(stopped - text.data()));
-    const auto unit = std::find_if(kUnits.begin(), kUnits.end(),
-                                   [&](const Unit& each) { return text.starts_with(each.name); });
-    if (unit == kUnits.end() || (client && unit->milliseconds < 1)) return std::nullopt;
-    total += number * unit->milliseconds;
-    text.remove_prefix(unit->name.size());
-  }
-  if (total > (client ? 1e12 : 1e15)) return std::nullopt;
-  if (client) return static_cast<std::int64_t>(total);
+  absl::Duration duration;
+  // Go also takes either Greek mu.
+  const std::string ascii = absl::StrReplaceAll(std::string(text), {{"\u00b5", "u"}, {"\u03bc", "u"}});
+  if (!absl::ParseDuration(ascii, &duration)) return std::nullopt;
+  const double total = absl::ToDoubleMilliseconds(duration);
+  if (total < 0 || total > (dialect == FlagDialect::kClient ? 1e12 : 1e15)) return std::nullopt;
   // A positive duration never rounds to zero, which often means "off" or "the default".
   return total > 0 ? std::max<std::int64_t>(std::llround(total), 1) : 0;
 }

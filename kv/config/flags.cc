@@ -78,12 +78,6 @@ constexpr std::string_view kEnvironmentPrefix = "ETCD_";
 // The member reads this variable, and its _FILE form beside a --config-file (kv/node/node_auth.h).
 constexpr std::string_view kPasswordVariable = "ETCD_ROOT_PASSWORD";
 
-// An earlier release ignored these, so a malformed value must not stop an upgraded member.
-constexpr auto kLenientFlags = std::to_array<std::string_view>(
-    {"auth-token-ttl", "bcrypt-cost", "distributed-tracing-sampling-rate", "grpc-keepalive-interval",
-     "grpc-keepalive-min-time", "grpc-keepalive-timeout", "max-concurrent-streams", "warning-apply-duration",
-     "warning-unary-request-duration"});
-
 // Go reads a number with a leading zero as octal, in flags and in YAML.
 std::optional<std::int64_t> ParseLeadingZeroOctal(const std::string& text) {
   return text.size() > 1 && text.front() == '0' ? ParseNumber("0o" + text) : std::nullopt;
@@ -339,10 +333,7 @@ class FlagParser {
 
   absl::Status Set(const FlagSpec& flag, std::string value, std::string_view given_as) {
     const auto invalid = [&](std::string_view what) {
-      const std::string problem = fmt::format("{} is '{}', which is not {}", given_as, value, what);
-      if (std::ranges::count(kLenientFlags, flag.name) == 0) return absl::InvalidArgumentError(problem);
-      result_.warnings_.push_back(problem + "; ignoring it");
-      return absl::OkStatus();
+      return absl::InvalidArgumentError(fmt::format("{} is '{}', which is not {}", given_as, value, what));
     };
     if (flag.is_switch() && !ParseSwitch(value)) return invalid("true or false");
     switch (flag.kind) {

@@ -20,7 +20,7 @@
 #include "raft/base/checksum.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv {
 namespace {
@@ -33,7 +33,7 @@ void ApplyConnectionFlags(const FlagValues& flags, Settings& settings) {
     return std::min<milliseconds>(milliseconds(flags.Milliseconds(flag, fallback.count())),
                                   std::chrono::days(365));
   };
-  // Never stricter than the default, which releases up to 0.4.0 allow whatever the flag says.
+  // Never stricter than the default, which cairn's own client relies on.
   if (const milliseconds least = duration("grpc-keepalive-min-time", settings.keepalive_min_time);
       least.count() > 0)
     settings.keepalive_min_time = std::min(least, settings.keepalive_min_time);
@@ -498,7 +498,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   if (settings.restore && !settings.restore->is_archive())
     CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("restore-from", settings.restore->source, settings));
   ApplyConnectionFlags(flags, settings);
-  ApplyTracingFlags(flags, settings);
+  CAIRN_RETURN_IF_ERROR(ApplyTracingFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
   FindOpenAccess(flags, settings);
   if (!restarts) CAIRN_RETURN_IF_ERROR(CheckFirstStart(flags, settings, has_data));

@@ -216,7 +216,7 @@ absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings) {
                                                      settings.data_directory));
   CAIRN_RETURN_IF_ERROR(CheckGrpcIsProtected(flags, settings));
   if (!settings.client_tls && !settings.peer_tls) {
-    // Only a warning, because earlier releases start with these flags.
+    // Only a warning, because etcd starts with these flags.
     for (const std::string_view flag : {"cipher-suites", "tls-min-version", "tls-max-version"}) {
       if (flags.Has(flag))
         settings.warnings.push_back(fmt::format("--{} has no effect without an https:// listener", flag));

@@ -169,7 +169,7 @@ struct Settings {
   std::optional<std::uint64_t> disk_low_bytes;  // For this and the next, see DiskMonitorOptions.
   std::optional<std::uint64_t> disk_reserve_bytes;
   Retention retention = KeepFor{std::chrono::hours(1)};
-  bool retention_is_default = false;  // Then a store that was converted from etcd keeps all history.
+  bool retention_is_default = false;  // Then it applies only while space is needed, and not to etcd's data.
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
 
   std::optional<std::uint64_t> memory_limit;  // In bytes. Unset: the cgroup's limit. 0: unlimited.

@@ -7,7 +7,8 @@
 #include <algorithm>
 
 #include "raft/base/files.h"
-#include "raft/base/utf8.h"
+#include "raft/base/saved_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv {
 
@@ -21,18 +22,11 @@ absl::StatusOr<std::string> ReadSettingsFile(const std::string& path) {
   return file.bytes;
 }
 
-std::vector<std::string> TextLines(std::string_view bytes) {
-  std::string text;
-  if (HasUtf16ByteOrderMark(bytes)) {
-    const std::size_t high = bytes[0] == '\xff' ? 1 : 0;
-    const auto byte = [&](std::size_t i) { return char32_t{static_cast<unsigned char>(bytes[i])}; };
-    for (std::size_t i = 0; i + 1 < bytes.size(); i += 2)
-      AppendUtf8(text, byte(i + high) << 8 | byte(i + 1 - high));
-  } else {
-    text = bytes;
-  }
-  absl::StrReplaceAll({{kByteOrderMark, ""}, {"\u00a0", " "}, {"\r\n", "\n"}}, &text);
-  return absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+absl::StatusOr<std::vector<std::string>> TextLines(std::string_view bytes) {
+  CAIRN_ASSIGN_OR_RETURN(std::string text, DecodeText(bytes));
+  absl::StrReplaceAll({{kByteOrderMark, ""}, {"\u00a0", " "}}, &text);
+  std::vector<std::string> lines = absl::StrSplit(text, '\n');
+  return lines;
 }
 
 std::string_view TrimSpace(std::string_view text) {

@@ -11,9 +11,8 @@ namespace cairn::kv {
 // Reads a settings file or pipe of up to 4 MiB.
 absl::StatusOr<std::string> ReadSettingsFile(const std::string& path);
 
-// Splits text into lines as editors save it: with any line ending, and as UTF-8 or UTF-16 with a byte order
-// mark.
-std::vector<std::string> TextLines(std::string_view bytes);
+// The lines of DecodeText(), without the invisible characters that pasting leaves within them.
+absl::StatusOr<std::vector<std::string>> TextLines(std::string_view bytes);
 
 std::string_view TrimSpace(std::string_view text);
 // Also removes one pair of quotes.

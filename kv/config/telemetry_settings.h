@@ -11,6 +11,6 @@ namespace cairn::kv {
 absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings);
 
 // Applies the flags for traces, slow requests and profiles.
-void ApplyTracingFlags(const FlagValues& flags, Settings& settings);
+absl::Status ApplyTracingFlags(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::kv

@@ -14,46 +14,11 @@
 #include <sstream>
 #include <utility>
 
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
 
 namespace cairn::kv {
 namespace {
-
-// The encoding follows from the first character, a byte order mark or ASCII (YAML 1.2, section 5.2).
-absl::StatusOr<std::string> YamlAsUtf8(std::string_view bytes) {
-  std::size_t width = 0;
-  bool big_endian = false;
-  const auto unit_at = [&](std::size_t at) {
-    std::uint32_t unit = 0;
-    for (std::size_t i = 0; i < width; ++i)
-      unit = unit << 8 | static_cast<unsigned char>(bytes[at + (big_endian ? i : width - 1 - i)]);
-    return unit;
-  };
-  const auto detect = [&](std::size_t tried_width, bool tried_big_endian) {
-    width = tried_width;
-    big_endian = tried_big_endian;
-    return bytes.size() >= width && (unit_at(0) == 0xfeff || (unit_at(0) > 0 && unit_at(0) < 0x80));
-  };
-  if (!detect(4, true) && !detect(4, false) && !detect(2, true) && !detect(2, false))
-    return std::string(bytes);
-  std::string text;
-  const auto invalid = [&] {
-    return ErrorInLine(static_cast<int>(std::ranges::count(text, '\n')) + 1,
-                       fmt::format("invalid UTF-{}; save the file as UTF-8", 8 * width));
-  };
-  for (std::size_t at = 0; at < bytes.size(); at += width) {
-    if (bytes.size() - at < width) return invalid();
-    std::uint32_t point = unit_at(at);
-    if (point >> 10 == 0x36 && bytes.size() - at >= 2 * width && unit_at(at + width) >> 10 == 0x37) {
-      at += width;
-      point = 0x10000 + ((point & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
-    }
-    if (point > 0x10ffff || point >> 11 == 0x1b) return invalid();
-    AppendUtf8(text, point);
-  }
-  return text;
-}
 
 // yaml-cpp ends its input at U+0004, reads U+0000 as an escape, and skips unknown directives.
 absl::Status CheckYamlLines(const std::string& text) {
@@ -219,11 +184,9 @@ absl::Status ErrorInLine(int line, std::string_view cause) {
 }
 
 absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_view bytes) {
-  CAIRN_ASSIGN_OR_RETURN(std::string text, YamlAsUtf8(bytes));
-  text = std::string(SkipByteOrderMarks(text));
-  // The line breaks of YAML 1.1, which etcd reads. For yaml-cpp a comment would continue after them.
-  text = absl::StrReplaceAll(
-      text, {{"\r\n", "\n"}, {"\r", "\n"}, {"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}});
+  CAIRN_ASSIGN_OR_RETURN(std::string text, DecodeText(bytes));
+  // The other line breaks of YAML 1.1, which etcd reads. For yaml-cpp a comment would continue after them.
+  text = absl::StrReplaceAll(text, {{"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}});
   absl::StripTrailingAsciiWhitespace(&text);
   CAIRN_RETURN_IF_ERROR(CheckYamlLines(text));
   const int last_line = static_cast<int>(std::ranges::count(text, '\n')) + 1;

@@ -26,8 +26,8 @@ struct YamlNode {
   [[nodiscard]] bool empty() const { return text.empty() && items.empty(); }
 };
 
-// Parses `bytes` (UTF-8, UTF-16 or UTF-32) as one document. Returns InvalidArgument, with the line, for any
-// text that YAML::Load() would silently drop.
+// Parses `bytes` (as DecodeText() takes them) as one document. Returns InvalidArgument, with the line, for
+// any text that YAML::Load() would silently drop.
 absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_view bytes);
 
 absl::Status ErrorInLine(int line, std::string_view cause);

@@ -98,7 +98,7 @@ absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::
         "{0} looks like a data directory of etcd, but member/snap/db is missing or this user may not read "
         "it; "
         "start as its owner, import it with 'cairnctl snapshot restore {0} --data-dir {1}' "
-        "(docs/migration.md), or give another --data-dir to start empty",
+        "(docs/from-etcd/migration.md), or give another --data-dir to start empty",
         each, each == path ? "NEW-DIRECTORY" : path);
   }
   return CheckEmpty(path, {log_path, path + "/store"});
@@ -164,11 +164,6 @@ absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owne
         log_path(), owner->identity.member.value(), owner->identity.cluster.value(), path());
   }
   if (is_new_ && !LockedDirectory::HasLog(log_path())) return absl::OkStatus();
-  // A log inside the data directory may predate log identities, unless it is being set aside.
-  std::error_code error;
-  if (!is_new_ && log_path() == path() + "/log" &&
-      !fs::exists(log_path() + "/" + LockedDirectory::kFormerMemberMoving, error))
-    return absl::OkStatus();
   return RejectUnknownLog(log_path());
 }
 

@@ -114,8 +114,6 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
       return true;  // In its grace period.
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - *seen_at_);
     if (age < std::min(kMinClockInterval, options_.election_timeout / 4)) return false;
-    // Without idle time, the clock stops an election timeout after the last entry.
-    if (!options_.has_idle_time() && age >= options_.election_timeout / 4) return true;
     // The interval doubles after an election, so that time also passes under short-lived leaders.
     if (age >= kMaxClockInterval || age >= *seen_at_ - elected_at_) return true;
     const auto after = [&](std::uint64_t ages) {

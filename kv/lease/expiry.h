@@ -24,8 +24,6 @@ struct LeaseExpiryOptions {
   // The maximum number of leases, and of sessions, per entry. Other requests run between entries.
   std::size_t leases_per_entry = 256;
   WallClock wall_clock = NoWallClock;  // For the times of revisions.
-  // Whether cluster time passes without entries (Replica::AllowIdleTime), so that few of them suffice.
-  std::function<bool()> has_idle_time = [] { return false; };
   // Claims the disk space for deleting a lease's keys, until the pointer is released. With nullopt the lease
   // has to wait. Called from any thread.
   using SpaceClaim = std::optional<std::shared_ptr<void>>;

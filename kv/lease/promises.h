@@ -59,8 +59,7 @@ class LeasePromises {
   // Proposes a renewal, and reports it once it is applied on this member.
   using RenewInLog = std::function<void(LeaseId, absl::AnyInvocable<void(absl::StatusOr<AppliedRenewal>)>)>;
 
-  // `group` outlives it. `renew_in_log` is for a leader without a Lessor: one of an earlier release, or one
-  // that follows etcd.
+  // `group` outlives it. `renew_in_log` is for a cluster that follows etcd.
   LeasePromises(raft::Group& group, RenewInLog renew_in_log, std::function<Time()> now)
       : group_(group), renew_in_log_(std::move(renew_in_log)), now_(std::move(now)) {}
   LeasePromises(const LeasePromises&) = delete;

@@ -1,6 +1,7 @@
 #include "kv/membership/join_credentials.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/strip.h>
 #include <fmt/format.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
@@ -15,6 +16,7 @@
 #include "raft/base/byte_order.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"
 
@@ -33,7 +35,7 @@ absl::StatusOr<std::string> ReadJoinSecret(const std::string& path) {
   files::FileHead file = files::ReadHead(path, kMaxSecretBytes + 1);
   if (file.error != 0) return reject(ErrnoText(file.error));
   const bool too_long = file.bytes.size() > kMaxSecretBytes;
-  if (file.bytes.starts_with("\xef\xbb\xbf")) file.bytes.erase(0, 3);
+  file.bytes = std::string(absl::StripPrefix(file.bytes, kByteOrderMark));
   absl::StripAsciiWhitespace(&file.bytes);
   if (too_long || file.bytes.size() < kMinSecretBytes) {
     return reject(fmt::format("a secret has {} to {} bytes; 'openssl rand -hex 32' makes one",

@@ -21,7 +21,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "raft/transport/peer_url.h"
 
@@ -101,13 +100,5 @@ class PeerCaller {
   bool polls_ = false;
   std::optional<grpc::Alarm> alarm_;  // Set until the queue has returned it.
 };
-
-// Asks every other member on its peer port whether it supports `version`; the error names one that does not,
-// or does not respond. Blocks for up to a few seconds.
-absl::Status CheckMembersSupport(ClusterVersion version, const Members& members, raft::NodeId self,
-                                 const raft::TlsCredentialsFor& tls);
-
-// Whether an error of CheckMembersSupport() names a member that responded with a lower version.
-[[nodiscard]] bool NamesAnEarlierRelease(const absl::Status& status);
 
 }  // namespace cairn::kv

@@ -39,14 +39,21 @@ bool Publisher::Recheck() {
 }
 
 bool Publisher::IsPublished() const {
-  const std::shared_ptr<const Members> members = members_();
+  const std::shared_ptr<const Members> members = state_.members();
   const auto found = std::find_if(members->members.begin(), members->members.end(),
                                   [&](const MemberInfo& member) { return member.id == self_.id; });
-  return found != members->members.end() && found->name == self_.name &&
-         found->client_urls == self_.client_urls && found->incarnation == self_.incarnation;
+  return state_.version() >= kSupportedClusterVersion && found != members->members.end() &&
+         found->name == self_.name && found->client_urls == self_.client_urls &&
+         found->incarnation == self_.incarnation;
 }
 
 void Publisher::Propose() {
+  if (state_.version() < kSupportedClusterVersion) {
+    kv::v1::RaiseClusterVersion raise;
+    raise.set_version(kSupportedClusterVersion);
+    as_root_.Propose(EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString()),
+                     [](const auto& /*result*/) {});  // IsPublished() tells.
+  }
   kv::v1::PublishMember body;
   body.set_member_id(self_.id.value());
   body.set_name(self_.name);

@@ -10,20 +10,27 @@
 #include <memory>
 #include <optional>
 
+#include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv {
 
 // Publishes this member's name, client URLs and incarnation, by proposing a command until it is applied
-// locally. Step() is called from one thread; proposal callbacks run on others.
+// locally. If the cluster is new or comes from an earlier release, it first raises the cluster version
+// (docs/adr/0022-cluster-version.md). Step() is called from one thread; proposal callbacks run on others.
 class Publisher {
  public:
-  // `members` returns the applied membership. It and `group` must outlive all proposals
-  // (ReplicaRuntime::Stop).
-  Publisher(raft::Group& group, std::function<std::shared_ptr<const Members>()> members, MemberInfo self)
+  struct State {
+    std::function<std::shared_ptr<const Members>()> members;
+    std::function<ClusterVersion()> version;
+  };
+
+  // `state` is the applied one. It and the groups must outlive all proposals (ReplicaRuntime::Stop).
+  Publisher(raft::Group& group, raft::Group& as_root, State state, MemberInfo self)
       : group_(group),
-        members_(std::move(members)),
+        as_root_(as_root),
+        state_(std::move(state)),
         self_(std::move(self)),
         progress_(std::make_shared<Progress>()) {}
 
@@ -46,7 +53,8 @@ class Publisher {
   void Propose();
 
   raft::Group& group_;
-  const std::function<std::shared_ptr<const Members>()> members_;
+  raft::Group& as_root_;
+  const State state_;
   const MemberInfo self_;
   const std::shared_ptr<Progress> progress_;
   std::optional<std::chrono::steady_clock::time_point> retry_at_;

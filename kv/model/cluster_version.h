@@ -7,12 +7,14 @@ namespace cairn::kv {
 // Determines the command kinds and formats that a cluster may use (docs/adr/0022-cluster-version.md).
 using ClusterVersion = std::uint32_t;
 
-inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Assumed if a member announces none.
+// Every cluster runs at the newest. A log begins at the first, and its entries are applied by the rules of
+// the version that was in force then.
+inline constexpr ClusterVersion kFirstClusterVersion = 1;
 inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
-inline constexpr ClusterVersion kClusterVersionWithFollow = 3;  // Only for a cluster that follows etcd.
-inline constexpr ClusterVersion kClusterVersionWithSize = 4;    // Only for a self-managed cluster.
-inline constexpr ClusterVersion kClusterVersionWithQuotas = 5;  // Only once a prefix has had a quota.
-inline constexpr ClusterVersion kClusterVersionWithSizes = 6;   // History expires by whole tables.
+inline constexpr ClusterVersion kClusterVersionWithFollow = 3;
+inline constexpr ClusterVersion kClusterVersionWithSize = 4;
+inline constexpr ClusterVersion kClusterVersionWithQuotas = 5;
+inline constexpr ClusterVersion kClusterVersionWithSizes = 6;  // History expires by whole tables.
 inline constexpr ClusterVersion kSupportedClusterVersion = 6;
 
 }  // namespace cairn::kv

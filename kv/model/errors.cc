@@ -1,7 +1,5 @@
 #include "kv/model/errors.h"
 
-#include "raft/base/status.h"
-
 namespace cairn::kv::errors {
 
 absl::Status EmptyKey() { return absl::InvalidArgumentError("etcdserver: key is not provided"); }
@@ -49,6 +47,9 @@ absl::Status Corrupt() { return absl::DataLossError("etcdserver: corrupt cluster
 absl::Status Stalled() {
   return absl::UnavailableError("etcdserver: this member is stalled, ask another one");
 }
+absl::Status CatchingUp() {
+  return absl::UnavailableError("etcdserver: this member is catching up, ask another one");
+}
 absl::Status Quarantined() {
   return absl::UnavailableError("etcdserver: the data of this member is damaged, ask another one");
 }
@@ -92,7 +93,14 @@ absl::Status SessionFull() {
 absl::Status SessionExists() { return absl::AlreadyExistsError("cairn: there is such a session already"); }
 absl::Status TooManySessions() { return absl::ResourceExhaustedError("cairn: too many sessions are open"); }
 
-bool IsSessionError(const absl::Status& status) { return MessageOf(status).starts_with("cairn: "); }
+absl::Status UndecodableTxn() {
+  return absl::InvalidArgumentError("the body of the transaction cannot be decoded");
+}
+
+bool IsSessionError(const absl::Status& status) {
+  return !status.ok() && (status == SessionNotFound() || status == SequenceAcknowledged() ||
+                          status == SequenceOutOfOrder() || status == SessionFull());
+}
 
 absl::Status LoadingFromEtcd() {
   return absl::UnavailableError(

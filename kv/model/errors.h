@@ -34,6 +34,7 @@ absl::Status Unhealthy();
 absl::Status Corrupt();
 absl::Status Quarantined();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.
 absl::Status Stalled();      // Not in etcd: this member makes no progress. Clients retry elsewhere.
+absl::Status CatchingUp();
 absl::Status MemberNotFound();
 absl::Status MemberUrlsInvalid();
 absl::Status PeerUrlExists();
@@ -52,6 +53,7 @@ absl::Status SequenceOutOfOrder();
 absl::Status SessionFull();
 absl::Status SessionExists();
 absl::Status TooManySessions();
+absl::Status UndecodableTxn();  // Of the applier. No transaction of a client gets that far.
 bool IsSessionError(const absl::Status& status);
 
 // --- Following etcd ---

@@ -33,20 +33,21 @@ constexpr std::string_view kMomentForms =
     "or w (10m)";
 constexpr std::size_t kDateLength = 10;
 
+constexpr char kLacksTimeZone[] = "cairn/lacks-time-zone";  // The key of a status payload.
+
+// Other names for the units of absl::ParseDuration(). Months and years have no fixed length.
 struct DurationUnit {
   std::string_view names;  // Each is between spaces.
-  absl::Duration length;
+  const char* unit;
+  int factor = 1;
 };
-// Months and years have no fixed length.
-constexpr std::array<DurationUnit, 8> kDurationUnits = {{
-    {" ns ", absl::Nanoseconds(1)},
-    {" us ", absl::Microseconds(1)},
-    {" ms msec millisecond milliseconds ", absl::Milliseconds(1)},
-    {" s sec secs second seconds ", absl::Seconds(1)},
-    {" m min mins minute minutes ", absl::Minutes(1)},
-    {" h hr hrs hour hours ", absl::Hours(1)},
-    {" d day days ", absl::Hours(24)},
-    {" w wk wks week weeks ", absl::Hours(7 * 24)},
+constexpr std::array<DurationUnit, 6> kDurationUnits = {{
+    {" msec millisecond milliseconds ", "ms"},
+    {" sec secs second seconds ", "s"},
+    {" min mins minute minutes ", "m"},
+    {" hr hrs hour hours ", "h"},
+    {" d day days ", "h", 24},
+    {" w wk wks week weeks ", "h", 7 * 24},
 }};
 
 absl::Status BadMoment(std::string_view text, std::string_view cause) {
@@ -81,11 +82,14 @@ absl::StatusOr<Moment> ParseTimeMoment(std::string_view text) {
       return BadMoment(text, "is not between 1970 and 9999");
     return parsed;
   }
-  if (matches("%Y-%m-%dT%H:%M:%E*S") || matches("%Y-%m-%dT%H:%M"))
-    return BadMoment(text, "has no time zone: add Z for UTC, or an offset such as +01:00");
-  if (matches("%Y-%m-%d"))
-    return BadMoment(text, "has no time of day and no time zone: add T00:00:00Z, for one");
-  return BadMoment(text, "is not a valid RFC 3339 time, such as 2026-03-01T14:05:00Z");
+  const bool has_time = matches("%Y-%m-%dT%H:%M:%E*S") || matches("%Y-%m-%dT%H:%M");
+  if (!has_time && !matches("%Y-%m-%d"))
+    return BadMoment(text, "is not a valid RFC 3339 time, such as 2026-03-01T14:05:00Z");
+  absl::Status status =
+      BadMoment(text, has_time ? "has no time zone: add Z for UTC, or an offset such as +01:00"
+                               : "has no time of day and no time zone: add T00:00:00Z, for one");
+  status.SetPayload(kLacksTimeZone, {});
+  return status;
 }
 
 // Removes the leading characters that `matches`, and the spaces after them.
@@ -100,13 +104,14 @@ std::optional<absl::Duration> TakeDurationTerm(std::string_view& rest) {
   const std::string digits =
       TakeMomentPart(rest, [](unsigned char each) { return absl::ascii_isdigit(each) || each == '.'; });
   const std::string unit = TakeMomentPart(rest, absl::ascii_isalpha);
-  double count = 0;
-  if (!absl::SimpleAtod(digits, &count) || unit == "M") return std::nullopt;  // M often means months.
-  const std::string name = fmt::format(" {} ", absl::AsciiStrToLower(unit));
+  if (digits.empty() || unit.empty() || unit == "M") return std::nullopt;  // M often means months.
+  const std::string name = absl::AsciiStrToLower(unit);
+  DurationUnit found{.names = {}, .unit = name.c_str()};
   for (const DurationUnit& each : kDurationUnits) {
-    if (each.names.find(name) != std::string_view::npos) return each.length * count;
+    if (each.names.find(" " + name + " ") != std::string_view::npos) found = each;
   }
-  return std::nullopt;
+  absl::Duration term;
+  return absl::ParseDuration(digits + found.unit, &term) ? std::optional(term * found.factor) : std::nullopt;
 }
 
 absl::StatusOr<Moment> ParseDurationMoment(std::string_view text) {
@@ -134,6 +139,10 @@ absl::StatusOr<Moment> ParseMoment(std::string_view text) {
     return BadMoment(text, fmt::format("is not a moment: {}", kMomentForms));
   if (digits == text.size()) return ParseRevisionMoment(text);
   return text[digits] == '-' ? ParseTimeMoment(text) : ParseDurationMoment(text);
+}
+
+bool LacksTimeZone(std::string_view text) {
+  return ParseMoment(text).status().GetPayload(kLacksTimeZone).has_value();
 }
 
 WallTime TimeOfMoment(const Moment& moment, WallTime now) {

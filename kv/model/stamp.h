@@ -49,6 +49,8 @@ using Moment = std::variant<Revision, WallTime, std::chrono::milliseconds>;
 
 // Parses "1234", "2026-03-01T14:05:00Z", "1h30m", "2d" or "now". InvalidArgument names the cause.
 absl::StatusOr<Moment> ParseMoment(std::string_view text);
+// Whether `text` is a date or a time that ParseMoment() rejects for lack of a zone.
+[[nodiscard]] bool LacksTimeZone(std::string_view text);
 
 // REQUIRES: `moment` is not a revision.
 WallTime TimeOfMoment(const Moment& moment, WallTime now);

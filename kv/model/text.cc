@@ -6,59 +6,51 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv {
 namespace {
 
-struct TextUnit {
-  std::string_view bytes;
-  std::optional<std::uint32_t> code_point = {};  // Empty for one byte that is not UTF-8.
-};
-
-// REQUIRES: `text` is not empty.
-TextUnit FirstTextUnit(std::string_view text) {
-  const auto [length, point] = DecodeUtf8(text);
-  if (length == 0) return {.bytes = text.substr(0, 1)};
-  return {.bytes = text.substr(0, length), .code_point = point};
+bool IsControlPoint(char32_t point) {
+  return point < 0x20 || (point >= 0x7f && point < 0xa0) || (point >= 0x2028 && point <= 0x202e) ||
+         (point >= 0x2066 && point <= 0x2069);
 }
 
-bool IsPrintablePoint(std::uint32_t point) {
-  const bool control = point < 0x20 || (point >= 0x7f && point <= 0x9f);
-  const bool changes_layout = (point >= 0x2028 && point <= 0x202e) || (point >= 0x2066 && point <= 0x2069);
-  return !control && !changes_layout;
-}
-
-enum class EscapedUnits : std::uint8_t { kInvalid, kUnprintable };
-
-std::string EscapeTextUnits(std::string_view text, EscapedUnits which) {
-  std::string escaped;
-  while (!text.empty()) {
-    const auto [bytes, point] = FirstTextUnit(text);
-    text.remove_prefix(bytes.size());
-    if (!point) {
-      escaped += fmt::format("\\x{:02x}", static_cast<unsigned char>(bytes.front()));
-    } else if (which == EscapedUnits::kInvalid || IsPrintablePoint(*point)) {
-      escaped += bytes;
-    } else if (const std::size_t named = std::string_view("\n\r\t").find(bytes);
-               named != std::string_view::npos) {
-      escaped += {'\\', "nrt"[named]};
-    } else {
-      escaped += fmt::format("\\u{:04x}", *point);
-    }
-  }
-  return escaped;
+void AppendJsonEscape(std::string& out, char32_t point) {
+  const std::size_t named = std::u32string_view(U"\n\r\t").find(point);
+  out += named != std::u32string_view::npos ? std::string{'\\', "nrt"[named]}
+                                            : fmt::format("\\u{:04x}", static_cast<std::uint32_t>(point));
 }
 
 }  // namespace
 
-std::string EscapeUnprintable(std::string_view text) {
-  return EscapeTextUnits(text, EscapedUnits::kUnprintable);
+std::string EscapeControls(std::string_view text, void (*escape)(std::string& out, char32_t point),
+                           bool (*keep)(unsigned char byte, bool valid)) {
+  std::string out;
+  while (!text.empty()) {
+    const auto [length, point] = DecodeUtf8(text);
+    const auto first = static_cast<unsigned char>(text[0]);
+    const std::size_t taken = std::max<std::size_t>(length, 1);
+    if ((length > 0 && !IsControlPoint(point)) || keep(first, length > 0)) {
+      out += text.substr(0, taken);
+    } else if (length == 0) {
+      out += fmt::format("\\x{:02x}", first);
+    } else {
+      escape(out, point);
+    }
+    text.remove_prefix(taken);
+  }
+  return out;
 }
 
-std::string EscapeInvalidUtf8(std::string_view text) { return EscapeTextUnits(text, EscapedUnits::kInvalid); }
+std::string EscapeUnprintable(std::string_view text) {
+  return EscapeControls(text, AppendJsonEscape, [](unsigned char /*byte*/, bool /*valid*/) { return false; });
+}
+
+std::string EscapeInvalidUtf8(std::string_view text) {
+  return EscapeControls(text, AppendJsonEscape, [](unsigned char /*byte*/, bool valid) { return valid; });
+}
 
 std::string JsonString(std::string_view text) {
   const std::string quotable = absl::StrReplaceAll(EscapeInvalidUtf8(text), {{"\\", "\\\\"}, {"\"", "\\\""}});

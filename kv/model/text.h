@@ -6,6 +6,11 @@
 // Escaping for user-supplied text, such as names and paths, which may contain any bytes.
 namespace cairn::kv {
 
+// Has `escape` write each control character, line separator and bidirectional override, and writes a byte
+// that is not UTF-8 as \xNN. `keep` can exempt one, given its first byte and whether it is UTF-8.
+std::string EscapeControls(std::string_view text, void (*escape)(std::string& out, char32_t point),
+                           bool (*keep)(unsigned char byte, bool valid));
+
 // For one line of a terminal or a log. Control characters, line separators and bidirectional overrides become
 // \n, \t, \r or \uXXXX, and bytes that are not UTF-8 become \xNN. All else is unchanged.
 std::string EscapeUnprintable(std::string_view text);

@@ -26,7 +26,6 @@
 #include "kv/membership/lone_founder.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"
-#include "kv/membership/peer_caller.h"
 #include "kv/membership/stored_member.h"
 #include "kv/model/errors.h"
 #include "kv/model/member_health.h"
@@ -45,7 +44,6 @@
 #include "kv/telemetry/log/log.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "kv/watch/hub.h"
-#include "kv/watch/quiet_ranges.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
@@ -142,7 +140,6 @@ class RunningNode final : public Node {
   Lessor lessor_{[this] { return database().leases(); }};
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<MemberChanges> member_changes_;
-  QuietRanges quiet_ranges_;
   std::unique_ptr<Hub> hub_;
   std::optional<PartContext> context_;
   std::vector<std::unique_ptr<Part>> parts_;  // Constant while a port is open.
@@ -227,7 +224,6 @@ void RunningNode::MakeReplica(raft::RestoredState restored) {
           .choose_successor = [this] { return context_->choose_successor(); }});
   HubOptions watch_options = WatchOptionsOf(settings_, resources_);
   watch_options.files = &storage_.response_memory().files();
-  watch_options.quiet_ranges = &quiet_ranges_;
   hub_ = Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
@@ -244,16 +240,15 @@ absl::Status RunningNode::MakeParts() {
   parts_.push_back(std::move(supervision));
   parts_.push_back(MakeClockComparison(context));
   parts_.push_back(MakeTracing(context));
-  parts_.push_back(MakeJobs(context, auth_, *member_changes_, clock_->Now()));
+  parts_.push_back(MakeJobs(context, auth_, *member_changes_));
+  parts_.push_back(MakeSpaceJobs(context, clock_->Now()));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> takeover, MakeTakeover(context, *hub_));
   parts_.push_back(std::move(takeover));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
   parts_.push_back(std::move(root_password));
-  parts_.push_back(MakeInitialVersion(context));
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakePrefixQuotaRecount(context));
   parts_.push_back(MakePrefixQuotaReports(context));
-  parts_.push_back(MakeQuietRangeExchange(context, quiet_ranges_));
   parts_.push_back(MakeRepair(context, repairs_));
   parts_.push_back(MakeBackups(context));
   return absl::OkStatus();
@@ -328,12 +323,7 @@ ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
   api.cluster = {.changes = member_changes_.get(),
                  .genesis = [store] { return schema::EncodeMembers(store->genesis()); },
                  .is_learner = [this] { return membership_->IsLearner(); },
-                 .version = [store] { return store->cluster_version(); },
-                 .check_support =
-                     [this](ClusterVersion version) {
-                       return CheckMembersSupport(version, *database().members(), context_->self(),
-                                                  tls_.outbound());
-                     }};
+                 .version = [store] { return store->cluster_version(); }};
   api.maintenance = {
       .when_compacted = std::bind_front(&KvDatabase::WhenCompacted, store),
       .digest = [store](raft::Index index) -> std::optional<StateDigest> {

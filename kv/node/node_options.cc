@@ -60,7 +60,7 @@ raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resour
   options.cluster = identity.cluster;
   options.incarnation = identity.incarnation;
   // Independent of this member's request limit: it must replicate whatever another member has accepted.
-  options.max_message_bytes = kLargestRequestBytes + kCommandOverhead + 2 * options.max_frame_bytes;
+  options.max_message_bytes = kLargestRequestBytes + kCommandOverhead + (2 << 20);
   // Operators raise the election timeout for distance.
   options.queue_delay = std::max(options.queue_delay, settings.election_timeout / 10);
   options.silence_timeout = std::max(options.silence_timeout, 2 * settings.election_timeout);

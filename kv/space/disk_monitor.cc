@@ -46,6 +46,7 @@ bool DiskMonitor::Step() {
   const absl::StatusOr<DiskSpace> data = measure_(data_.path);
   const absl::StatusOr<DiskSpace> log = measure_(log_.path);
   if (!data.ok() || !log.ok()) return data_.low || log_.low;
+  volume_bytes_ = data->size;
   data_.free = data->free + reserve_->bytes();
   log_.free = log->free;
   // Free space as if the reserve were whole, so that its use does not admit more puts.

@@ -26,16 +26,6 @@ std::uint64_t HashOfResponse(SessionId id, std::uint64_t sequence, std::string_v
   return Checksum(response, Checksum({reinterpret_cast<const char*>(place.data()), sizeof(place)}));
 }
 
-std::uint64_t SumOf(const SessionTable& sessions) {
-  std::uint64_t sum = 0;
-  for (const SessionId id : sessions.DueBy(ClusterTime{~std::uint64_t{0}}, sessions.size())) {
-    const SessionState& session = *sessions.Find(id);
-    sum += HashOf(id, session);
-    for (const auto& [sequence, response] : session.responses) sum += HashOfResponse(id, sequence, response);
-  }
-  return sum;
-}
-
 std::uint64_t DigestOf(const schema::StateRow& state, const DigestParts& parts) {
   // Term and index are omitted: the log has its own checks, and digests are compared at a given index.
   const std::array<std::uint64_t, 9> numbers = {state.sum,
@@ -50,30 +40,6 @@ std::uint64_t DigestOf(const schema::StateRow& state, const DigestParts& parts) 
   // At the first cluster version the digest must equal that of binaries without the last two.
   const std::size_t count = parts.cluster_version == kFirstClusterVersion ? 7 : numbers.size();
   return Checksum({reinterpret_cast<const char*>(numbers.data()), count * sizeof(numbers[0])});
-}
-
-absl::StatusOr<std::uint64_t> SumOfKeys(OrderedKv& kv, const KeyTable& recent) {
-  std::uint64_t sum = 0;
-  const auto add = [&](const VersionInfo& info) -> absl::Status {
-    if (info.deletion) return absl::OkStatus();
-    CAIRN_ASSIGN_OR_RETURN(const auto row, kv.Get(Family::kRevisions, schema::RevisionKey(info.id)));
-    if (row == nullptr) return schema::MissingRecord(info.id);
-    CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row->bytes()));
-    sum += Checksum(change.record);
-    return absl::OkStatus();
-  };
-  KeyTable::Iterator it(recent);
-  for (it.SeekToFirst(); it.Valid(); it.NextKey()) CAIRN_RETURN_IF_ERROR(add(it.info()));
-  std::string scratch;
-  const auto cursor = kv.NewCursor(Family::kIndex, {});
-  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-    CAIRN_ASSIGN_OR_RETURN(const std::string_view key, schema::UserKeyOf(cursor->key(), scratch));
-    if (recent.Newest(key, schema::EndOf(Revision{INT64_MAX}))) continue;
-    CAIRN_ASSIGN_OR_RETURN(const VersionInfo info, schema::DecodeVersion(cursor->value()));
-    CAIRN_RETURN_IF_ERROR(add(info));
-  }
-  CAIRN_RETURN_IF_ERROR(cursor->status());
-  return sum;
 }
 
 void DigestRing::Append(raft::Index last, std::span<const std::uint64_t> digests) {

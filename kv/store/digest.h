@@ -39,8 +39,6 @@ std::uint64_t HashOf(LeaseId id, const GrantedLease& lease);
 // The contributions of a session and of one cached response.
 std::uint64_t HashOf(SessionId id, const SessionState& session);
 std::uint64_t HashOfResponse(SessionId id, std::uint64_t sequence, std::string_view response);
-// The sum over all sessions and their responses. Call on the applier thread or while opening.
-std::uint64_t SumOf(const SessionTable& sessions);
 
 // The digest's inputs other than the state row.
 struct DigestParts {
@@ -53,10 +51,6 @@ struct DigestParts {
 };
 
 std::uint64_t DigestOf(const schema::StateRow& state, const DigestParts& parts);
-
-// Recomputes the keys' part of schema::State::sum by reading every live record. REQUIRES: `recent` has all
-// versions above the watermark, and no request is partly written.
-absl::StatusOr<std::uint64_t> SumOfKeys(OrderedKv& kv, const KeyTable& recent);
 
 // A ring buffer with the digests of recent entries. One thread appends; any thread may read.
 class DigestRing {

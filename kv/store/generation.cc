@@ -14,7 +14,6 @@
 #include "kv/store/index/index_writer.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
-#include "kv/store/schema/format_upgrade.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
 #include "raft/base/assert.h"
@@ -44,6 +43,15 @@ class RetiredStore {
   OpenedStore store_;
 };
 
+absl::Status CheckFormat(OrderedKv& kv) {
+  CAIRN_ASSIGN_OR_RETURN(const Revision format,
+                         schema::ReadMeta(kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}));
+  if (format.value() >= schema::kFormat && format.value() <= schema::kNewestFormat) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "the store has format {} and this program knows formats {} to {}: start the version that wrote it",
+      format, schema::kFormat, schema::kNewestFormat));
+}
+
 absl::StatusOr<KeyValueView> RecordIn(const schema::Change& change, RevisionId id) {
   const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
   if (record) return *record;
@@ -60,14 +68,15 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
     if (bootstrap == nullptr) return absl::DataLossError("the store is empty: not a copy of any member's");
     CAIRN_RETURN_IF_ERROR(generation->Initialize(*bootstrap));
   }
-  CAIRN_RETURN_IF_ERROR(UpgradeFormat(generation->kv()));
+  CAIRN_RETURN_IF_ERROR(CheckFormat(generation->kv()));
   CAIRN_RETURN_IF_ERROR(generation->Load());
   CAIRN_RETURN_IF_ERROR(generation->RollBackPartialRequest());
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
   CAIRN_RETURN_IF_ERROR(generation->quotas_.Load(generation->kv(), generation->current()));
-  CAIRN_RETURN_IF_ERROR(generation->LoadDigest());
+  const std::uint64_t digest = DigestOf(generation->state(), generation->digest_parts());
+  generation->digests_.Append(generation->state().applied.index, {&digest, 1});
   return generation;
 }
 
@@ -104,13 +113,6 @@ absl::Status Generation::Load() {
   }
   CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state, schema::DecodeState(state_row->bytes()));
   CAIRN_ASSIGN_OR_RETURN(Members members, schema::DecodeMembers(members_row->bytes()));
-  // Stores that predate membership changes lack this row; their current members are the initial ones.
-  CAIRN_ASSIGN_OR_RETURN(const auto genesis_row, kv().Get(Family::kMeta, schema::kGenesisRow));
-  if (genesis_row == nullptr) {
-    const std::unique_ptr<WriteBatch> batch = kv().NewBatch();
-    batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(members));
-    CAIRN_RETURN_IF_ERROR(kv().Write(*batch));
-  }
   CAIRN_ASSIGN_OR_RETURN(genesis_,
                          schema::ReadMeta(kv(), schema::kGenesisRow, schema::DecodeMembers, members));
   CAIRN_ASSIGN_OR_RETURN(const Revision compacted, schema::ReadMeta(kv(), schema::kCompactedRow,
@@ -200,22 +202,6 @@ absl::Status Generation::LoadSessions() {
   }
   CAIRN_RETURN_IF_ERROR(sessions->status());
   return responses_.Load(kv());
-}
-
-absl::Status Generation::LoadDigest() {
-  schema::StateRow state = this->state();
-  if (state.sum == 0 && (state.live_keys > 0 || leases_.size() > 0 || sessions_.size() > 0)) {
-    // A version without digests wrote the state row last and omitted the sum.
-    CAIRN_PROBE("store_digest_computed");
-    // RebuildIndex() leaves no frozen table.
-    CAIRN_ASSIGN_OR_RETURN(state.sum, SumOfKeys(kv(), *index_.tables()->unwritten.front()));
-    for (const LeaseId id : leases_.ListByDeadline()) state.sum += HashOf(id, *leases_.Find(id));
-    state.sum += SumOf(sessions_);
-    Publish(state);
-  }
-  const std::uint64_t digest = DigestOf(state, digest_parts());
-  digests_.Append(state.applied.index, {&digest, 1});
-  return absl::OkStatus();
 }
 
 absl::Status Generation::RebuildIndex() {

@@ -119,7 +119,6 @@ class Generation {
   absl::Status RebuildIndex();
   absl::Status LoadLeases();
   absl::Status LoadSessions();
-  absl::Status LoadDigest();
 
   OpenedStore store_;
   StoreOptions options_;

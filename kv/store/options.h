@@ -39,8 +39,7 @@ struct StoreOptions {
   std::size_t count_cache_bytes = 8 << 20;  // Rank tables of recently counted ranges.
   std::size_t count_log_bytes = 4 << 20;    // Recent creations and deletions, which correct those tables.
 
-  std::size_t compaction_step = 2048;            // Versions removed between pauses.
-  std::size_t compaction_step_bytes = 4 << 20;   // Bytes scanned between pauses.
+  std::size_t compaction_step = 2048;            // Rows written between pauses.
   std::uint64_t reclaim_bytes = 512 << 10;       // Less is not worth a flush and a rewrite.
   std::uint64_t always_scanned_bytes = 4 << 20;  // A smaller index is scanned after each compaction.
   std::uint64_t merge_bytes = 128 << 20;  // About the most that one merge reads, and so needs on the disk.

@@ -207,6 +207,7 @@ class Reader {
     std::uint64_t in_use = 0;  // Without the dead records, which only wait for a rewrite of their table.
     std::uint64_t keys = 0;
     std::uint64_t leases = 0;
+    std::uint64_t sessions = 0;
     std::uint64_t pinned = 0;  // The dead bytes, while a snapshot postpones their return.
     bool counting = false;     // `in_use` still has what the last compaction has made dead.
     std::uint64_t on_disk = 0;
@@ -226,7 +227,6 @@ class RevisionFeed {
   virtual ~RevisionFeed() = default;
   // No revision is skipped, even if its events are not `complete`.
   virtual void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) = 0;
-  virtual void OnCompacted(Revision compacted) = 0;
   // A snapshot was installed or loaded: history up to `current` must be read from Reader.
   virtual void OnStateReplaced(Revision current, Revision compacted) = 0;
 };

@@ -362,6 +362,7 @@ Reader::Sizes StoreReader::sizes() const {
           .in_use = allocated - dead,
           .keys = keys,
           .leases = generation->leases().size(),
+          .sessions = generation->sessions().size(),
           .pinned = compactor.obstacle == Compactor::Status::Obstacle::kPinned ? dead : 0,
           .counting = compactor.counting,
           .on_disk = on_disk,

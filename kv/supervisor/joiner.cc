@@ -206,9 +206,8 @@ absl::StatusOr<Joiner::Plan> Joiner::PlanJoin(const ProbeRound& cluster, Space s
                          !raft::FindContradiction(former, lineage) &&
                          raft::AtLeastAsUpToDate(lineage.committed, former.committed);
   }
-  // An earlier release does not tell the size. Compactions need some more.
-  const std::uint64_t expected = needed == 0 ? space.former : needed;
-  plan.deletes_former_data = has_all_of_former && space.free < expected + expected / 2 + kLogAndReserveBytes;
+  // Compactions need some more than the store.
+  plan.deletes_former_data = has_all_of_former && space.free < needed + needed / 2 + kLogAndReserveBytes;
   const std::uint64_t usable = space.free + (plan.deletes_former_data ? space.former : 0);
   if (usable >= needed) return plan;
   return absl::ResourceExhaustedError(fmt::format(

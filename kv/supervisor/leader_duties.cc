@@ -61,7 +61,7 @@ MembershipController::Action LeaderDuties::PlanNext(const Situation& situation, 
   return controller_.PlanNext(facts.cluster());
 }
 
-// An earlier release would stop at the command.
+// A member without the flag would not act on the size.
 std::string LeaderDuties::DeclareFirstSize(const Step& step) {
   step.CallAllPeers(step.now() - Timing::kProbe);
   const auto agrees = [&](const v1::PeerReport* report) {

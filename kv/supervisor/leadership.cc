@@ -8,11 +8,10 @@
 namespace cairn::kv::supervisor {
 namespace {
 
-// The members that follow this leader, and that `candidate` has no stream with. An earlier release does not
-// tell its streams.
+// The members that follow this leader, and that `candidate` has no stream with.
 std::ptrdiff_t CountCutOff(const Situation& situation, raft::NodeId candidate) {
   const v1::PeerReport* const report = situation.view.ConnectedReport(candidate);
-  if (report == nullptr || report->run() == 0) return 0;
+  if (report == nullptr) return 0;
   return std::ranges::count_if(situation.facts.streams, [&](const auto& stream) {
     return stream.first != candidate && IsActive(situation.facts.cluster(), stream.first) &&
            std::ranges::count(report->streams(), stream.first.value(), &v1::PeerReport::Stream::member) == 0;

@@ -33,10 +33,7 @@ void PeerView::Update(const ClusterView& cluster, Streams streams, Time now) {
   std::erase_if(peers_, [&](const auto& each) { return cluster.members.Find(each.first) == nullptr; });
   std::erase_if(peers_, [&](const auto& each) {
     const auto stream = streams_.find(each.first);
-    if (stream == streams_.end()) return false;
-    // Without a run, only the connection shows that the process has stayed the same.
-    return each.second.report.run() != stream->second.run.value() ||
-           (each.second.report.run() == 0 && each.second.stream != stream->second);
+    return stream != streams_.end() && each.second.report.run() != stream->second.run.value();
   });
 }
 
@@ -67,14 +64,8 @@ bool PeerView::AddReport(const v1::PeerReport& report) {
   const raft::NodeId id = SenderOf(report);
   if (!report.has_health() || ClusterOf(report) != cluster_) return false;
   Peer& peer = peers_[id];
-  if (report.has_survey() || peer.report.run() != 0) {
-    peer.report = report;
-  } else {
-    *peer.report.mutable_health() = report.health();  // An earlier release sends the parts separately.
-  }
+  peer.report = report;
   peer.time = now_;
-  const auto stream = streams_.find(id);
-  peer.stream = stream == streams_.end() ? Stream() : stream->second;
   return true;
 }
 

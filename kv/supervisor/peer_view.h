@@ -14,7 +14,7 @@
 
 namespace cairn::kv::supervisor {
 
-// The sender of a report, from whichever part it has. 0: a process without a member, or an earlier release.
+// The sender of a report, from whichever part it has. 0: a process without a member.
 [[nodiscard]] raft::NodeId SenderOf(const v1::PeerReport& report);
 [[nodiscard]] raft::ClusterId ClusterOf(const v1::PeerReport& report);
 
@@ -23,7 +23,7 @@ namespace cairn::kv::supervisor {
 class PeerView {
  public:
   struct Stream {
-    raft::RunId run;           // 0: an earlier release.
+    raft::RunId run;
     std::uint64_t number = 0;  // Changes with each connection.
     std::uint64_t frames_received = 0;
 
@@ -36,7 +36,6 @@ class PeerView {
   struct Peer {
     v1::PeerReport report;  // Invariant: it has the health report.
     Time time;
-    Stream stream = {};  // At that time.
   };
 
   // Call before anything else, each time that the member wakes.

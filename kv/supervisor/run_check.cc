@@ -125,7 +125,7 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
   constexpr const char* kConnected = "member {:x} is connected to another process with its identity";
   if (situation.facts.streams.contains(member->id))
     return Rejection(fmt::format(kConnected, situation.self()));
-  // The processes of an earlier release cannot be told apart, and the handshake judges other directories.
+  // A probe names no process, and the handshake judges other directories.
   if (process.run == raft::RunId{} || member->incarnation != process.incarnation)
     return {.kind = Verdict::Kind::kAdmitted};
   const std::vector<const MemberInfo*> witnesses = WitnessesAgainst(situation, process);
@@ -219,8 +219,8 @@ void RunCheck::Investigate(const Step& step, Claim& claim) const {
   step.acts.appends_entry = true;
 }
 
-// A stream is evidence only while its process runs. With a peer of an earlier release, that of a host that
-// has lost power could last for minutes, and keep the restarted member out.
+// A stream is evidence only while its process runs. That of a host that has lost power would keep
+// the restarted member out until it times out.
 void RunCheck::CheckDisputedStream(const Step& step, raft::NodeId member, Peer& peer) {
   const auto stream = step.facts.streams.find(member);
   if (stream == step.facts.streams.end() ||

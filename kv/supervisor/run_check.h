@@ -21,7 +21,7 @@ class RunCheck {
   struct Process {
     raft::NodeId member;
     raft::Incarnation incarnation;
-    raft::RunId run;                   // 0: a release before 0.5.0.
+    raft::RunId run;                   // 0: the caller has only sent a probe.
     raft::Index last;                  // The end of the process's log. 0: unknown, or of another history.
     std::uint64_t token_checksum = 0;  // 0 if it advertises the recorded URL.
     bool was_dialled = false;          // This member has just reached it at the recorded URL.

@@ -12,7 +12,6 @@
 
 #include "cairn/peer_report.pb.h"
 #include "kv/model/alarm.h"
-#include "kv/model/cluster_version.h"
 #include "kv/model/member_health.h"
 #include "kv/supervisor/peer_view.h"
 #include "raft/lineage/lineage.h"
@@ -49,7 +48,6 @@ struct Facts {
   bool is_stopping = false;
   bool lacks_follow_flag = false;
   bool may_manage = true;  // No takeover from etcd is in progress.
-  ClusterVersion cluster_version = kFirstClusterVersion;
   std::uint64_t store_bytes = 0;
   std::uint32_t secret_fingerprint = 0;
   std::string secret_error = {};
@@ -73,7 +71,7 @@ struct Acts {
   struct Call {
     std::string url;
     v1::PeerReport request;
-    bool asks_status = false;  // If the server has none of the calls, whether it has data matters.
+    bool asks_status = false;  // If the server is no member of cairn, whether it has data matters.
   };
   struct Stop {
     enum class Kind : std::uint8_t { kRemoved, kIdentityLost };
@@ -85,7 +83,6 @@ struct Acts {
   std::vector<raft::NodeId> dials = {};  // These members cannot dial this one.
   std::vector<raft::NodeId> pings = {};  // On the streams with these members.
   std::vector<raft::NodeId> disconnects = {};
-  bool allows_idle_time = false;
   Degradation::Level level = Degradation::Level::kNone;
   std::string degradation = {};
   std::optional<raft::NodeId> transfer_to = {};

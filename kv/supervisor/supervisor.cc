@@ -44,25 +44,6 @@ std::string DescribeOtherAddress(const Situation& situation) {
                      JoinText(own->peer_urls, ","));
 }
 
-// Peers of a release before 0.6.0 give no verdict, and rely on a copy to find the evidence itself. Empty if
-// there is none.
-std::string JudgeForEarlierReleases(const Step& step) {
-  const Time recently = step.now() - Timing::kCurrent;
-  const MemberInfo* const own = step.members().Find(step.self());
-  if (own == nullptr || own->incarnation != step.options.incarnation) return "";
-  for (const MemberInfo* peer : step.Peers()) {
-    const v1::PeerReport* const report = step.view.ResponseOf(*peer, recently);
-    if (report == nullptr || report->has_last_entry()) continue;
-    step.Call(*own, step.now() - Timing::kRound);
-    const v1::PeerReport* const twin = step.view.ResponseOf(*own, recently);
-    if (twin != nullptr && twin->run() != step.options.run.value() && !twin->is_rejected())
-      return "another process with its identity runs at the recorded URL";
-    if (report->caller_acknowledged() > step.facts.raft.last.value())
-      return "its log ends before entries that the member has acknowledged";
-  }
-  return "";
-}
-
 }  // namespace
 
 Supervisor::Supervisor(Options options, const Facts& facts, raft::LineageTracker& lineage)
@@ -205,10 +186,7 @@ void Supervisor::OnLossReported(Time now) {
 bool Supervisor::AdmitsStream(const Facts& facts, const raft::Hello& hello, bool dialled) {
   const Situation situation = Observe(facts);
   if (!dialled && hello.receiver == situation.self()) address_ = Address::kReached;
-  // JudgeForEarlierReleases() needs its responses before such a peer makes this process a follower.
-  const bool judges_itself =
-      !hello.paces && address_ != Address::kReached && facts.now - start_ < Timing::kRound;
-  if (std::holds_alternative<Rejected>(state_) || judges_itself) return false;
+  if (std::holds_alternative<Rejected>(state_)) return false;
   const bool shares_history = !raft::FindContradiction(lineage_.Describe(), hello.lineage);
   const RunCheck::Process process{.member = hello.member,
                                   .incarnation = hello.incarnation,
@@ -245,7 +223,7 @@ std::string Supervisor::FindRejection(const Step& step) const {
         !runs_.Rejects(step, *report))
       return report->caller_rejection();
   }
-  return address_ == Address::kReached ? "" : JudgeForEarlierReleases(step);
+  return "";
 }
 
 // ---- The step ----
@@ -305,14 +283,6 @@ void Supervisor::RunMember(const Step& step, bool has_health_reports) {
   const auto has_moved = [&](raft::NodeId id) { return strangers_.WasCopy(step.facts, id); };
   leadership_.Run(step, health_, has_health_reports, staying,
                   !options_.self_managed && std::ranges::any_of(status.lost_acknowledged, has_moved));
-  // Releases up to 0.3.0 would keep the idle time of an entry that they discard (ADR 8). The cluster version
-  // rules them out also while a member is down.
-  const auto is_later_release = [&](raft::NodeId id) {
-    return id == status.self || step.facts.cluster_version >= kClusterVersionWithQuotas ||
-           view_.Find(id) != nullptr;
-  };
-  step.acts.allows_idle_time =
-      status.is_leader() && std::ranges::all_of(status.config.All(), is_later_release);
   Announce(step);
   if (options_.self_managed) ProbeAbsentMembers(step);
 }
@@ -416,8 +386,7 @@ void Supervisor::CheckInvariants(const Step& step) const {
     CAIRN_ASSERT(!acts.appends_entry, "a rejected process proposes");
   }
   // The evidence for these acts is the leader's view of its followers.
-  if (manages || acts.transfer_to || acts.allows_idle_time)
-    CAIRN_ASSERT(status.is_leader(), "a follower acts as the leader");
+  if (manages || acts.transfer_to) CAIRN_ASSERT(status.is_leader(), "a follower acts as the leader");
   if (manages) CAIRN_ASSERT(options_.self_managed, "it changes the membership without --self-managed");
   if (acts.transfer_to) {
     CAIRN_ASSERT(acts.transfer_to != status.self, "it transfers the leadership to itself");

@@ -42,8 +42,7 @@ class Supervisor {
 
   // The end of one of Acts::calls.
   void OnResult(const Facts& facts, const std::string& url, absl::StatusOr<v1::PeerReport> result);
-  // A peer's call. That of an earlier release has one part of the report, and needs that part of the
-  // response.
+  // A peer's call. That of a process which waits to join has only the probe.
   v1::PeerReport Respond(const Facts& facts, const v1::PeerReport& caller);
   // As TransportHooks::admits_run.
   [[nodiscard]] bool AdmitsStream(const Facts& facts, const raft::Hello& hello, bool dialled);

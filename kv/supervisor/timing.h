@@ -8,8 +8,8 @@ namespace cairn::kv::supervisor {
 using Time = std::chrono::steady_clock::time_point;
 
 // Every duration of the supervisor and its drivers. Those that cover a round trip or a disk write follow the
-// election timeout, which operators raise for slow links and disks. The others cover restarts, people and
-// earlier releases, and are fixed.
+// election timeout, which operators raise for slow links and disks. The others cover restarts and people,
+// and are fixed.
 struct Timing {
   using Duration = std::chrono::milliseconds;
 

@@ -14,7 +14,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
-#include "raft/base/utf8.h"
+#include "raft/base/saved_text.h"
 
 namespace cairn::kv::tls {
 namespace {
@@ -112,10 +112,10 @@ absl::StatusOr<std::string> ReadTlsFile(const std::string& path) {
 PemText SplitPem(std::string_view text) {
   // Concatenated files may have byte order marks, or no line break between them.
   const std::string lines = absl::StrReplaceAll(
-      {text.data(), text.size()}, {{kByteOrderMark, ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
+      DecodeText(text).value_or(""), {{kByteOrderMark, ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
   PemSplitter splitter;
   std::string_view line;
-  for (absl::string_view raw : absl::StrSplit(lines, absl::ByAnyChar("\r\n"))) {
+  for (absl::string_view raw : absl::StrSplit(lines, '\n')) {
     raw = absl::StripAsciiWhitespace(raw);
     line = {raw.data(), raw.size()};
     splitter.Add(line);

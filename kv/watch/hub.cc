@@ -11,7 +11,6 @@
 
 #include "kv/store/record_arena.h"
 #include "kv/watch/hub_state.h"
-#include "kv/watch/quiet_ranges.h"
 #include "kv/watch/stream.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
@@ -89,29 +88,6 @@ class RingHub final : public Hub {
       WakeAwaiting(wakes);
     }
     Call(wakes);
-  }
-
-  // A lagging watcher detects the compaction when it reads the history. Its events may still be in the ring,
-  // and then it is not affected. A client that gets progress notifications resumes from those.
-  void OnCompacted(Revision compacted) override {
-    QuietRanges* const quiet = state_.options.quiet_ranges;
-    if (quiet == nullptr) return;
-    quiet->DropBefore(compacted);
-    absl::MutexLock lock(&state_.mu);
-    const Revision last = state_.ring.last();
-    state_.index.ForEach([&](const RangeGroup& group) {
-      // By filters, since thousands of watchers may share a range.
-      std::array<Revision, 4> earliest = {compacted, compacted, compacted, compacted};
-      for (const WatcherState& watcher : group.waiting) {
-        Revision& first = earliest[(watcher.puts ? 1U : 0U) + (watcher.deletions ? 2U : 0U)];
-        if (!watcher.progress_notify) first = std::min(first, watcher.quiet_from);
-      }
-      for (std::size_t i = 0; i < earliest.size(); ++i) {
-        if (earliest[i] == compacted) continue;
-        quiet->Add({.range = group.range, .puts = (i & 1) != 0, .deletions = (i & 2) != 0}, earliest[i],
-                   last);
-      }
-    });
   }
 
   void OnStateReplaced(Revision current, Revision /*compacted*/) override {

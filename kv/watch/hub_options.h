@@ -9,8 +9,6 @@
 
 namespace cairn::kv {
 
-class QuietRanges;
-
 // The fields of a response header that describe this member.
 struct MemberIdentity {
   std::uint64_t cluster_id = 0;
@@ -34,8 +32,6 @@ struct HubOptions {
   // Memory of all responses that are larger than `fragment_bytes`, until they were written. Others use files.
   std::size_t large_responses_bytes = 512 << 20;
   SpillFiles* files = nullptr;  // Must outlive the hub. Null: the hub has its own.
-  // Must outlive the hub. Null: every watch from a compacted revision is cancelled.
-  QuietRanges* quiet_ranges = nullptr;
   // Seeds the jitter and the range tree's priorities, which clients must not predict. Tests keep the default.
   std::uint64_t seed = 1;
   std::size_t watch_bytes = 1 << 30;  // Total memory of all watches, including their keys.

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "kv/watch/hub_state.h"
-#include "kv/watch/quiet_ranges.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
@@ -50,24 +49,6 @@ void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, WatcherState&
     if (filter == etcdserverpb::WatchCreateRequest::NOPUT) watcher.puts = false;
     if (filter == etcdserverpb::WatchCreateRequest::NODELETE) watcher.deletions = false;
   }
-}
-
-// The first revision that a watch from `start` has to read; nullopt if it may have missed an event.
-std::optional<Revision> FirstToRead(const HubOptions& options, const QuietRanges::Selection& selection,
-                                    Revision start, Revision compacted) {
-  if (start >= compacted) return start;
-  if (options.quiet_ranges == nullptr) return std::nullopt;
-  const std::optional<Revision> quiet = options.quiet_ranges->QuietThrough(selection, start);
-  if (!quiet || *quiet < Previous(compacted)) return std::nullopt;
-  return compacted;  // The record vouches only for what the store cannot show.
-}
-
-// A watch without a start begins after `now`, but etcd's Go client resumes it at `now`. So its quiet span
-// includes that revision if the ring shows that it left the range alone.
-Revision QuietFromCreation(const EventRing& ring, const KeyRange& range, Revision now) {
-  const auto touches = [&range](const Event& event) { return range.Contains(event.key); };
-  if (now == kFirstRevision) return now;
-  return ring.Contains(now) && std::ranges::none_of(ring.At(now)->events(), touches) ? now : Next(now);
 }
 
 }  // namespace
@@ -165,29 +146,24 @@ void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range
                       Revision start) {
   WatcherState& watcher = *owned;
   const Revision compacted = hub_.reader.compacted_revision();
-  const std::optional<Revision> first =
-      start.value() == 0
-          ? start
-          : FirstToRead(hub_.options, {.range = range, .puts = watcher.puts, .deletions = watcher.deletions},
-                        start, compacted);
+  const bool is_compacted = start.value() != 0 && start < compacted;
   Revision now;
   {
     absl::MutexLock lock(&hub_.mu);
     now = std::max(readable, hub_.ring.last());
     watchers_.Insert(std::move(owned));
-    if (first) {
+    if (!is_compacted) {
       if (start > now) watcher.future_start = start;
       // Clients resume every watch from a progress response, which would move this one before its start.
       if (start > Next(now)) progress_.Drop();
       watcher.group = &hub_.index.FindOrCreate(range, hub_.ring.last());
       ++watcher.group->watcher_count;
       watcher.resumes_from = start.value() == 0 ? now : start;
-      watcher.quiet_from = start.value() == 0 ? QuietFromCreation(hub_.ring, range, now) : start;
-      Reschedule(watcher, {.main = start.value() == 0 ? Next(now) : *first});
+      Reschedule(watcher, {.main = start.value() == 0 ? Next(now) : start});
     }
   }
   QueueNotice(now, {.watch_id = watcher.id, .created = true});
-  if (!first) {
+  if (is_compacted) {
     QueueNotice(Revision{0}, {.watch_id = watcher.id, .canceled = true, .compact_revision = compacted});
     absl::MutexLock lock(&hub_.mu);
     watchers_.Retire(watcher);
@@ -237,17 +213,13 @@ void Stream::QueueResumePoints() {
 void Stream::RequestProgress() {
   const Revision readable = hub_.reader.current_revision();
   absl::MutexLock lock(&hub_.mu);
-  if (progress_.is_pending()) {
-    progress_.Postpone(readable);
-  } else {
-    StartProgress(readable);
-  }
+  progress_.Add(readable);
 }
 
 void Stream::QueueNotice(Revision revision, const WatchNotice& notice) {
   notices_.push_back(EncodeNotice(hub_.Header(revision), notice));
   absl::MutexLock lock(&hub_.mu);
-  NoteReported(revision);
+  progress_.NoteReported(revision);
 }
 
 // --- Responses ---
@@ -283,12 +255,12 @@ Stream::Action Stream::NextAction() {
   absl::MutexLock lock(&hub_.mu);
   Action action;
   if (!builder_) {
-    if (const std::optional<Revision> revision = MaybeFinishProgress()) {
+    if (const std::optional<Revision> revision = progress_.MaybeFinish()) {
       action.kind = Action::Kind::kProgress;
       action.revision = *revision;
       return action;
     }
-    PreferProgressBlocker();
+    progress_.PreferBlocker(ready_);
   }
   if (may_catch_up_ && NextIsBehind() && !may_catch_up_()) return action;
   if (!builder_) {
@@ -302,7 +274,7 @@ Stream::Action Stream::NextAction() {
       action.kind = Action::Kind::kNotify;
       action.watch_id = watcher->id;
       action.revision = hub_.ring.last();
-      NoteReported(action.revision);
+      progress_.NoteReported(action.revision);
       return action;
     }
     builder_.emplace(*watcher, hub_.IsBehind(*watcher), ByteCharge(hub_.response_budget));
@@ -405,14 +377,14 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
     Reschedule(watcher, next);
     if (!builder.newest()) return std::nullopt;
     watcher.sent_since_tick = true;
-    watcher.resumes_from = watcher.quiet_from = Next(*builder.newest());
+    watcher.resumes_from = Next(*builder.newest());
     last_pause_ticks_ = 0;
     // etcd reports the store's revision during catch-up, so a client that resumes from it misses events. Here
     // the header has the last scanned revision, which may be ahead of the feed. Only the response that
     // completes the catch-up may report the feed's revision.
     if (builder.behind()) revision = std::max(revision, Previous(next.main));
     if (builder.behind() && watcher.waiting_hook.is_linked()) revision = std::max(revision, hub_.ring.last());
-    NoteReported(revision);
+    progress_.NoteReported(revision);
   }
   const WatchHeader header = builder.header() ? *builder.header() : hub_.Header(revision);
   const WatchResponseBuilder::Spilled& spilled = builder.spilled();
@@ -437,7 +409,7 @@ EncodedMessage Stream::CancelFailed(WatcherState& watcher, const absl::Status& s
   {
     absl::MutexLock lock(&hub_.mu);
     now = std::max(now, hub_.ring.last());
-    NoteReported(now);
+    progress_.NoteReported(now);
     Detach(watcher);
     watchers_.Retire(watcher);
   }
@@ -498,60 +470,6 @@ void Stream::Detach(WatcherState& watcher) {
   if (--group.watcher_count == 0) hub_.index.Erase(group);
 }
 
-// Chooses the revision of a progress response, which promises that every watch of the stream has received all
-// its events up to that revision. Clients resume from there, and Kubernetes serves reads from its cache on
-// that promise, so a response that overtook an event would lose it. Each watcher that may still have such an
-// event blocks the response until it has passed the target.
-//
-// As in etcd, the request is dropped if a watch is catching up. A watcher that merely has events ready only
-// delays the response.
-void Stream::StartProgress(Revision readable) {
-  const Revision target = std::max({readable, hub_.ring.last(), reported_});
-  std::size_t watching = 0;
-  std::size_t blockers = 0;
-  for (const auto& [id, watcher] : watchers_.all()) {
-    if (watcher->group == nullptr) continue;
-    ++watching;
-    if (watcher->future_start && *watcher->future_start > target) return;
-    if (watcher->waiting_hook.is_linked()) continue;
-    if (hub_.IsBehind(*watcher)) return;
-    if (watcher->next <= target) ++blockers;
-  }
-  if (watching == 0) return;
-  progress_.Start(target, blockers);
-  if (progress_.awaits_more_than(hub_.ring.last())) hub_.awaiting_revision.push_back(this);
-}
-
-// Clients resume from a progress response, so one below an earlier response would repeat events. Such a
-// request starts again with a newer target.
-std::optional<Revision> Stream::MaybeFinishProgress() {
-  while (progress_.is_ready(hub_.ring.last())) {
-    const Revision target = progress_.Finish();
-    const std::optional<Revision> postponed = progress_.TakePostponed();
-    const bool obsolete = target < reported_;
-    if (obsolete || postponed) StartProgress(postponed.value_or(target));
-    if (obsolete) continue;
-    NoteReported(target);
-    return target;
-  }
-  return std::nullopt;
-}
-
-// Rotates the queue to a watcher that the progress request waits for. Otherwise steady writes could make
-// every target obsolete.
-void Stream::PreferProgressBlocker() {
-  const std::optional<Revision> limit = progress_.event_limit();
-  if (!limit) return;
-  const auto blocker = std::find_if(ready_.begin(), ready_.end(), [&limit](const WatcherState& watcher) {
-    return !watcher.waiting_hook.is_linked() && watcher.next <= *limit;
-  });
-  if (blocker == ready_.end()) return;
-  if (hub_.IsBehind(*blocker)) return progress_.LiftEventLimit();  // A catch-up must not stall the others.
-  while (ready_.begin() != blocker) ready_.splice(ready_.end(), ready_, ready_.begin());
-}
-
-void Stream::NoteReported(Revision revision) { reported_ = std::max(reported_, revision); }
-
 std::shared_ptr<WakeGate> Stream::TakeWake() {
   hub_.mu.AssertHeld();
   if (!parked_ || !HasOutput()) return nullptr;
@@ -574,7 +492,7 @@ void Stream::Tick(std::chrono::steady_clock::time_point now) {
   if (paused_ticks_ > 0) --paused_ticks_;
   if (tick_due_ && now < *tick_due_) return;
   const bool first = !tick_due_;
-  if (!first && hub_.ring.last() < reported_) return;  // Notifications wait for the feed.
+  if (!first && hub_.ring.last() < progress_.reported()) return;  // Notifications wait for the feed.
   tick_due_ = hub_.NextProgressTime(tick_due_.value_or(now), now);
   if (first || watchers_.progress_watchers() == 0) return;
   for (const auto& [id, watcher] : watchers_.all()) {

@@ -78,10 +78,6 @@ class Stream final : public WatchStream {
   void Reschedule(WatcherState& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Enqueue(WatcherState& watcher, Revision next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Detach(WatcherState& watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void StartProgress(Revision readable) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  std::optional<Revision> MaybeFinishProgress() ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void PreferProgressBlocker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void NoteReported(Revision revision) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   [[nodiscard]] bool NextIsBehind() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   [[nodiscard]] bool HasOutput() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
 
@@ -101,9 +97,7 @@ class Stream final : public WatchStream {
   WatcherList<&WatcherState::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
   // The transport waits for `wake`: Take() returned nothing, or was never called.
   bool parked_ ABSL_GUARDED_BY(hub_.mu) = true;
-  ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu);
-  // The highest header revision sent or queued. It is readable, but may be ahead of the feed.
-  Revision reported_ ABSL_GUARDED_BY(hub_.mu);
+  ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu){hub_, *this, watchers_};
   std::optional<std::chrono::steady_clock::time_point> tick_due_ ABSL_GUARDED_BY(hub_.mu);
   // Exponential backoff after a response ran out of space; no new response starts meanwhile.
   int paused_ticks_ ABSL_GUARDED_BY(hub_.mu) = 0;

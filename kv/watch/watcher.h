@@ -47,7 +47,6 @@ struct WatcherState {
   Revision next;                 // The cursor: no earlier revision remains to be sent. Never decreases.
   std::int64_t next_sub = 0;     // Sub revisions of `next` below this one do not match.
   Revision resumes_from;         // Where the client would resume, judging by the watch's creation and events.
-  Revision quiet_from;           // While it is waiting, no event since this revision matches.
   bool notify = false;           // A progress notification is due.
   bool sent_since_tick = false;  // Suppresses the next progress notification.
   boost::intrusive::list_member_hook<> waiting_hook;

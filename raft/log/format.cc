@@ -97,10 +97,9 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
     return FormatError("the segment header has no magic number");
   if (!HeaderChecksumMatches(bytes)) return FormatError("the segment header does not match its checksum");
   const auto version = Get<std::uint32_t>(bytes, 8);
-  if (version < kOldestFormatVersion || version > kFormatVersion) {
-    return absl::FailedPreconditionError(fmt::format("log format {}; this program reads {} to {}", version,
-                                                     kOldestFormatVersion, kFormatVersion));
-  }
+  if (version != kFormatVersion)
+    return absl::FailedPreconditionError(
+        fmt::format("log format {}; this program reads {}", version, kFormatVersion));
   const SegmentHeader header{
       .generation = Generation{Get<std::uint64_t>(bytes, 16)},
       .salt = Salt{Get<std::uint64_t>(bytes, 72)},

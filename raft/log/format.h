@@ -23,10 +23,9 @@ using BatchNumber = Strong<struct BatchNumberTag>;
 // A random number in a segment's header and frames, hidden from clients. Recovery scans payload bytes for
 // frame headers; the salt keeps a client's value from passing as one.
 using Salt = Strong<struct SaltTag>;
-inline constexpr Salt kNoSalt{0};  // Format 1 has no salt.
+inline constexpr Salt kNoSalt{0};  // Of a segment that a repair has begun, which gets no batch.
 
 inline constexpr std::uint32_t kFormatVersion = 2;
-inline constexpr std::uint32_t kOldestFormatVersion = 1;  // Has zeroes for the salt and the size.
 // Unreachable by counting. A segment header with a larger counter is rejected.
 inline constexpr std::uint64_t kMaxCounter = std::uint64_t{1} << 62;
 // The header has its own page, written once, so that a torn frame cannot damage it.

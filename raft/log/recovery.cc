@@ -113,9 +113,8 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
     TrackHighestBatch(frames, frames.end, *header);
     if (header->kind == FrameHeader::Kind::kSyncMarker) {
       frames.has_sync_marker = true;
-      // Frames follow a sync marker only if the disk lost the write that replaced it. Without a salt, a match
-      // could as well be a client's value.
-      if (segment.salt != kNoSalt) ScanForLaterFrames(file, segment, frames);
+      // Frames follow a sync marker only if the disk lost the write that replaced it.
+      ScanForLaterFrames(file, segment, frames);
       return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {

@@ -168,7 +168,7 @@ class ApplyPort {
 struct ForwardedProposals {
   Term term;
   std::vector<std::pair<ProposalId, Payload>> proposals;
-  std::vector<Flow> flows = {};  // One for each proposal, or none from an older member.
+  std::vector<Flow> flows = {};  // One for each proposal.
   bool urgent = false;           // The transport may send it ahead of other proposals. It does not travel.
 };
 struct ForwardRejected {
@@ -201,8 +201,7 @@ class PeerPort {
     std::optional<std::size_t> budget = {};
     // Bulk data queues in either direction, and has recently moved from end to end.
     bool congested = false;
-    // Whether the peer's release knows LeaderCalls. Empty: no stream.
-    std::optional<bool> knows_calls = {};
+    bool connected = false;
   };
   [[nodiscard]] virtual Link LinkTo(NodeId /*peer*/) const { return {}; }
   virtual void SendSnapshot(NodeId to, Term term) = 0;  // Completes with OnSnapshotSent().

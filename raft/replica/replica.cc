@@ -29,10 +29,6 @@ constexpr int kMaxDeferredBusyTicks = 4;
 // needs longer than that, and would fail although it is about to commit.
 constexpr std::uint64_t kCongestedTimeoutFactor = 4;
 
-// A pause of the leader counts against leases for this long, or for two heartbeats. It exceeds the deferred
-// ticks.
-constexpr std::uint64_t kMinClockGapMs = 300;
-
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
 }
@@ -51,7 +47,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       core_(options.core, restored),
       log_(ports.log),
       clients_(options),
-      clock_(election_ticks_ * static_cast<std::uint64_t>(options.tick.count())),
+      clock_(ClockRules::MaxGapMs(options)),
       peers_(self_, std::move(peers_of), ports.peers),
       retention_(options, restored, ports.machine.flushed().index),
       snapshots_(ports.peers, retention_, metrics, election_ticks_),
@@ -226,7 +222,7 @@ void Replica::OnLogPersisted(WriteNumber number) {
 void Replica::OnApplied(Index index) {
   if (!failure_.ok()) return;
   backlog_.Applied(index, tick_);
-  progress_tick_ = tick_;
+  clock_rules_.Progressed(tick_);
   clock_.Applied(backlog_.applied_time());
   core_.Applied(backlog_.applied());
   retention_.Applied(backlog_.applied());
@@ -260,7 +256,7 @@ void Replica::OnFlushed(EntryId flushed) {
 
 void Replica::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   if (!failure_.ok()) return;
-  if (leader_ == self_ && std::ranges::count(heard_, from) == 0) heard_.push_back(from);
+  if (leader_ == self_) clock_rules_.Heard(from);
   for (PeerMessage& message : messages) HandlePeerMessage(from, std::move(message));
 }
 
@@ -280,13 +276,8 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
   } else if (auto* rejected = std::get_if<ForwardRejected>(&message)) {
     admission_.Rejected(*rejected, from == leader_, request_tick_);
   } else {
-    HandleCalls(from, std::get<LeaderCalls>(std::move(message)));
+    calls_.Receive(from, std::get<LeaderCalls>(std::move(message)));
   }
-}
-
-void Replica::HandleCalls(NodeId from, LeaderCalls message) {
-  if (!message.are_responses) return served_.Add(from, std::move(message.calls));
-  for (LeaderCalls::Call& response : message.calls) clients_.calls.Responded(std::move(response));
 }
 
 bool Replica::IsBarredCandidacy(const RaftMessage& message) const {
@@ -375,54 +366,24 @@ void Replica::Run(MonotonicTime now) {
     ProposeWaiting(now);
     ChangeMembershipNow(now);
     StartReadRound();
-    SendCalls();
+    sent_ |= calls_.SendCalls(leader_);
     served_.Serve(now, /*may_append=*/!TooFarBehind());
     while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
     UpdateLeader(now);
-    RespondToCalls();
+    sent_ |= calls_.SendResponses();
     if (std::exchange(sent_, false)) ports_.peers.Flush();
-    RunClock(now);
+    if (leader_ == self_) {
+      clock_rules_.Run({.now = now,
+                        .tick = tick_,
+                        .takes_entries = !TooFarBehind(),
+                        .is_all_applied = backlog_.applied() == log_end_});
+    }
     NoteIdleness();
   }
   UpdateMetrics();
   clients_.DeliverResponses(metrics_);
-}
-
-// Decides whether time counts against leases (ADR 8). It does while a client could renew: the log takes
-// entries, and either none waits, or the leader responds to calls without its log. A log that has made no
-// progress for seconds stops the clock all the same, because sessions need a commit to be renewed, and so do
-// clients that write first.
-void Replica::RunClock(MonotonicTime now) {
-  if (leader_ != self_) return;
-  bool serves_calls = false;
-  if (std::exchange(clock_tick_, tick_) != tick_) {
-    const bool has_calls = allows_idle_time_ && AllRenewByCalls();
-    serves_calls = TakeQuorumContact() && has_calls && core_.has_current_commit();
-    // Without calls only commits move the clock on, and operators choose the election timeout to cover one.
-    const std::uint64_t contact_ms =
-        std::max(kMinClockGapMs, MsOf(2 * static_cast<std::uint64_t>(options_.core.heartbeat_ticks)));
-    clock_.SetMaxGap(has_calls ? std::min(contact_ms, MsOf(election_ticks_)) : MsOf(election_ticks_));
-  }
-  if (!allows_idle_time_ || TooFarBehind() || MsOf(tick_ - progress_tick_) > ClusterClock::kMaxIdleMs) return;
-  if (serves_calls || backlog_.applied() == log_end_) clock_.Run(now);
-}
-
-// Each result of true needs new messages from a quorum.
-bool Replica::TakeQuorumContact() {
-  const auto was_heard = [this](NodeId id) { return id == self_ || std::ranges::count(heard_, id) > 0; };
-  if (!QuorumAgrees(core_.config(), was_heard)) return false;
-  heard_.clear();
-  return true;
-}
-
-// The clients of an earlier release renew only through the log.
-bool Replica::AllRenewByCalls() const {
-  const auto needs_log = [this](NodeId id) {
-    return id != self_ && ports_.peers.LinkTo(id).knows_calls == false;
-  };
-  return options_.service != nullptr && std::ranges::none_of(core_.config().All(), needs_log);
 }
 
 void Replica::NoteIdleness() {
@@ -444,7 +405,7 @@ void Replica::UpdateLeader(MonotonicTime now) {
   }
   admission_.NewLeader();
   served_.NewLeader();
-  heard_.clear();
+  clock_rules_.NewLeader();
   if (!leader && leader_) leaderless_since_ = tick_;
   leader_ = leader;
   term_ = term;
@@ -478,27 +439,6 @@ void Replica::StartReadRound() {
     metrics_.read_indexes.fetch_add(1, std::memory_order_relaxed);
     core_.ReadIndex(*token);
   }
-}
-
-void Replica::SendCalls() {
-  if (!leader_ || !clients_.calls.has_unsent()) return;
-  const std::optional<bool> known = leader_ == self_ ? std::optional(options_.service != nullptr)
-                                                     : ports_.peers.LinkTo(*leader_).knows_calls;
-  if (!known) return;
-  if (!*known) return clients_.calls.FailAll(absl::UnimplementedError("the leader takes no calls"));
-  while (clients_.calls.has_unsent())
-    SendCallsTo(*leader_, {.are_responses = false, .calls = clients_.calls.TakeUnsent()});
-}
-
-void Replica::RespondToCalls() {
-  for (auto& [to, responses] : served_.TakeResponses())
-    SendCallsTo(to, {.are_responses = true, .calls = std::move(responses)});
-}
-
-void Replica::SendCallsTo(NodeId to, LeaderCalls message) {
-  if (to == self_) return HandleCalls(self_, std::move(message));
-  sent_ = true;
-  ports_.peers.Send(to, std::move(message));
 }
 
 // ---- Core output ----
@@ -543,7 +483,7 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
-  if (backlog_.applied() == log_end_) progress_tick_ = tick_;
+  if (backlog_.applied() == log_end_) clock_rules_.Progressed(tick_);
   if (!entries.empty()) log_end_ = entries.back().id.index;
   ++log_changes_;
   if (options_.lineage != nullptr) options_.lineage->Appended(entries);

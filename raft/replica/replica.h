@@ -71,8 +71,6 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] int deferrable_ticks() const;
   // Changes whenever the log does, except when its start is released.
   [[nodiscard]] std::uint64_t log_changes() const { return log_changes_; }
-  // Lets cluster time pass without entries (ADR 8). REQUIRES, for true: no member runs an earlier release.
-  void AllowIdleTime(bool allow) { allows_idle_time_ = allow; }
 
   // ReplicaEvents, from the owner's thread.
   void OnLogPersisted(WriteNumber number) override;
@@ -109,9 +107,6 @@ class Replica final : public ReplicaEvents {
   void ProposeWaiting(MonotonicTime now);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
-  void SendCalls();
-  void RespondToCalls();
-  void RunClock(MonotonicTime now);
   void NoteIdleness();
   void UpdateMetrics();
 
@@ -124,8 +119,6 @@ class Replica final : public ReplicaEvents {
   void Apply(std::vector<Entry> committed);
 
   void HandlePeerMessage(NodeId from, PeerMessage message);
-  void SendCallsTo(NodeId to, LeaderCalls message);
-  void HandleCalls(NodeId from, LeaderCalls message);
   [[nodiscard]] bool MayStep(const RaftMessage& message) const;
   [[nodiscard]] bool IsBarredCandidacy(const RaftMessage& message) const;
   [[nodiscard]] bool IsOfAnotherHistory(NodeId from, const RaftMessage& message);
@@ -138,11 +131,6 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool IsRejecting() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RejectionReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
-  [[nodiscard]] bool TakeQuorumContact();
-  [[nodiscard]] bool AllRenewByCalls() const;
-  [[nodiscard]] std::uint64_t MsOf(std::uint64_t ticks) const {
-    return ticks * static_cast<std::uint64_t>(options_.tick.count());
-  }
   [[nodiscard]] bool Advances(const AppendRequest& append) const;  // The log or the commit index.
   // Whether the applier or disk lags so far that new entries would only accumulate in memory.
   [[nodiscard]] bool TooFarBehind() const {
@@ -162,6 +150,7 @@ class Replica final : public ReplicaEvents {
   LogQueue log_;
   ClientRequests clients_;
   ClusterClock clock_;
+  ClockRules clock_rules_{options_, core_, clock_};
   PeerTable peers_;
   LogRetention retention_;
   OutgoingSnapshots snapshots_;
@@ -170,6 +159,7 @@ class Replica final : public ReplicaEvents {
   Throttle throttle_;
   Admission admission_;
   ServedCalls served_;
+  CallRouter calls_{self_, clients_.calls, served_, ports_.peers};
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.
 
   Index log_end_;  // The last entry that was given to the log.
@@ -177,13 +167,8 @@ class Replica final : public ReplicaEvents {
   std::uint64_t log_changes_ = 0;
   std::uint64_t tick_ = 0;
   std::uint64_t request_tick_ =
-      0;                         // The clock of clients_ and admission_. It slows while a link is congested.
-  std::uint64_t busy_tick_ = 0;  // Of the last turn that had work.
-  bool allows_idle_time_ = false;
-  std::uint64_t progress_tick_ =
-      0;  // When an entry was last applied, or appended to a log that was all applied.
-  std::uint64_t clock_tick_ = 0;  // Of the last RunClock().
-  std::vector<NodeId> heard_;     // On a leader: the peers heard since it last found a quorum among them.
+      0;                          // The clock of clients_ and admission_. It slows while a link is congested.
+  std::uint64_t busy_tick_ = 0;   // Of the last turn that had work.
   std::optional<NodeId> leader_;  // As of the last turn.
   Term term_;                     // As of the last turn.
   std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.

@@ -91,7 +91,8 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, cons
 }
 
 std::size_t MaxReceiveBytes(const TransportOptions& options) {
-  const std::size_t bytes = options.max_frame_bytes + options.max_message_bytes + kHeaderSlackBytes;
+  constexpr std::size_t kBatchBytes = 1 << 20;  // What may precede the largest message in its frame.
+  const std::size_t bytes = kBatchBytes + options.max_message_bytes + kHeaderSlackBytes;
   CAIRN_ASSERT(bytes < std::size_t{std::numeric_limits<int>::max()}, "bytes={}", bytes);
   return bytes;
 }

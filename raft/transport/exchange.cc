@@ -187,9 +187,8 @@ void Exchange::Establish() {
   if (timer_) loop_.Cancel(*std::exchange(timer_, std::nullopt));
   state_ = State::kEstablished;
   established_at_ = CompletionLoop::Clock::now();
-  const bool paced = environment_.self.paces && hello_->paces;
-  if (paced) ScheduleSilenceCheck();
-  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, *hello_, paced));
+  ScheduleSilenceCheck();
+  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, hello_->run));
 }
 
 void Exchange::ScheduleSilenceCheck() {

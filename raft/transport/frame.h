@@ -20,13 +20,12 @@ struct Hello {
   NodeId member;
   NodeId receiver;  // The member that the sender expects to reach.
   Incarnation incarnation;
-  Lineage lineage = {};  // Empty from earlier releases.
-  RunId run = {};        // Likewise 0.
-  bool paces = false;    // A stream is paced if both hellos say so.
-  // These two fields are for TransportHooks::admits_run, and 0 from earlier releases.
+  Lineage lineage = {};
+  RunId run = {};
+  // These two fields are for TransportHooks::admits_run.
   Index last = {};  // Of the sender's log.
   std::uint64_t token_checksum = 0;
-  bool knows_calls = false;        // See PeerPort::Link.
+  bool is_too_old = false;         // The sender runs a release before 0.7.0.
   std::uint64_t receiver_tag = 0;  // From TransportHooks::tag_of.
 
   friend bool operator==(const Hello&, const Hello&) = default;

@@ -25,10 +25,8 @@ Hello MakeHello(const HandshakeIdentity& self, NodeId receiver) {
           .incarnation = self.incarnation,
           .lineage = self.lineage != nullptr ? self.lineage->Describe() : Lineage(),
           .run = self.run,
-          .paces = self.paces,
           .last = self.lineage != nullptr ? self.lineage->last_index() : Index{},
-          .token_checksum = self.token_checksum,
-          .knows_calls = self.knows_calls};
+          .token_checksum = self.token_checksum};
 }
 
 absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known) {
@@ -43,6 +41,12 @@ absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const
         "member {:x} belongs to cluster {:x} and member {:x} to cluster {:x}: the peer URLs of one of "
         "them lead to the wrong cluster, or its data directory is another cluster's",
         hello.member, hello.cluster, self.self, self.cluster));
+  }
+  if (hello.is_too_old) {
+    return absl::FailedPreconditionError(fmt::format(
+        "member {:x} runs a release before 0.7.0, and member {:x} cannot run beside it: stop all members and "
+        "upgrade them, or upgrade to 0.7.0 first",
+        hello.member, self.self));
   }
   if (hello.receiver != self.self) {
     return absl::FailedPreconditionError(

@@ -19,9 +19,7 @@ struct HandshakeIdentity {
   Incarnation incarnation;
   LineageTracker* lineage = nullptr;  // Null: histories are not compared.
   RunId run = {};
-  bool paces = false;
   std::uint64_t token_checksum = 0;
-  bool knows_calls = false;
 };
 
 // The local record of the member that a hello names. An unknown member is not rejected: it may have joined
@@ -38,9 +36,9 @@ inline constexpr std::string_view kConnectedElsewhere = "is connected from anoth
 Hello MakeHello(const HandshakeIdentity& self, NodeId receiver);
 
 // Validates `hello`; both sides can log the error. PermissionDenied: the sender was removed.
-// FailedPrecondition: a wrong protocol, cluster or receiver, this member's own ID, a second process of a
-// connected member, another history, or a changed incarnation, which means that the sender has lost its votes
-// and acknowledged entries. On success, `self.lineage` has adopted the sender's knowledge.
+// FailedPrecondition: a wrong protocol, release, cluster or receiver, this member's own ID, a second process
+// of a connected member, another history, or a changed incarnation, which means that the sender has lost its
+// votes and acknowledged entries. On success, `self.lineage` has adopted the sender's knowledge.
 absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known);
 
 }  // namespace cairn::raft

@@ -49,15 +49,12 @@ struct TransportOptions {
   // thread and must not block. Its captures must outlive the transport.
   std::function<void(UnaryRequest request)> handle_unary;
 
-  std::size_t max_queue_bytes = 32 << 20;  // Per peer; a message that does not fit is dropped.
-  // Batching limit on a stream that is not paced, where heartbeats wait behind whole frames.
-  std::size_t max_frame_bytes = 1 << 20;
+  std::size_t max_queue_bytes = 32 << 20;    // Per peer; a message that does not fit is dropped.
   std::size_t max_message_bytes = 64 << 20;  // Larger messages are dropped and logged.
 
-  bool paces = true;  // False gives the protocol of release 0.5.0.
   // The delay that bulk data may add to a round trip. It must be a small part of the election timeout.
   std::chrono::milliseconds queue_delay{30};
-  // A paced stream on which nothing arrives for this long is replaced.
+  // A stream on which nothing arrives for this long is replaced.
   std::chrono::milliseconds silence_timeout{2000};
 
   std::chrono::milliseconds reconnect_min{50};  // Initial backoff; the first attempt is immediate.

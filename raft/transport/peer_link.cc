@@ -51,9 +51,7 @@ void PeerLink::Send(PeerMessage message) {
   Lost lost;
   {
     absl::MutexLock lock(&mu_);
-    // A message of an unknown kind would end the stream.
-    const bool sends = stream_ != nullptr && (knows_calls_ || !std::holds_alternative<LeaderCalls>(message));
-    const SendQueue::Pushed pushed = sends ? queue_.Push(message) : SendQueue::Pushed::kFull;
+    const SendQueue::Pushed pushed = stream_ != nullptr ? queue_.Push(message) : SendQueue::Pushed::kFull;
     if (pushed == SendQueue::Pushed::kReplaced) Add(messages_replaced_);
     if (pushed != SendQueue::Pushed::kFull) return;
     Drop(std::move(message), lost);
@@ -94,9 +92,9 @@ bool PeerLink::WriteFrame() {
   RoundTripMeter::Clock::time_point now;
   {
     absl::MutexLock lock(&mu_);
-    const bool has_output = pacer_ ? pacer_->has_output() : !queue_.empty();
-    const bool is_due = has_output || owes_ping_ || owes_pong_ || owes_keepalive_;
-    if (stream_ == nullptr || !is_due || !stream_->ClaimWrite()) return false;
+    if (stream_ == nullptr) return false;
+    const bool is_due = pacer_->has_output() || owes_ping_ || owes_pong_ || owes_keepalive_;
+    if (!is_due || !stream_->ClaimWrite()) return false;
     stream = stream_;
     now = RoundTripMeter::Clock::now();
     if (WasSilent(now)) doubted_until_ = now + environment_.options.silence_timeout / 8;
@@ -107,10 +105,8 @@ bool PeerLink::WriteFrame() {
       // This ping and pong travel alone, so that they are not taken for those of the RoundTripMeter.
       if (std::exchange(owes_ping_, false)) frame.ping = 1;
       if (std::exchange(owes_pong_, false)) frame.pong = Frame::Pong{.ping = 1};
-    } else if (pacer_) {
-      pacer_->Fill(frame, now);
     } else {
-      frame.messages = queue_.Take(environment_.options.max_frame_bytes);
+      pacer_->Fill(frame, now);
     }
     Add(messages_sent_, queued - queue_.size());
     in_flight_ = true;
@@ -131,8 +127,7 @@ void PeerLink::Written() {
   Flush();
 }
 
-std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, const Hello& peer,
-                                             bool paced) {
+std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, RunId run) {
   Add(opened_);
   round_trip_.Restart();
   Lost lost{.unreachable = true, .rejections = {}};
@@ -143,10 +138,9 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream,
     unreachable_reported_ = false;
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
-    run_ = peer.run;
-    knows_calls_ = peer.knows_calls;
+    run_ = run;
     last_write_ = doubted_until_ = StreamPacer::Clock::now();
-    if (paced) pacer_.emplace(queue_, environment_.options.queue_delay);
+    pacer_.emplace(queue_, environment_.options.queue_delay);
   }
   // Messages sent on the old stream may be lost.
   if (old != nullptr) Report(std::move(lost));
@@ -180,7 +174,7 @@ void PeerLink::Receive(const ByteStream& stream, Frame frame, std::size_t bytes)
   if (frame.pacing != Frame::Pacing()) {
     absl::ReleasableMutexLock lock(&mu_);
     // The counts of a replaced stream mean nothing on its successor.
-    const bool is_due = stream_.get() == &stream && pacer_ && pacer_->OnReceived(frame.pacing, now);
+    const bool is_due = stream_.get() == &stream && pacer_->OnReceived(frame.pacing, now);
     lock.Release();
     if (is_due) Flush();
   }
@@ -232,12 +226,10 @@ bool PeerLink::WasSilent(StreamPacer::Clock::time_point now) const {
 PeerPort::Link PeerLink::load() const {
   absl::MutexLock lock(&mu_);
   if (stream_ == nullptr) return {};
-  if (!pacer_) return {.budget = environment_.options.max_queue_bytes, .knows_calls = knows_calls_};
   const auto now = StreamPacer::Clock::now();
   const bool is_doubted = now < doubted_until_ || WasSilent(now);
-  return {.budget = is_doubted ? 0 : pacer_->budget(),
-          .congested = pacer_->IsCongested(now),
-          .knows_calls = knows_calls_};
+  return {
+      .budget = is_doubted ? 0 : pacer_->budget(), .congested = pacer_->IsCongested(now), .connected = true};
 }
 
 PeerStats PeerLink::stats() const {

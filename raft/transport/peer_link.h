@@ -35,15 +35,14 @@ class PeerLink {
   // Writes as many queued messages as the stream takes, unless a write is in flight.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Makes the peer send a frame, also on an idle stream. Earlier releases ignore it.
+  // Makes the peer send a frame, also on an idle stream.
   void Ping() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Sends an empty frame, unless another has left since the last call. For paced streams.
+  // Sends an empty frame, unless another has left since the last call.
   void KeepAlive() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Makes `stream` current. Returns the previous stream, for the caller to cancel.
-  std::shared_ptr<ByteStream> Attach(std::shared_ptr<ByteStream> stream, const Hello& peer, bool paced)
-      ABSL_LOCKS_EXCLUDED(mu_);
+  std::shared_ptr<ByteStream> Attach(std::shared_ptr<ByteStream> stream, RunId run) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Call when `stream` ends. Returns false if it was already replaced; otherwise drops the queue and notifies
   // the replica.
@@ -86,8 +85,7 @@ class PeerLink {
   SendQueue queue_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while disconnected.
   RunId run_ ABSL_GUARDED_BY(mu_);                           // At the other end of stream_.
-  bool knows_calls_ ABSL_GUARDED_BY(mu_) = false;            // That process does.
-  std::optional<StreamPacer> pacer_ ABSL_GUARDED_BY(mu_);    // Set while stream_ is a paced one.
+  std::optional<StreamPacer> pacer_ ABSL_GUARDED_BY(mu_);    // Set while stream_ is.
   StreamPacer::Clock::time_point last_write_ ABSL_GUARDED_BY(mu_);
   StreamPacer::Clock::time_point doubted_until_ ABSL_GUARDED_BY(mu_);  // See WasSilent().
   bool wrote_ ABSL_GUARDED_BY(mu_) = false;  // Since the last KeepAlive(), apart from its own frame.

@@ -86,9 +86,7 @@ struct Transport::State {
                         .incarnation = own.incarnation,
                         .lineage = own.lineage,
                         .run = own.run,
-                        .paces = own.paces,
-                        .token_checksum = own.token_checksum,
-                        .knows_calls = own.paces};
+                        .token_checksum = own.token_checksum};
   }
 
   Environment environment;

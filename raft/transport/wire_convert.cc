@@ -81,10 +81,10 @@ void ToWire(const Hello& hello, wire::Hello& out) {
   out.set_receiver(hello.receiver.value());
   out.set_incarnation(hello.incarnation.value());
   out.set_run(hello.run.value());
-  out.set_paces(hello.paces);
+  out.set_paces(!hello.is_too_old);
   out.set_last_index(hello.last.value());
   out.set_token_checksum(hello.token_checksum);
-  out.set_knows_calls(hello.knows_calls);
+  out.set_knows_calls(!hello.is_too_old);
   out.set_receiver_tag(hello.receiver_tag);
   if (hello.lineage != Lineage()) ToWire(hello.lineage, *out.mutable_lineage());
 }
@@ -97,10 +97,9 @@ Hello FromWire(const wire::Hello& in) {
           .incarnation = Incarnation{in.incarnation()},
           .lineage = FromWire(in.lineage()),
           .run = RunId{in.run()},
-          .paces = in.paces(),
           .last = Index{in.last_index()},
           .token_checksum = in.token_checksum(),
-          .knows_calls = in.knows_calls(),
+          .is_too_old = !in.knows_calls(),
           .receiver_tag = in.receiver_tag()};
 }
 

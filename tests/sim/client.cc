@@ -56,7 +56,6 @@ void Client::SendRandomRequest() {
   if (session_ && !session_->pending.empty()) return SendInSession();
   if (lease_ && cluster_.clock().now() >= lease_->renew_at) return Renew();
   const bool is_root = ReferenceAuth::UserName(number_) == "root";
-  if (is_root && cluster_.IsVersionDue()) return RaiseToNewestVersion();
   if (cluster_.uses_auth() && is_root && cluster_.rng().Chance(1, 3)) return ChangeAuth();
   if (!session_ && cluster_.rng().Chance(1, 20)) return OpenSession();
   if (cluster_.rng().Chance(1, 1000)) return Compact();
@@ -206,17 +205,7 @@ void Client::Revoke() {
 void Client::ChangeAuth() {
   const ReferenceAuth& auth = cluster_.oracle().store().auth();
   if (auth.has_version()) return Propose(kv::CommandKind::kAuthChange, auth.NextChange(cluster_.rng()));
-  kv::v1::RaiseClusterVersion raise;
-  raise.set_version(kv::kClusterVersionWithAuth);
-  Propose(kv::CommandKind::kRaiseClusterVersion, raise);
-}
-
-void Client::RaiseToNewestVersion() {
-  kv::v1::RaiseClusterVersion raise;
-  raise.set_version(kv::kSupportedClusterVersion);
-  Propose(kv::CommandKind::kRaiseClusterVersion, raise, {}, [this](const kv::KvResult& result) {
-    if (result.status.ok()) cluster_.RaiseVersionAt(std::nullopt);
-  });
+  Propose(kv::CommandKind::kLeaseExpire, kv::v1::ExpireLeases());  // Until a member has raised the version.
 }
 
 void Client::OpenSession() {

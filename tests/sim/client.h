@@ -58,7 +58,6 @@ class Client {
   void Revoke();
   void OpenSession();
   void ChangeAuth();
-  void RaiseToNewestVersion();
   // Sends a write, sometimes in the session.
   void Write(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value = {});
   void SendInSession();

@@ -122,9 +122,6 @@ class Cluster {
   // Clients act as users from now on, and those that are root enable auth and change permissions.
   void UseAuth() { uses_auth_ = true; }
   [[nodiscard]] bool uses_auth() const { return uses_auth_; }
-  // From that time on, root's clients propose the newest cluster version, until one succeeds. Nullopt: never.
-  void RaiseVersionAt(std::optional<SimClock::Micros> time) { raise_version_at_ = time; }
-  [[nodiscard]] bool IsVersionDue() { return raise_version_at_ && clock().now() >= *raise_version_at_; }
   void StartClients();
   void StopClients();
 
@@ -163,7 +160,6 @@ class Cluster {
   std::vector<std::uint64_t> machines_;  // Excludes most retired machines.
   std::vector<std::unique_ptr<Client>> clients_;
   bool uses_auth_ = false;
-  std::optional<SimClock::Micros> raise_version_at_;
   std::vector<std::unique_ptr<Watcher>> watchers_;
   std::uint64_t values_ = 0;  // Makes the values of Put() unique.
 };

@@ -269,10 +269,7 @@ void FaultSchedule::RollingRestart(SimClock::Micros duration) {
   const std::vector<std::uint64_t> members = ActiveMachines();
   for (std::size_t i = 0; i < members.size(); ++i) {
     cluster_.triggers().After(duration * i / members.size(), [this, id = members[i]] {
-      if (!cluster_.member(id).up()) return;
-      // Old formats have no users and no declared size.
-      if (!cluster_.uses_auth() && managed_ == nullptr) cluster_.member(id).UpgradeAtNextStart();
-      cluster_.process(id).Stop();
+      if (cluster_.member(id).up()) cluster_.process(id).Stop();
     });
   }
 }

@@ -53,8 +53,6 @@ void PrintFailureContext(int /*signal*/) {
 
 MemberOptions OptionsOf(std::uint64_t seed) {
   MemberOptions options = Cluster::SmallOptions();
-  options.idle_time = seed % 7 != 0;
-  if (seed % 7 < 2) options.without_lessor = raft::NodeId{1};
   // With a small ring, watches catch up from the store.
   if (seed % 4 < 2) options.watch.ring_bytes = options.watch.idle_ring_bytes = 8 << 10;
   // Most transactions then span several batches, and a flush can fall between them.
@@ -129,8 +127,6 @@ ScenarioResult RunScenario(const Scenario& scenario) {
   ScenarioResult played;
   cluster.StartAll();
   if (scenario.seed % 3 == 0) cluster.UseAuth();
-  // The time does not depend on the duration, so that a shortened run repeats the start of a longer one.
-  if (Rng upgrade(~scenario.seed); upgrade.Chance(1, 2)) cluster.RaiseVersionAt(upgrade.Below(60 * kSecond));
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {

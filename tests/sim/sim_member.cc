@@ -4,13 +4,11 @@
 #include <utility>
 
 #include "kv/membership/force_new_cluster.h"
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/worker.h"
 #include "raft/base/assert.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 #include "raft/replica/restart.h"
-#include "tests/kv/store/older_format.h"
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
@@ -52,11 +50,6 @@ absl::Status SimMember::Start() {
   ++starts_;
   env_.trace.Add(env_.clock.now(), TraceEvent::kStart, id_.value());
   if (store_lost_) return absl::DataLossError("the store is damaged");
-  if (std::exchange(upgrades_, false)) {
-    CAIRN_ASSIGN_OR_RETURN(const kv::OpenedStore store, store_directory_.OpenCurrent());
-    CAIRN_ASSIGN_OR_RETURN(const kv::ClusterVersion version, kv::schema::ReadClusterVersion(*store.kv));
-    if (version == kv::kFirstClusterVersion) CAIRN_RETURN_IF_ERROR(kv::test::RewriteInFormatTwo(*store.kv));
-  }
   CAIRN_ASSIGN_OR_RETURN(
       auto database,
       kv::KvDatabase::OpenInMemory(store_directory_, std::make_unique<SimWorker>(env_.clock, env_.rng),

@@ -50,9 +50,6 @@ class SimMember {
   absl::Status ForceNewCluster(raft::ClusterId cluster);
   // For damage that may take the recorded commit index.
   void ClearRecoveryBound() { bound_ = {}; }
-  // Makes the next start find a store in an old format, if its cluster version allows that. REQUIRES: the
-  // member has run before.
-  void UpgradeAtNextStart() { upgrades_ = true; }
   void SetNameAndUrl(const std::string& name, const std::string& peer_url) {
     options_.name = name;
     options_.peer_url = peer_url;
@@ -110,7 +107,6 @@ class SimMember {
   MemberFiles files_{.incarnation = raft::Incarnation{id_.value()}};
   RecoveryBound bound_;
   std::uint64_t starts_ = 0;
-  bool upgrades_ = false;
   bool store_lost_ = false;
   bool log_created_ = false;             // A log was created, so a missing one means data loss.
   std::shared_ptr<SimProcess> process_;  // Shared only with events of the clock, which hold it weakly.

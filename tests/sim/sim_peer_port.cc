@@ -13,8 +13,7 @@ SimPeerPort::SimPeerPort(raft::NodeId id, MemberFiles& files, const kv::KvDataba
                 .self = id,
                 .incarnation = files.incarnation,
                 .lineage = &lineage_,
-                .run = run,
-                .paces = true} {
+                .run = run} {
   lineage_.HoldElections(true);  // The supervisor starts in a later event.
   // As in NodeStorage::Replay().
   if (lineage_.log_is_empty() && restored.hard_state.term == raft::Term{} &&

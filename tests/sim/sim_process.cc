@@ -71,12 +71,13 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       peer_port_(id, files, *database_, raft::RunId{id.value() * 1'000'000 + start}, restored),
       member_changes_(*this, [this] { return database_->members(); }, {.max_learners = 1}),
       lease_expiry_(*this, [this] { return database_->leases(); },
-                    {.election_timeout = options.replica.core.election_ticks * options.replica.tick,
-                     .has_idle_time = [this] { return options_.idle_time; }}),
+                    {.election_timeout = options.replica.core.election_ticks * options.replica.tick}),
       lease_promises_(*this, std::bind_front(&SimProcess::RenewInLog, this),
                       [this] { return TimePoint(local_now()); }),
-      publisher_(
-          *this, [this] { return database_->members(); }, info_),
+      publisher_(*this, *this,
+                 {.members = [this] { return database_->members(); },
+                  .version = [this] { return database_->cluster_version(); }},
+                 info_),
       repair_service_(
           {.cluster = raft::ClusterId{1},
            .self = id,
@@ -119,7 +120,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   options.origin = id_.value() * 1'000'000 + start_;
   options.core.nonce = options.origin;
   options.lineage = &peer_port_.lineage();
-  if (id_ != options_.without_lessor) options.service = &lessor_;
+  options.service = &lessor_;
   replica_ = std::make_unique<Replica>(
       options, restored,
       Replica::Ports{.log = *this,
@@ -139,7 +140,6 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
         return peers;
       },
       metrics_);
-  replica_->AllowIdleTime(options_.idle_time);
   env_.oracle.Started(id_, replica_->core());
   // What an idle log does first: from then on damage to what it has is told from a write that was torn.
   if (absl::Status status = log_->PrepareSpares(); !status.ok()) return Exit(std::move(status));
@@ -452,7 +452,7 @@ void SimProcess::Flush() {
 raft::PeerPort::Link SimProcess::LinkTo(NodeId peer) const {
   if (env_.process_of(peer) == nullptr) return {};
   Link link = env_.net.LoadOf(id_, peer);
-  link.knows_calls = peer != options_.without_lessor;
+  link.connected = true;
   return link;
 }
 

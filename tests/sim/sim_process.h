@@ -41,9 +41,7 @@ struct MemberOptions {
   SimClock::Micros disk_min = 50;
   SimClock::Micros disk_max = 2000;
   SimClock::Micros apply_max = 300;
-  bool idle_time = true;             // Off, as beside a member of an earlier release.
-  raft::NodeId without_lessor = {};  // This member leads as release 0.6.0 does.
-  std::string name = {};             // If empty, this and the URL are derived from the ID.
+  std::string name = {};  // If empty, this and the URL are derived from the ID.
   std::string peer_url = {};
 };
 

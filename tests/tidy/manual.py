@@ -1,4 +1,4 @@
-"""The manual has what releases and sources refer to, and its index lists every page. Argument: the root of the tree."""
+"""The manual has what the sources refer to, and its index lists every page. Argument: the root of the tree."""
 
 import pathlib
 import re
@@ -7,46 +7,8 @@ from collections.abc import Iterator
 
 from links import anchors, prose
 
-# Named by the messages, alert rules, manifests and installed headers of a release. Remove none: a page that moves leaves
-# a link behind.
-RELEASED_PAGES = ["locks.md", "migration.md", "monitoring.md", "recipes.md", "repair.md", "runbook.md",
-                  "applications/client.md", "applications/recipes.md", "applications/sessions.md",
-                  "getting-started/containers.md", "getting-started/kubernetes.md", "operating/crashes.md",
-                  "operating/monitoring.md", "operating/repair.md", "operating/tracing.md", "operating/sizing.md",
-                  "from-etcd/bitnami.md"]
-RELEASED_SECTIONS = {
-    "getting-started/containers.md": {"kubernetes"},
-    "getting-started/kubernetes.md": {"lost-quorum"},
-    "operating/backups.md": {"when-a-backup-fails", "when-the-archive-is-damaged", "when-the-destination-fails"},
-    "operating/repair.md": {"repeated-repairs"},
-    "operating/runbook.md": {"a-copy-runs-or-a-member-has-moved", "a-degraded-member", "a-follower-lost-entries",
-                             "a-member-is-down", "a-member-lags", "a-slow-disk", "a-takeover-fails", "an-alarm-is-active",
-                             "corruption-and-divergence", "frequent-elections", "members-cannot-connect", "no-leader",
-                             "reclaim-space", "recover-from-lost-quorum", "replace-a-member", "requests-fail", "restore",
-                             "slow-watchers", "split-history", "too-many-connections"},
-    "operating/security.md": {"renew-revoke-rotate", "when-a-reload-fails"},
-    "operating/self-managed.md": {"settings-that-must-stay-correct", "when-a-member-waits", "when-the-size-differs"},
-    "operating/tenants.md": {"when-a-tenant-is-full"},
-    "operating/upgrades.md": {"rolling-upgrade"},
-}
 RUNBOOK = pathlib.Path("docs/operating/runbook.md")
 SOURCES = ["cmake", "cmd", "deploy", "jepsen", "kv", "proto", "raft", "tests", ".ci"]
-
-
-def destination(page: pathlib.Path) -> pathlib.Path:
-    moved = page.exists() and re.fullmatch(r"Moved to \[.*\]\((.*)\)\.\n", prose(page))
-    return page.parent / moved[1] if moved else page
-
-
-def missing_released_pages(docs: pathlib.Path) -> Iterator[str]:
-    return (f"a release names docs/{name}, which is missing" for name in RELEASED_PAGES if not destination(docs / name).exists())
-
-
-def missing_released_sections(docs: pathlib.Path) -> Iterator[str]:
-    for name, sections in RELEASED_SECTIONS.items():
-        page = destination(docs / name)
-        for section in sorted(sections - anchors(page) if page.exists() else sections):
-            yield f"a release names docs/{name}#{section}, which is missing"
 
 
 def alerts_without_their_section(root: pathlib.Path) -> Iterator[str]:
@@ -67,7 +29,7 @@ def unlisted_pages(docs: pathlib.Path) -> Iterator[str]:
     index = docs / "README.md"
     listed = {index, *(docs / link for link in re.findall(r"\]\(([^)#]+)", prose(index)))}
     for page in sorted(docs.rglob("*.md")):
-        if destination(page) not in listed and page.parent not in listed:
+        if page not in listed and page.parent not in listed:
             yield f"the index lacks {page.relative_to(docs)}"
 
 
@@ -84,8 +46,6 @@ def broken_paths_in_sources(root: pathlib.Path) -> Iterator[str]:
 
 
 def problems(root: pathlib.Path) -> Iterator[str]:
-    yield from missing_released_pages(root / "docs")
-    yield from missing_released_sections(root / "docs")
     yield from alerts_without_their_section(root)
     yield from unlisted_pages(root / "docs")
     yield from broken_paths_in_sources(root)

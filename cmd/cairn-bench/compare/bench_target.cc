@@ -15,13 +15,17 @@
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/ports.h"
 #include "jepsen/cluster/process.h"
+#include "kv/client/server_error.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
 namespace {
 
 absl::Status IgnoreAlreadyExists(const absl::Status& status) {
-  return MessageOf(status).ends_with("already exists") ? absl::OkStatus() : status;
+  return IsError(status, kv::client::ServerError::kUserExists) ||
+                 IsError(status, kv::client::ServerError::kRoleExists)
+             ? absl::OkStatus()
+             : status;
 }
 
 // Idempotent.

@@ -204,7 +204,7 @@ Json GoalResultData(const GoalResult& result) {
   const Goal& goal = *result.goal;
   const RoundStats& ratio = result.ratio;
   const char* const sign = goal.aim < goal.threshold ? "≤" : "≥";
-  return {{"name", goal.json_name.empty() ? goal.name : goal.json_name},
+  return {{"name", goal.name},
           {"label", goal.name},
           {"ours", FormatMetric(result.ours, goal.metric)},
           {"theirs", goal.theirs ? FormatMetric(result.theirs, goal.metric) : "–"},

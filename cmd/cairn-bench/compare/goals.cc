@@ -163,7 +163,6 @@ constexpr std::array kGoals = {
          .threshold = 1000,
          .aim = 700},
     Goal{.name = "put p99.9 in maintenance ÷ without",
-         .json_name = "put p99.9 beside chores ÷ without",
          .metric = Metric::kP999,
          .ours = {kCairn, kPutDuringMaintenance},
          .theirs = {{kCairn, kPutWithoutMaintenance}},

@@ -14,7 +14,6 @@ enum class Metric { kRate, kP50, kP99, kP999, kServerCpu, kMemory, kPeakMemory, 
 // A performance goal for cairn, usually relative to a baseline.
 struct Goal {
   std::string_view name;
-  std::string_view json_name = {};  // Overrides `name` in JSON, for compatibility.
   Metric metric = Metric::kRate;
   BenchComparison::Key ours;
   std::optional<BenchComparison::Key> theirs;  // Unset: the goal is absolute.

@@ -96,7 +96,7 @@ void LoadLogin::Attach(grpc::ClientContext& context) {
 
 void LoadLogin::OnError(const grpc::Status& status, kv::client::SteadyTime start) {
   // All requests in flight fail together; one login serves them all.
-  if (!kv::client::IsStaleToken(status.error_message()) || start < invalidated_at_.load()) return;
+  if (!IsStaleToken(kv::client::ErrorOf(status)) || start < invalidated_at_.load()) return;
   invalidated_at_ = std::chrono::steady_clock::now();
   endpoints_.login().Invalidate(Get().token);
 }

@@ -6,6 +6,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "kv/client/auth.h"
+#include "kv/client/server_error.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -13,9 +14,9 @@ namespace cairn::ctl {
 // Enables authentication. Like etcdctl, first grants the user root the role root if necessary.
 inline absl::Status EnableAuthWithRootRole(kv::client::Auth& auth, const kv::client::CallOptions& options) {
   absl::Status status = auth.Enable(options).status();
-  if (!MessageOf(status).ends_with("root user does not have root role")) return status;
+  if (!IsError(status, kv::client::ServerError::kRootLacksRole)) return status;
   absl::Status added = auth.RoleAdd("root", options).status();
-  if (!added.ok() && !MessageOf(added).ends_with("role name already exists")) return added;
+  if (!added.ok() && !IsError(added, kv::client::ServerError::kRoleExists)) return added;
   CAIRN_RETURN_IF_ERROR(auth.UserGrantRole("root", "root", options).status());
   return auth.Enable(options).status();
 }

@@ -73,8 +73,7 @@ extern const CliCommand kRoleAddCommand, kRoleDeleteCommand, kRoleGetCommand, kR
     kRoleGrantPermissionCommand, kRoleRevokePermissionCommand;
 extern const CliCommand kCertInitCommand, kCertIssueCommand, kCertRenewCommand;
 extern const CliCommand kClusterUpCommand, kClusterStatusCommand, kClusterDownCommand, kClusterEnvCommand,
-    kClusterKillCommand, kClusterRestartCommand, kClusterLogsCommand, kClusterResizeCommand,
-    kClusterFinishUpgradeCommand;
+    kClusterKillCommand, kClusterRestartCommand, kClusterLogsCommand, kClusterResizeCommand;
 extern const CliCommand kFileHashCommand, kVersionCommand, kCompletionCommand;
 
 // The output of `cairnctl version` and `cairnctl --version`.

@@ -90,7 +90,6 @@ constexpr std::array kCairnctlCommands = {&kLsCommand,
                                           &kClusterRestartCommand,
                                           &kClusterLogsCommand,
                                           &kClusterResizeCommand,
-                                          &kClusterFinishUpgradeCommand,
                                           &kVersionCommand,
                                           &kCompletionCommand};
 

@@ -13,6 +13,7 @@
 #include "cmd/cairnctl/launcher/small_file.h"
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
+#include "kv/client/server_error.h"
 #include "kv/tls/certificate_directory.h"
 #include "raft/base/status.h"
 
@@ -52,7 +53,7 @@ absl::StatusOr<std::vector<std::string>> LocalNodeFlags(const ClusterLayout& lay
 }
 
 bool IsMissingLogin(const absl::Status& status) {
-  return MessageOf(status).starts_with("etcdserver: user name is empty");
+  return IsError(status, kv::client::ServerError::kUserEmpty);
 }
 
 absl::Status EnableCertificateLogin(kv::client::Auth& auth, const kv::client::CallOptions& options) {

@@ -5,7 +5,7 @@
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/assert.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {

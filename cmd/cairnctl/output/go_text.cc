@@ -7,7 +7,8 @@
 #include <charconv>
 #include <cmath>
 
-#include "raft/base/utf8.h"
+#include "kv/model/text.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {
@@ -35,31 +36,6 @@ void AppendEscaped(std::string& out, char32_t point) {
   } else {
     out += fmt::format("\\U{:08x}", value);
   }
-}
-
-// Terminal control codes, line separators and bidirectional controls.
-bool IsControl(char32_t point) {
-  return point < 0x20 || (point >= 0x7f && point < 0xa0) || (point >= 0x2028 && point <= 0x202e) ||
-         (point >= 0x2066 && point <= 0x2069);
-}
-
-// `keep` can exempt a character, given its first byte and whether it is valid UTF-8.
-std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char byte, bool valid)) {
-  std::string out;
-  while (!bytes.empty()) {
-    const auto [length, point] = DecodeUtf8(bytes);
-    const auto first = static_cast<unsigned char>(bytes[0]);
-    const std::size_t taken = std::max<std::size_t>(length, 1);
-    if ((length > 0 && !IsControl(point)) || keep(first, length > 0)) {
-      out += bytes.substr(0, taken);
-    } else if (length == 0) {
-      out += fmt::format("\\x{:02x}", first);
-    } else {
-      AppendEscaped(out, point);
-    }
-    bytes.remove_prefix(taken);
-  }
-  return out;
 }
 
 // Parses exactly `digits` digits at the start of `text`.
@@ -140,16 +116,17 @@ std::string Quoted(std::string_view bytes) {
 }
 
 std::string Printable(std::string_view bytes) {
-  return EscapeControls(bytes, [](unsigned char, bool) { return false; });
+  return kv::EscapeControls(bytes, AppendEscaped, [](unsigned char, bool) { return false; });
 }
 
 std::string PrintableLines(std::string_view bytes) {
-  return EscapeControls(bytes, [](unsigned char byte, bool) { return byte == '\n' || byte == '\t'; });
+  return kv::EscapeControls(bytes, AppendEscaped,
+                            [](unsigned char byte, bool) { return byte == '\n' || byte == '\t'; });
 }
 
 std::string PrintableName(std::string_view bytes) {
-  return EscapeControls(bytes,
-                        [](unsigned char byte, bool valid) { return valid ? byte == 0 : byte >= 0xa0; });
+  return kv::EscapeControls(bytes, AppendEscaped,
+                            [](unsigned char byte, bool valid) { return valid ? byte == 0 : byte >= 0xa0; });
 }
 
 std::optional<Unquoted> Unquote(std::string_view text) {

@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/kubernetes_value.h"
 #include "kv/model/text.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/kubernetes_value.h"
-#include "raft/base/utf8.h"
 #include "raft/json/json.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {

@@ -67,7 +67,6 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/grpc.health.v1.Health/Watch", kNothing},
     {kClientRpc, "/cairn.v1.Members/Replace", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Resize", kRoot, kAudited},
-    {kClientRpc, "/cairn.v1.Members/RaiseVersion", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Version", kNothing},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kRoot},
     {kClientRpc, "/cairn.v1.History/Resolve", kUser},
@@ -97,12 +96,9 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kNothing},  // Returns nothing.
     // Checks the caller's incarnation, as a Raft stream does.
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kNothing},
-    {kPeerRpc, "/cairn.kv.v1.Watches/ShareQuietRanges", kNothing},  // Likewise.
-    {kPeerRpc, "/cairn.kv.v1.PeerReports/Exchange", kNothing},      // Ask, Probe and Compare in one call.
-    {kPeerRpc, "/cairn.kv.v1.Survey/Ask", kNothing},                // Exchanges what a Raft handshake does.
+    {kPeerRpc, "/cairn.kv.v1.PeerReports/Exchange", kNothing},  // Ask, Probe and Compare in one call.
     {kPeerRpc, "/cairn.kv.v1.Enrollment/Probe", kNothing},
     {kPeerRpc, "/cairn.kv.v1.Enrollment/Enroll", kNothing},  // Checks the caller's certificate or secret.
-    {kPeerRpc, "/cairn.kv.v1.MemberHealth/Compare", kNothing},
 
     // The gateway's paths have no rows: each request becomes one of the RPCs above.
     {kHttp, "/version", kNothing},

@@ -98,7 +98,6 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kClientRpc, "/grpc.health.v1.Health/Watch", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Replace", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Resize", kTakenOver},
-    {kClientRpc, "/cairn.v1.Members/RaiseVersion", kLoaded},
     {kClientRpc, "/cairn.v1.Members/Version", kAlways},
     {kClientRpc, "/cairn.v1.Integrity/Digest", kWithUsers},
     {kClientRpc, "/cairn.v1.History/Resolve", kKeys},
@@ -126,12 +125,9 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Repair/Call", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Clocks/Read", kAlways},
-    {kPeerRpc, "/cairn.kv.v1.Watches/ShareQuietRanges", kAlways},
     {kPeerRpc, "/cairn.kv.v1.PeerReports/Exchange", kAlways},
-    {kPeerRpc, "/cairn.kv.v1.Survey/Ask", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Enrollment/Probe", kAlways},
     {kPeerRpc, "/cairn.kv.v1.Enrollment/Enroll", kTakenOver},
-    {kPeerRpc, "/cairn.kv.v1.MemberHealth/Compare", kAlways},
 
     // The linearizable checks of /health and /readyz fail where Range is rejected.
     {kHttp, "/version", kAlways},

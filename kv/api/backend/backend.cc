@@ -37,9 +37,19 @@ absl::Status Backend::CheckHasKeys() const {
   return CheckPhase(Surface::kClientRpc, "/etcdserverpb.KV/Range", phase());
 }
 
+bool Backend::IsUnlisted() const {
+  return IsLearner() && deps.members()->Find(raft::NodeId{deps.identity.member_id}) == nullptr;
+}
+
+absl::Status Backend::CheckVoter() const {
+  if (!IsLearner()) return absl::OkStatus();
+  if (IsUnlisted()) return errors::CatchingUp();
+  return IsLearner() ? errors::NotSupportedForLearner() : absl::OkStatus();  // It may just have been listed.
+}
+
 bool Backend::IsUninitialized() const {
   // A new member replays the cluster's past, including the time before `auth enable`.
-  if (IsLearner() && deps.members()->Find(raft::NodeId{deps.identity.member_id}) == nullptr) return true;
+  if (IsUnlisted()) return true;
   if (deps.reader.current_revision() > kFirstRevision || !deps.maintenance.digest) return false;
   const std::optional<StateDigest> latest = deps.maintenance.digest(raft::Index{0});
   return latest && latest->index == raft::Index{0};

@@ -58,6 +58,10 @@ struct Backend {
   }
 
   [[nodiscard]] bool IsLearner() const { return deps.cluster.is_learner && deps.cluster.is_learner(); }
+  // Whether the member has yet to apply its own addition. It then has only the cluster's past.
+  [[nodiscard]] bool IsUnlisted() const;
+  // Fails on a learner. A member that is unlisted may be a voter, so it gives an error that clients retry.
+  [[nodiscard]] absl::Status CheckVoter() const;
 
   // Whether this member has applied nothing, or not yet its own addition. Its store then says nothing about
   // the cluster's, so even a serializable read needs a read barrier.

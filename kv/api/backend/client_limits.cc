@@ -30,20 +30,41 @@ int MaxDescriptor() {
 
 }  // namespace
 
+bool CountLimit::MayAdd(const Holder& holder) {
+  const absl::MutexLock lock(&mu_);
+  if (count_ < limit_) return true;
+  SharedLimit::Share share = excess_.TryTake(holder, 1);
+  if (share == nullptr) return false;
+  granted_.push_back(std::move(share));
+  return true;
+}
+
+void CountLimit::SetCount(std::size_t count) {
+  const absl::MutexLock lock(&mu_);
+  count_ = count;
+  // Which ones have ended is not known. The oldest grants stay, since they are those of the cause.
+  while (!granted_.empty() && limit_ + granted_.size() > count) granted_.pop_back();
+}
+
+std::size_t CountLimit::count() const {
+  const absl::MutexLock lock(&mu_);
+  return count_;
+}
+
 ClientLimits::ClientLimits(const ApiOptions& options, const Hub& hub)
     : streams(options.max_streams),
       stream_request_bytes(options.max_request_bytes_in_flight),
       renewals(options.max_waiting_requests),
       json_calls(options.max_json_calls),
+      leases(options.max_leases, options.max_leases / 64),
+      sessions(options.max_sessions, options.max_sessions / 8),
       hub_(hub),
-      max_leases_(options.max_leases),
-      scarce_from_(
-          options.quota_bytes > 0
-              ? std::min(max_leases_ / 2, static_cast<std::size_t>(options.quota_bytes / kQuotaBytesPerLease))
-              : max_leases_ / 2),
+      scarce_from_(options.quota_bytes > 0
+                       ? std::min(options.max_leases / 2,
+                                  static_cast<std::size_t>(options.quota_bytes / kQuotaBytesPerLease))
+                       : options.max_leases / 2),
       max_descriptor_(MaxDescriptor()),
-      connections_(static_cast<std::size_t>(max_descriptor_)),
-      excess_leases_(options.max_leases / 64) {}
+      connections_(static_cast<std::size_t>(max_descriptor_)) {}
 
 int ClientLimits::max_reserved_descriptor() const {
   return max_descriptor_ + std::min(max_descriptor_, kOwnDescriptors) / kReservedDescriptorsDivisor;
@@ -57,34 +78,17 @@ bool ClientLimits::MayConnect(const Holder& holder, int descriptor) {
   return false;
 }
 
-bool ClientLimits::MayGrantLease(const Holder& holder) {
-  const absl::MutexLock lock(&mu_);
-  if (leases_ < max_leases_) return true;
-  SharedLimit::Share share = excess_leases_.TryTake(holder, 1);
-  if (share == nullptr) return false;
-  excess_grants_.push_back(std::move(share));
-  return true;
-}
-
-bool ClientLimits::AreLeasesScarce() const {
-  const absl::MutexLock lock(&mu_);
-  return leases_ >= scarce_from_;
-}
-
-void ClientLimits::Tick(Clock::time_point now, std::size_t leases) {
-  {
-    const absl::MutexLock lock(&mu_);
-    leases_ = leases;
-    // Which leases have ended is not known. The oldest grants stay, since they are those of the cause.
-    while (!excess_grants_.empty() && max_leases_ + excess_grants_.size() > leases) excess_grants_.pop_back();
-  }
+void ClientLimits::Tick(Clock::time_point now, Counts counts) {
+  leases.SetCount(counts.leases);
+  sessions.SetCount(counts.sessions);
   if (now < next_observation_) return;
   next_observation_ = now + kObservationInterval;
   Observe("connections", connections_.state(), now);
   Observe("http2_bytes", http2_bytes.state(), now);
   Observe("json_calls", json_calls.state(), now);
-  Observe("leases", excess_leases_.state(), now);
+  Observe("leases", leases.state(), now);
   Observe("renewals", renewals.state(), now);
+  Observe("sessions", sessions.state(), now);
   Observe("stream_request_bytes", stream_request_bytes.state(), now);
   Observe("streams", streams.state(), now);
   Observe("waiting_requests", waiting_requests.state(), now);

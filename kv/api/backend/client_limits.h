@@ -15,6 +15,27 @@
 
 namespace cairn::kv::api {
 
+// Limits the number of leases, or of sessions. They have no owner, so only those beyond the cluster's limit
+// are shared out. Thread-safe.
+class CountLimit {
+ public:
+  // About `margin` more are granted, and more still to clients that have taken few of those.
+  CountLimit(std::size_t limit, std::size_t margin) : limit_(limit), excess_(margin) {}
+
+  [[nodiscard]] bool MayAdd(const Holder& holder);
+  void CountRejection(const Holder& holder) { excess_.CountRejection(holder); }
+  void SetCount(std::size_t count);
+  [[nodiscard]] std::size_t count() const;
+  [[nodiscard]] LimitState state() const { return excess_.state(); }
+
+ private:
+  const std::size_t limit_;
+  SharedLimit excess_;
+  mutable absl::Mutex mu_;
+  std::size_t count_ ABSL_GUARDED_BY(mu_) = 0;
+  std::deque<SharedLimit::Share> granted_ ABSL_GUARDED_BY(mu_);  // Of the excess; the oldest first.
+};
+
 // The limits that a member's clients share (docs/operating/sizing.md), and who exhausts them. Thread-safe.
 class ClientLimits {
  public:
@@ -34,14 +55,15 @@ class ClientLimits {
     return connections_.Take(holder, 1);
   }
 
-  // A lease has no owner, so only the grants beyond the cluster's limit are shared out.
-  [[nodiscard]] bool MayGrantLease(const Holder& holder);
   // Whether there are half as many leases as the limit, or one for each KiB of the store's quota.
-  [[nodiscard]] bool AreLeasesScarce() const;
-  void CountLeaseRejection(const Holder& holder) { excess_leases_.CountRejection(holder); }
+  [[nodiscard]] bool AreLeasesScarce() const { return leases.count() >= scarce_from_; }
 
+  struct Counts {
+    std::size_t leases = 0;
+    std::size_t sessions = 0;
+  };
   // Logs the shortages.
-  void Tick(Clock::time_point now, std::size_t leases);
+  void Tick(Clock::time_point now, Counts counts);
 
   struct Report {
     LimitState state;
@@ -55,6 +77,8 @@ class ClientLimits {
   SharedLimit stream_request_bytes;  // Requests that a stream keeps, as Lock does.
   SharedLimit renewals;              // Pending ones, beyond the first of each stream.
   SharedLimit json_calls;
+  CountLimit leases;
+  CountLimit sessions;
   RejectionRecord waiting_requests;
   RejectionRecord http2_bytes;
 
@@ -62,15 +86,11 @@ class ClientLimits {
   void Observe(std::string_view name, LimitState state, Clock::time_point now);
 
   const Hub& hub_;
-  const std::size_t max_leases_;
   const std::size_t scarce_from_;
   const int max_descriptor_;
   SharedLimit connections_;
-  SharedLimit excess_leases_;
   Clock::time_point next_observation_;  // Used by Tick() only.
   mutable absl::Mutex mu_;
-  std::size_t leases_ ABSL_GUARDED_BY(mu_) = 0;                        // At the last tick.
-  std::deque<SharedLimit::Share> excess_grants_ ABSL_GUARDED_BY(mu_);  // The oldest first.
   std::map<std::string_view, Report> reports_ ABSL_GUARDED_BY(mu_);
 };
 

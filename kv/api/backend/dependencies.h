@@ -50,9 +50,7 @@ struct ClusterDependencies {
   MemberChanges* changes = nullptr;                // Null: membership changes are rejected.
   std::function<std::string()> genesis = nullptr;  // The encoded initial membership, for joining members.
   std::function<bool()> is_learner = nullptr;      // Called for each RPC. Empty: not a learner.
-  std::function<ClusterVersion()> version = [] { return kFirstClusterVersion; };
-  // OK if every member supports the version. May block. Empty: there is no other member.
-  std::function<absl::Status(ClusterVersion)> check_support = nullptr;
+  std::function<ClusterVersion()> version = [] { return kSupportedClusterVersion; };
   bool self_managed = false;
   absl::Status allows_auth = {};  // Why authentication must not be enabled.
   // See StartGate::Confirm. Empty: the member serves from its start.

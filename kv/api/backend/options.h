@@ -66,6 +66,8 @@ struct ApiOptions {
   // Shorter TTLs are raised to this.
   std::int64_t min_lease_ttl_seconds = 2;
   std::size_t max_leases = 2'000'000;  // Checked ten times a second, so a burst of grants can exceed it.
+  // Likewise. It is half of what the applier allows, so that one client cannot use up the others' sessions.
+  std::size_t max_sessions = 50'000;
 
   // Limit for a Range or read-only transaction; a larger response fails with ResourceExhausted.
   std::size_t max_response_bytes = kMaxResponseBytes;

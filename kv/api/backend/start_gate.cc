@@ -2,10 +2,13 @@
 
 #include <utility>
 
+#include "kv/model/errors.h"
+
 namespace cairn::kv::api {
 
 void StartGate::Hold(Call call, Clock::duration leaderless) {
   if (leaderless >= call.leaderless_limit) return call.resume(call.if_leaderless);
+  if (call.fails_over && catches_up_ && !is_open()) return call.resume(errors::CatchingUp());
   absl::ReleasableMutexLock lock(&mu_);
   if (is_open() || stopped_) {
     lock.Release();

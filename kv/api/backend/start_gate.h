@@ -16,7 +16,7 @@ namespace cairn::kv::api {
 // Holds client calls from a member's start until its state is known to be current. Without it, a client that
 // returns at once could read an older revision than before, get a member list without URLs, or hear "no
 // leader" from a healthy cluster. etcd keeps its port silent for that time. cairn cannot, because diagnosis
-// and backups must work without a quorum. If the start lasts, a Diversion keeps balanced calls from arriving.
+// and backups must work without a quorum. If the start lasts, held handshakes keep balanced calls away.
 //
 // The limits on requests in flight and on the port's memory bound the held calls. Thread-safe.
 class StartGate : public std::enable_shared_from_this<StartGate> {
@@ -32,6 +32,7 @@ class StartGate : public std::enable_shared_from_this<StartGate> {
     // the state that there is.
     Clock::duration leaderless_limit = Clock::duration::max();
     absl::Status if_leaderless = {};
+    bool fails_over = false;  // Its client tries another member if this one says that it catches up.
     const std::atomic<bool>* cancelled = nullptr;
     absl::AnyInvocable<void(absl::Status)> resume = nullptr;  // Called once, on any thread.
   };
@@ -40,6 +41,9 @@ class StartGate : public std::enable_shared_from_this<StartGate> {
   explicit StartGate(Confirm confirm) : confirm_(std::move(confirm)), open_(confirm_ == nullptr) {}
 
   [[nodiscard]] bool is_open() const { return open_.load(std::memory_order_acquire); }
+
+  // Whether other members serve while this one does not.
+  void SetCatchingUp(bool catches_up) { catches_up_ = catches_up; }
 
   // `leaderless` is how long the member has lacked a leader.
   void Hold(Call call, Clock::duration leaderless) ABSL_LOCKS_EXCLUDED(mu_);
@@ -53,6 +57,7 @@ class StartGate : public std::enable_shared_from_this<StartGate> {
 
   const Confirm confirm_;
   std::atomic<bool> open_;
+  std::atomic<bool> catches_up_ = false;
   absl::Mutex mu_;
   bool confirming_ ABSL_GUARDED_BY(mu_) = false;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

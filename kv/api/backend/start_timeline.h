@@ -1,9 +1,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
-
-#include "kv/api/port/http2/diversion.h"
 
 namespace cairn::kv::api {
 
@@ -12,6 +11,13 @@ namespace cairn::kv::api {
 class StartTimeline {
  public:
   using Clock = std::chrono::steady_clock;
+
+  // Handshakes are held in the last two modes.
+  enum class Mode : std::uint8_t {
+    kAlone,      // No other member is known to serve.
+    kUndecided,  // The first moments of a start.
+    kCatchesUp,
+  };
 
   // A running cluster reaches a member within this time, also if it dials late. With kConfirmTime it stays
   // below etcdctl's dial timeout of 2 s.
@@ -25,7 +31,7 @@ class StartTimeline {
       : started_(started), leaderless_limit_(leaderless_limit) {}
 
   // Call periodically while the member does not serve. `follows`: another member is its leader.
-  Diversion::Mode Step(Clock::time_point now, bool follows);
+  Mode Step(Clock::time_point now, bool follows);
 
  private:
   const Clock::time_point started_;

@@ -60,6 +60,7 @@ struct ClientConnection {
   }
 
   std::string address;
+  bool is_own_client = false;              // cairn's, without a proxy between.
   std::optional<std::string> common_name;  // Of a certificate that may identify the user.
   std::string last_user;                   // For calls that are rejected before they are authenticated.
   raft::Flow last_flow;                    // For calls that wait before they are authenticated.

@@ -95,7 +95,6 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
      .allowed_at_start = true},
     {.service = services::kMembers, .name = "Replace", .urgent = true},
     {.service = services::kMembers, .name = "Resize", .urgent = true},
-    {.service = services::kMembers, .name = "RaiseVersion", .urgent = true},
     {.service = services::kMembers,
      .name = "Version",
      .allowed_on_learner = true,

@@ -63,7 +63,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 71;
+inline constexpr std::size_t kMethods = 70;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

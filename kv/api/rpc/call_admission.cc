@@ -9,7 +9,7 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -65,7 +65,7 @@ StartGate::Clock::duration HoldBeforeRetry(const Backend& backend, const CallCon
 
 }  // namespace
 
-// These calls are those that the Diversion has not sent elsewhere, above all while there is no leader.
+// These calls are those that no held handshake has kept away, above all while there is no leader.
 //
 // A held call has had no effect. etcd's Go client spreads its calls over all members whose port is open, so
 // it gets an error that it retries on the next one; other clients would report any error, so they wait. A
@@ -77,16 +77,19 @@ void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_vie
   const bool is_go_client = !call.metadata.api_version.empty();
   // A renewal counts once the leader has it, however long this member needs to catch up. Other clients than
   // etcd's would not take it elsewhere.
-  if (method.forwarded_when_stalled && !is_go_client) return resume(absl::OkStatus());
+  const bool is_unlisted = backend.IsUnlisted();
+  if (method.forwarded_when_stalled && !is_go_client && !is_unlisted) return resume(absl::OkStatus());
   const auto limit =
       is_go_client ? std::max(backend.started + kOrdinaryStart, now + HoldBeforeRetry(backend, call, now))
                    : now + kHoldTimeouts * backend.options.leader_timeout;
   StartGate::Call held{.deadline = std::min(call.deadline, limit),
                        .at_deadline = is_go_client ? RetriedByGoClient() : errors::Timeout(),
+                       .fails_over = call.metadata.require_leader && call.connection->is_own_client,
                        .cancelled = &cancelled,
                        .resume = std::move(resume)};
   if (!call.metadata.require_leader) {
-    if (!NeedsQuorum(backend, method, request)) held.leaderless_limit = backend.options.min_stream_grace;
+    if (!is_unlisted && !NeedsQuorum(backend, method, request))
+      held.leaderless_limit = backend.options.min_stream_grace;
   } else if (!is_go_client && !TakesNoLeaderAsFinal(method)) {
     held.leaderless_limit = RequestGrace(backend.options);
     held.if_leaderless = errors::NoLeader();
@@ -124,7 +127,7 @@ absl::Status CallAdmission::Check() {
                               valid_version ? std::string_view(call_.metadata.api_version) : "");
   if (!valid_version) return InvalidClientApiVersion();
   if (LacksRequiredLeader(backend, call_.context)) return errors::NoLeader();
-  if (!call_.info().allowed_on_learner && backend.IsLearner()) return errors::NotSupportedForLearner();
+  CAIRN_RETURN_IF_ERROR(CheckRole(backend, call_.method));
   CAIRN_RETURN_IF_ERROR(backend.CheckServes(call_.method));
   if (call_.deadline <= steady_clock::now()) return DeadlinePassed();
   CAIRN_ASSIGN_OR_RETURN(call_.session, call_.metadata.session.SequenceFor(call_.info()));
@@ -156,7 +159,7 @@ Awaitable CallAdmission::WaitForStart(CallWaiter& waiter) {
 
 absl::Status CallAdmission::Recheck() const {
   if (call_.backend.stopping.load()) return errors::Stopped();
-  if (!call_.info().allowed_on_learner && call_.backend.IsLearner()) return errors::NotSupportedForLearner();
+  CAIRN_RETURN_IF_ERROR(CheckRole(call_.backend, call_.method));
   return call_.backend.CheckServes(call_.method);
 }
 

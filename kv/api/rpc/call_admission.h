@@ -40,6 +40,13 @@ inline bool WaitsForStart(const Backend& backend, MethodIndex index) {
   return !Methods()[index].allowed_at_start && !Methods()[index].allowed_in_quarantine;
 }
 
+// Rejects a call that a learner does not serve. One that waits for the start is checked after that.
+inline absl::Status CheckRole(const Backend& backend, MethodIndex index) {
+  const bool is_allowed =
+      Methods()[index].allowed_on_learner || (backend.IsUnlisted() && WaitsForStart(backend, index));
+  return is_allowed ? absl::OkStatus() : backend.CheckVoter();
+}
+
 // Calls `resume` on any thread: with OK if the call may go on. `request` is empty for a stream.
 void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_view request,
                       const std::atomic<bool>& cancelled, absl::AnyInvocable<void(absl::Status)> resume);

@@ -82,7 +82,7 @@ void CallTelemetry::RecordLoad(const CallAuth& auth, const absl::Status& status,
                                trace::Time now) const {
   if (call_.info().service == services::kDiagnosis) return;  // `top` would list itself.
   if (auth.decided()) connection_->last_user = auth.caller().principal.user;
-  const bool rejected = !status.ok() && status.message() == errors::TooManyRequests().message();
+  const bool rejected = !status.ok() && status == errors::TooManyRequests();
   const std::string_view key = FirstKey();
   if (auth.decided()) call_.backend.CountForQuota(key, status);
   load_.Add({.user = connection_->last_user, .address = connection_->address, .prefix = usage::PrefixOf(key)},

@@ -101,7 +101,8 @@ void Poller::Run() {
   while (!ending_ || calls_ > 0) {
     if (!has_more_events && !http2_.has_turns() && !HasPacedWork()) {
       if (round_interval_.get().count() > 0) std::this_thread::sleep_until(now + round_interval_.get());
-      const bool is_idle = calls_ == 0 && !options_.on_tick && !http2_.holds_handshakes();
+      const bool is_idle =
+          calls_ == 0 && !options_.on_tick && !http2_.holds_handshakes() && backend_.start_gate->is_open();
       loop_.RunOneUntil(is_idle ? next_tick + kIdleTickDelay : next_tick);
     }
     has_more_events = loop_.RunReady();
@@ -128,6 +129,7 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   const auto milliseconds = now.time_since_epoch() / std::chrono::milliseconds(1);
   quiet_.Advance(raft::MonotonicTime{static_cast<std::uint64_t>(milliseconds)});
   http2_.Tick(now);
+  for (const auto& [owner, on_tick] : tickers_) on_tick(now);
   CancelStalledResponses(now);
   if (backend_.limits.streams.is_reclaiming()) NotifyStreams(&StreamObserver::OnStreamsReclaimed);
   ReauthorizeStreams();

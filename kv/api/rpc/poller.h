@@ -140,6 +140,11 @@ class Poller final : public CallReceiver {
   void StreamBegan(StreamObserver& stream) { streams_.insert(&stream); }
   void StreamEnded(StreamObserver& stream) { streams_.erase(&stream); }
 
+  // Calls `on_tick` about every kTick until RemoveTicker(), which must not be called from it.
+  using Ticker = std::function<void(std::chrono::steady_clock::time_point)>;
+  void AddTicker(const void* owner, Ticker on_tick) { tickers_[owner] = std::move(on_tick); }
+  void RemoveTicker(const void* owner) { tickers_.erase(owner); }
+
   // As in ServerCall::TrackLargeResponse().
   void TrackResponse(CallStream& stream, bool is_chunk);
   void UntrackResponse(CallStream& stream) { large_responses_.erase(&stream); }
@@ -169,6 +174,7 @@ class Poller final : public CallReceiver {
   RoundInterval round_interval_;
   bool ending_ = false;
   std::unordered_set<StreamObserver*> streams_;
+  std::unordered_map<const void*, Ticker> tickers_;
   struct LargeResponse {
     std::chrono::steady_clock::time_point began;
     bool is_chunk = false;

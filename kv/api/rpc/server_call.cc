@@ -8,7 +8,7 @@
 #include "kv/api/rpc/call_telemetry.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv::api {
 
@@ -45,8 +45,8 @@ void ServerCall::AdmitStream() {
 
 absl::Status ServerCall::CheckServesStream() {
   const MethodInfo& method = Methods()[method_];
-  if (!method.allowed_on_learner && backend().IsLearner())
-    return ForGoClient(errors::NotSupportedForLearner(), method, context_.metadata.api_version);
+  if (absl::Status role = CheckRole(backend(), method_); !role.ok())
+    return ForGoClient(std::move(role), method, context_.metadata.api_version);
   absl::Status serves = backend().CheckServes(method_);
   if (!serves.ok() && !(serves == errors::Stalled() && method.forwarded_when_stalled)) return serves;
   return LacksRequiredLeader(backend(), context_) ? errors::NoLeader() : absl::OkStatus();

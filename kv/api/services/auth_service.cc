@@ -9,7 +9,6 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/internal_request.h"
-#include "kv/api/services/raise_version.h"
 #include "kv/api/services/results.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
@@ -52,22 +51,9 @@ Awaitable HashPasswordInto(UnaryCall& call, const std::string& password, AuthCha
                         change.mutable_password_hash());
 }
 
-bool ClusterHasAuth(UnaryCall& call) {
-  return call.backend().deps.cluster.version() >= kClusterVersionWithAuth;
-}
-
 // Only the hash of `password` is replicated.
 Task Replicate(UnaryCall& call, AuthChange change, const std::string* password = nullptr) {
   if (password != nullptr) CAIRN_CO_RETURN_IF_ERROR(co_await HashPasswordInto(call, *password, change));
-  if (!ClusterHasAuth(call)) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());  // This member may lag.
-  if (!ClusterHasAuth(call)) {
-    // Raising the version rules out older binaries, so a change that fails or does nothing must not raise it.
-    const auth::State initial;
-    CAIRN_CO_ASSIGN_OR_RETURN(const auth::State after, auth::StateAfter(initial, change));
-    if (after.revision == initial.revision)
-      co_return call.Respond(call.backend().deps.reader.current_revision(), {});
-    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseClusterVersion(call, kClusterVersionWithAuth));
-  }
   const Awaitable applied = call.Propose(CommandKind::kAuthChange, change.SerializeAsString());
   CAIRN_CO_RETURN_IF_ERROR(co_await applied);
   co_return call.Respond(call.result());

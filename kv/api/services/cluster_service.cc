@@ -13,7 +13,6 @@
 #include "cairn/members.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
-#include "kv/api/services/raise_version.h"
 #include "kv/api/services/results.h"
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
@@ -194,15 +193,5 @@ cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
 }
 
 Task ServeVersion(UnaryCall& call) { return call.Respond(DescribeVersion(call.backend())); }
-
-Task ServeRaiseVersion(UnaryCall& call) {
-  CAIRN_CO_RETURN_IF_ERROR(call.Parse<cairn::v1::VersionRequest>().status());
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());  // The version and the members may be stale here.
-  if (call.backend().deps.cluster.version() < kSupportedClusterVersion) {
-    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseClusterVersion(call, kSupportedClusterVersion));
-    CAIRN_CO_RETURN_IF_ERROR(call.result().status);
-  }
-  co_return call.Respond(DescribeVersion(call.backend()));
-}
 
 }  // namespace cairn::kv::api

@@ -16,7 +16,6 @@ Task ServeMemberUpdate(UnaryCall& call);
 Task ServeMemberPromote(UnaryCall& call);
 Task ServeMemberReplace(UnaryCall& call);
 Task ServeResize(UnaryCall& call);
-Task ServeRaiseVersion(UnaryCall& call);
 
 // These functions read local state.
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend);

@@ -240,14 +240,4 @@ absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, cons
   return absl::OkStatus();
 }
 
-bool IsLackOfSpace(const absl::Status& status) {
-  return MessageOf(status).starts_with(MessageOf(errors::NoSpace()));
-}
-
-std::string PlaceholderTxn() {
-  etcdserverpb::TxnRequest txn;
-  txn.add_success();
-  return txn.SerializeAsString();
-}
-
 }  // namespace cairn::kv::api

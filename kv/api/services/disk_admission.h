@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <string>
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/backend.h"
@@ -28,11 +27,5 @@ DiskDemand DemandOf(const etcdserverpb::RequestOp& op);
 // that error names a command that does.
 absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
                             const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim);
-[[nodiscard]] bool IsLackOfSpace(const absl::Status& status);  // Whether it is that error.
-
-// Only the applier knows whether a request in a session is a retry of one that took effect. So this
-// transaction is proposed under the sequence number of a request that does not fit. It changes nothing and
-// fails with errors::KeyNotFound(), unless the session has an earlier result.
-std::string PlaceholderTxn();
 
 }  // namespace cairn::kv::api

@@ -53,7 +53,6 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"etcdserverpb.Cluster", "MemberPromote", &ServeMemberPromote},
     {"cairn.v1.Members", "Replace", &ServeMemberReplace},
     {"cairn.v1.Members", "Resize", &ServeResize},
-    {"cairn.v1.Members", "RaiseVersion", &ServeRaiseVersion},
     {"cairn.v1.Members", "Version", &ServeVersion},
     {"cairn.v1.Integrity", "Digest", &ServeDigest},
     {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},

@@ -184,7 +184,7 @@ Task ServeRange(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<RangeRequest>());
   CAIRN_CO_RETURN_IF_ERROR(CheckRange(*request));
   if (!request->serializable()) {
-    if (call.backend().IsLearner()) co_return errors::NotSupportedForLearner();
+    CAIRN_CO_RETURN_IF_ERROR(call.backend().CheckVoter());
     CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   } else if (call.backend().IsUninitialized()) {
     CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());

@@ -141,7 +141,7 @@ Task ServeLeaseGrant(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseGrantRequest>());
   if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
   CAIRN_CO_RETURN_IF_ERROR(CheckTenantLeases(call));
-  if (!call.backend().limits.MayGrantLease(call.holder()))
+  if (!call.backend().limits.leases.MayAdd(call.holder()))
     co_return TooManyLeases(call.backend().options.max_leases);
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, kLeaseCost));
   // A collision of a random ID is retried, except in a session, which would replay the stored error.

@@ -18,6 +18,7 @@ constexpr std::int64_t kDefaultSessionTtlSeconds = 60;
 Task ServeSessionOpen(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::OpenSessionRequest>());
   if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
+  if (!call.backend().limits.sessions.MayAdd(call.holder())) co_return errors::TooManySessions();
   // The random ID and this member's minimum TTL are resolved before proposing, as for a lease.
   kv::v1::OpenSession open;
   open.set_id(RandomLeaseId().value());

@@ -8,6 +8,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/services/disk_admission.h"
 #include "kv/apply/authorize.h"
+#include "kv/apply/session.h"
 #include "kv/apply/space_cost.h"
 #include "kv/model/errors.h"
 
@@ -82,11 +83,10 @@ Task AwaitDisk(UnaryCall& call, DiskDemand demand) {
     return KvResult();
   };
   const absl::Status claimed = co_await call.RunOn(call.backend().disk_worker, wait);
-  if (!call.in_session() || !IsLackOfSpace(claimed)) co_return claimed;
-  const std::string placeholder = PlaceholderTxn();
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn, placeholder));
+  if (!call.in_session() || !absl::IsResourceExhausted(claimed)) co_return claimed;
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn, kPlaceholderTxn));
   if (call.result().status.ok()) co_return absl::OkStatus();
-  co_return call.result().status == errors::KeyNotFound() ? claimed : call.result().status;
+  co_return call.result().status == errors::NoSpace() ? claimed : call.result().status;
 }
 
 Task CheckDisk(UnaryCall& call, const DiskDemand& demand) {

@@ -24,8 +24,8 @@ struct Batch {
   std::vector<pb::Compare> fence = {};  // The consumer is still a member, and the offset has not moved.
 };
 
-// A member of a consumer group (docs/recipes.md). Poll() joins the group, also after a lost lease.
-// Not thread-safe. Destruction leaves the lease to expire.
+// A member of a consumer group (docs/applications/recipes.md). Poll() joins the group, also after a lost
+// lease. Not thread-safe. Destruction leaves the lease to expire.
 class Consumer {
  public:
   Consumer(Topic topic, std::string_view group, const ConsumerOptions& options = {});

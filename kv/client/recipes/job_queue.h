@@ -40,8 +40,8 @@ struct DeadLetter {
 
 enum class Enqueued { kAdded, kDuplicate };
 
-// Jobs that are completed once or dead-lettered (docs/recipes.md). Every call may be repeated after an error
-// with an unknown outcome. Thread-safe. The client must outlive it.
+// Jobs that are completed once or dead-lettered (docs/applications/recipes.md). Every call may be repeated
+// after an error with an unknown outcome. Thread-safe. The client must outlive it.
 class JobQueue {
  public:
   static absl::StatusOr<std::unique_ptr<JobQueue>> Open(Client& client, std::string_view name,

@@ -8,9 +8,9 @@
 
 namespace cairn::kv::client::recipes {
 
-// Service discovery, compatible with etcd's Go package naming/endpoints (docs/recipes.md). As there, a
-// service consists of all keys below "<service>/". Thread-safe. The client must outlive it and what it
-// returns.
+// Service discovery, compatible with etcd's Go package naming/endpoints (docs/applications/recipes.md). As
+// there, a service consists of all keys below "<service>/". Thread-safe. The client must outlive it and what
+// it returns.
 class Registry {
  public:
   explicit Registry(Client& client) : client_(client) {}

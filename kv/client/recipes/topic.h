@@ -32,8 +32,8 @@ struct OffsetRange {
   std::int64_t end = 0;
 };
 
-// Partitioned logs of messages, with consecutive offsets from 0 (docs/recipes.md). A copyable, thread-safe
-// handle. The client must outlive it.
+// Partitioned logs of messages, with consecutive offsets from 0 (docs/applications/recipes.md). A copyable,
+// thread-safe handle. The client must outlive it.
 class Topic {
  public:
   static constexpr int kPublishMax = 100;

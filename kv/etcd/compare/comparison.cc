@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/client/server_error.h"
 #include "kv/etcd/compare/rows.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
@@ -203,7 +204,7 @@ class MemberComparer {
     for (int compactions = 0; compactions < kMaxCompactionsPerPage; ++compactions) {
       CAIRN_RETURN_IF_ERROR(ReadAll([&](MemberReading& each, const std::stop_token& stop) {
         absl::StatusOr<KeyPage> page = pages.Read(each.member->connection, each.revision, stop);
-        each.compacted = MessageOf(page.status()) == MessageOf(errors::Compacted());
+        each.compacted = IsError(page.status(), client::ServerError::kCompacted);
         if (each.compacted) return absl::OkStatus();
         CAIRN_ASSIGN_OR_RETURN(each.page, std::move(page));
         return absl::OkStatus();

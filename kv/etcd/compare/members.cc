@@ -63,7 +63,7 @@ absl::StatusOr<pb::StatusResponse> Identify(const client::Endpoint& endpoint, Et
                                             const Connection& with_login, const std::stop_token& stop) {
   access.channel.user = access.channel.password = access.channel.token = "";
   absl::StatusOr<pb::StatusResponse> status = StatusAt(ConnectTo(endpoint, access), stop);
-  return client::IsAuthRefusal(MessageOf(status.status())) ? StatusAt(with_login, stop) : status;
+  return IsAuthRefusal(client::ErrorOf(status.status())) ? StatusAt(with_login, stop) : status;
 }
 
 absl::Status ProbeUrl(const client::Endpoint& endpoint, const EtcdEndpoints& access,

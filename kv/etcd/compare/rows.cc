@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kv/auth/errors.h"
+#include "kv/client/server_error.h"
 #include "kv/model/text.h"
 #include "raft/base/checksum.h"
 
@@ -16,7 +17,7 @@ absl::Status AddUsers(const Connection& member, const std::stop_token& stop, Row
     pb::AuthUserGetRequest request;
     request.set_name(name);
     const auto user = member.Read(&pb::Auth::Stub::UserGet, request, stop);
-    if (MessageOf(user.status()) == MessageOf(auth::UserNotFound())) continue;
+    if (IsError(user.status(), client::ServerError::kUserNotFound)) continue;
     CAIRN_RETURN_IF_ERROR(user.status());
     std::uint64_t sum = 0;
     for (const std::string& role : user->roles()) sum += Checksum(role);
@@ -35,7 +36,7 @@ absl::Status AddRoles(const Connection& member, const std::stop_token& stop, Row
     pb::AuthRoleGetRequest request;
     request.set_role(name);
     auto role = member.Read(&pb::Auth::Stub::RoleGet, request, stop);
-    if (MessageOf(role.status()) == MessageOf(auth::RoleNotFound())) continue;
+    if (IsError(role.status(), client::ServerError::kRoleNotFound)) continue;
     CAIRN_RETURN_IF_ERROR(role.status());
     if (name == "root") role->clear_perm();  // Root has full access, which versions report differently.
     std::uint64_t sum = 0;
@@ -63,8 +64,8 @@ absl::StatusOr<std::int64_t> ReadRevision(const Connection& member, const std::s
 
 absl::StatusOr<bool> ReadAuthEnabled(const Connection& member, const std::stop_token& stop) {
   const auto login = member.Read(&pb::Auth::Stub::Authenticate, pb::AuthenticateRequest(), stop);
-  if (MessageOf(login.status()) == MessageOf(auth::NotEnabled())) return false;
-  if (login.ok() || MessageOf(login.status()) == MessageOf(auth::LoginFailed())) return true;
+  if (IsError(login.status(), client::ServerError::kAuthNotEnabled)) return false;
+  if (login.ok() || IsError(login.status(), client::ServerError::kLoginFailed)) return true;
   return login.status();
 }
 

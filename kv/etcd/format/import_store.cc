@@ -177,7 +177,7 @@ class Importer {
   }
 
   void Add(const auth::State& auth) {
-    // Without users and roles, the store stays readable by releases that have none.
+    // The store gets the lowest version that its contents need, so that every release makes the same one.
     if (!auth.enabled && auth.users.all().empty() && auth.roles.all().empty()) return;
     schema::PutClusterVersion(kClusterVersionWithAuth, *batch_);
     checksum_ += schema::PutAuth({}, auth, *batch_);
@@ -196,15 +196,6 @@ class Importer {
     return absl::OkStatus();
   }
 
-  // A snapshot in etcd's format gives a store of the lowest version that its contents need, so that every
-  // release makes the same one. If etcd or a cluster of the newest version made it, the first leader raises
-  // the version. Releases up to 0.6.0 do not record theirs, and only a version that is too low can be
-  // corrected later.
-  void AddVersionWish(const std::optional<BackupLabel>& label) {
-    if (!label || label->cluster_version >= kSupportedClusterVersion)
-      batch_->Put(Family::kMeta, schema::kRaiseVersionRow, {});
-  }
-
   // The store's compactor later removes obsolete records below `compacted`.
   absl::StatusOr<recovery::RestoredContents> Finish(Revision revision, Revision compacted) {
     CAIRN_ASSERT(compacted <= revision, "compacted={} revision={}", compacted.value(), revision.value());
@@ -218,11 +209,9 @@ class Importer {
     batch_->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(revision));
     CAIRN_RETURN_IF_ERROR(Write());
     CAIRN_RETURN_IF_ERROR(generation_->kv().FlushAll());
-    CAIRN_ASSIGN_OR_RETURN(const ClusterVersion version, schema::ReadClusterVersion(generation_->kv()));
-    return recovery::RestoredContents{.store = {.meta = SnapshotMetaOf(state_, *generation_->members()),
-                                                .revision = revision,
-                                                .cluster_version = version},
-                                      .checksum = checksum_};
+    return recovery::RestoredContents{
+        .store = {.meta = SnapshotMetaOf(state_, *generation_->members()), .revision = revision},
+        .checksum = checksum_};
   }
 
  private:
@@ -296,18 +285,11 @@ absl::StatusOr<recovery::RestoredContents> ImportStore(Snapshot& source, const s
   Importer importer(std::move(generation));
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(source));
   importer.Add(auth);
-  importer.AddVersionWish(source.label());
   CAIRN_RETURN_IF_ERROR(importer.AddQuotas(source));
   CAIRN_RETURN_IF_ERROR(source.ScanLeases([&](const LeaseRow& lease) { return importer.Add(lease); }));
   CAIRN_ASSIGN_OR_RETURN(const Revision current, importer.AddChanges(source));
   CAIRN_ASSIGN_OR_RETURN(const Revision raised, RaiseRevision(current, options.revision_bump));
-  CAIRN_ASSIGN_OR_RETURN(recovery::RestoredContents contents,
-                         importer.Finish(raised, raised > current ? raised : source.compacted()));
-  ClusterVersion& version = contents.store.cluster_version;
-  if (!source.label()) version = 0;
-  if (source.label() && source.label()->cluster_version >= kSupportedClusterVersion)
-    version = kSupportedClusterVersion;
-  return contents;
+  return importer.Finish(raised, raised > current ? raised : source.compacted());
 }
 
 }  // namespace cairn::kv::etcd

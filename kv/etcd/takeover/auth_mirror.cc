@@ -19,7 +19,8 @@ namespace {
 
 // A user or role that is deleted after it was listed.
 absl::Status ConflictIfDeleted(const absl::Status& status) {
-  return IsError(status, auth::UserNotFound()) || IsError(status, auth::RoleNotFound())
+  return IsError(status, client::ServerError::kUserNotFound) ||
+                 IsError(status, client::ServerError::kRoleNotFound)
              ? errors::FollowConflict()
              : status;
 }
@@ -85,8 +86,8 @@ absl::StatusOr<auth::State> ListUsersAndRoles(Source& source) {
 
 absl::StatusOr<bool> ProbeAuthEnabled(Source& source) {
   absl::Status login = source.Read(&pb::Auth::Stub::Authenticate, pb::AuthenticateRequest()).status();
-  if (IsError(login, auth::NotEnabled())) return false;
-  if (login.ok() || IsError(login, auth::LoginFailed())) return true;
+  if (IsError(login, client::ServerError::kAuthNotEnabled)) return false;
+  if (login.ok() || IsError(login, client::ServerError::kLoginFailed)) return true;
   return login;
 }
 
@@ -159,7 +160,8 @@ absl::Status AuthMirror::Sync() {
     ++started_rounds_;
   }
   absl::Status status = RetryConflicts([this] { return SyncOnce(); });
-  if (auth::IsDenial(status) || IsError(status, auth::LoginFailed())) EnableAuth().IgnoreError();
+  if (auth::IsDenial(status) || IsError(status, client::ServerError::kLoginFailed))
+    EnableAuth().IgnoreError();
   const absl::MutexLock lock(&mu_);
   ++finished_rounds_;
   last_round_ = status;

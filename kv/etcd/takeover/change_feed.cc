@@ -245,7 +245,7 @@ absl::Status ChangeFeed::Follow(SourceWatch& watch) {
 absl::Status ChangeFeed::Reload(const absl::Status& cause) {
   CAIRN_RETURN_IF_ERROR(local_.Barrier());
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads());
-  const std::string why = IsError(cause, errors::Compacted())
+  const std::string why = IsError(cause, client::ServerError::kCompacted)
                               ? "etcd has compacted past this cluster's revision"
                               : "the watch on etcd cannot continue";
   LogWarning(why + "; loading a snapshot again",

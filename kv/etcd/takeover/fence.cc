@@ -47,10 +47,10 @@ absl::Status RaiseFence(Source& source, const FollowState& state) {
 absl::Status CheckFenced(Source& source, Revision final_revision) {
   // No lease has the ID 0.
   absl::Status write = source.Read(&pb::Lease::Stub::LeaseRevoke, pb::LeaseRevokeRequest()).status();
-  if (IsError(write, errors::Corrupt())) {
+  if (IsError(write, client::ServerError::kCorrupt)) {
     CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
     if (current == final_revision) return absl::OkStatus();
-  } else if (!write.ok() && !IsError(write, errors::LeaseNotFound())) {
+  } else if (!write.ok() && !IsError(write, client::ServerError::kLeaseNotFound)) {
     return write;
   }
   return absl::FailedPreconditionError("etcd accepts writes after it was fenced: was its alarm disarmed?");

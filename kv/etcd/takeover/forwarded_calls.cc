@@ -135,7 +135,7 @@ Forwarded ForwardLogin(const ForwardedCall& call) {
   CAIRN_RETURN_IF_ERROR(forwarder.local.Barrier());
   Forwarded result = forwarder.Send(Forwarder::Hold::kNever, call.deadline, [&]() -> Forwarded {
     const absl::Status login = forwarder.source.Read(&pb::Auth::Stub::Authenticate, request).status();
-    if (IsError(login, auth::NotEnabled())) {
+    if (IsError(login, client::ServerError::kAuthNotEnabled)) {
       if (forwarder.local.database().auth()->enabled) CAIRN_RETURN_IF_ERROR(forwarder.users.SyncFully());
       return nullptr;
     }
@@ -146,7 +146,7 @@ Forwarded ForwardLogin(const ForwardedCall& call) {
   // An operator must be able to inspect and abort the migration while etcd is down or rejects this member.
   if (!result.ok() && request.name() == auth::kRoot &&
       (absl::IsUnavailable(result.status()) ||
-       IsError(forwarder.source.Header().status(), auth::LoginFailed())))
+       IsError(forwarder.source.Header().status(), client::ServerError::kLoginFailed)))
     return nullptr;
   return result;
 }

@@ -21,8 +21,8 @@ constexpr absl::Duration kForwardTimeout =
 // Whether the fence, or stopping etcd after the cut-over, can have caused the error.
 bool MayComeFromCutover(const absl::Status& status) {
   return client::OutcomeOf(status) == client::Outcome::kNotApplied && !raft::RaftErrorOf(status) &&
-         (IsError(status, errors::Corrupt()) || absl::IsAborted(status) || absl::IsUnavailable(status) ||
-          absl::IsDeadlineExceeded(status));
+         (IsError(status, client::ServerError::kCorrupt) || absl::IsAborted(status) ||
+          absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status));
 }
 
 std::vector<std::unique_ptr<api::BlockingPool>> MakePools() {
@@ -85,10 +85,11 @@ Forwarded Forwarder::Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forw
 absl::Status Forwarder::ErrorForClient(const absl::Status& status) {
   if (absl::IsAborted(status)) return errors::Timeout();
   if (client::EndpointOf(status).empty()) return status;
-  if (IsError(status, errors::NoSpace())) warning_.Log(DescribeError(status));  // No alarm here shows it.
+  if (IsError(status, client::ServerError::kNoSpace))
+    warning_.Log(DescribeError(status));  // No alarm here shows it.
   const bool transport = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
                          absl::IsCancelled(status) || absl::IsInternal(status);
-  if (!transport || MessageOf(status).starts_with("etcdserver: ")) return {status.code(), status.message()};
+  if (!transport || IsFromMember(client::ErrorOf(status))) return {status.code(), status.message()};
   if (local.stopped()) return errors::Stopped();
   warning_.Log(DescribeError(status));
   return client::OutcomeOf(status) == client::Outcome::kNotApplied ? errors::NoLeader()

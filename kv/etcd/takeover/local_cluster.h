@@ -46,7 +46,6 @@ class LocalGroup final : public RevisionFeed {
   [[nodiscard]] bool stopped() const { return stopped_; }
 
   void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) override;
-  void OnCompacted(Revision compacted) override { next_.OnCompacted(compacted); }
   void OnStateReplaced(Revision current, Revision compacted) override;
 
  private:

@@ -216,7 +216,7 @@ absl::StatusOr<Revision> Source::CompactRevision(Revision low, Revision high) {
   for (Revision probe = low; low < high; probe = Revision{low.value() + (high.value() - low.value()) / 2}) {
     request.set_revision(probe.value());
     const absl::Status read = Read(&pb::KV::Stub::Range, request).status();
-    if (IsError(read, errors::Compacted())) {
+    if (IsError(read, client::ServerError::kCompacted)) {
       low = Next(probe);
     } else {
       CAIRN_RETURN_IF_ERROR(read);
@@ -276,7 +276,7 @@ grpc::Status Source::RunAttempt(const LoggedIn& login, grpc::ClientContext& cont
     calls_.insert(&context);
   }
   grpc::Status status = call();
-  if (login.token != nullptr && client::IsStaleToken(status.error_message())) {
+  if (login.token != nullptr && IsStaleToken(client::ErrorOf(status))) {
     login.client->endpoints().login().Invalidate(login.token);
     login.client->endpoints().login().Get(login.endpoint, kLoginTimeout);  // For the client's retry.
   }
@@ -296,7 +296,7 @@ std::string DescribeError(const absl::Status& status) {
   const std::string_view message = MessageOf(status);
   if (endpoint.empty()) return std::string(message);
   const bool denied =
-      client::IsAuthRefusal(message) || message.find("authentication failed") != std::string_view::npos;
+      IsAuthRefusal(client::ErrorOf(status)) || IsError(status, client::ServerError::kLoginFailed);
   return fmt::format(
       "etcd at {}: {}{}", endpoint, message,
       denied ? " (--follow-etcd-user or --follow-etcd-cert must log in with the root role)" : "");

@@ -12,6 +12,7 @@
 
 #include "kv/client/client.h"
 #include "kv/client/response_check.h"
+#include "kv/client/server_error.h"
 #include "kv/config/settings.h"
 #include "kv/model/revision.h"
 #include "kv/tls/source.h"
@@ -163,10 +164,6 @@ class Source {
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
 };
 
-// Compares texts, since the client adds details to a status.
-inline bool IsError(const absl::Status& status, const absl::Status& error) {
-  return MessageOf(status) == MessageOf(error);
-}
 // For logs and operators: the message, with the endpoint and advice if it came from etcd.
 std::string DescribeError(const absl::Status& status);
 

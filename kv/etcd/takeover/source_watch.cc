@@ -82,7 +82,8 @@ absl::StatusOr<pb::WatchResponse> SourceWatch::TakeResponse() {
   empty_polls_ = 0;
   CAIRN_RETURN_IF_ERROR(source_.CheckHeader(response.header()));
   const std::string compacted(MessageOf(errors::Compacted()));
-  if (response.compact_revision() > 0 || response.cancel_reason().ends_with(compacted))
+  if (response.compact_revision() > 0 ||
+      client::ErrorOf(response.cancel_reason()) == client::ServerError::kCompacted)
     return Failure(absl::StatusCode::kOutOfRange, compacted);
   if (response.canceled())
     return Failure(absl::StatusCode::kFailedPrecondition,

@@ -135,7 +135,7 @@ class EtcdTakeover final : public Takeover {
     CAIRN_RETURN_IF_ERROR(connection_->ReloadTls());
     absl::Status status = source_.Header().status();
     // Not earlier, so that the file can be changed before etcd's password is.
-    if (IsError(status, auth::LoginFailed()) && connection_->ReloadPassword())
+    if (IsError(status, client::ServerError::kLoginFailed) && connection_->ReloadPassword())
       status = source_.Header().status();
     const absl::MutexLock lock(&mu_);
     source_error_ = status.ok() ? "" : EscapeInvalidUtf8(DescribeError(status));

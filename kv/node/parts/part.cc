@@ -2,12 +2,9 @@
 
 #include <algorithm>
 
-#include "cairn/command.pb.h"
 #include "kv/api/protocol/peer_messages.h"
-#include "kv/apply/authorize.h"
 #include "kv/apply/kv_result.h"
 #include "kv/integrity/repair/source_search.h"
-#include "kv/membership/peer_caller.h"
 #include "raft/base/status.h"
 #include "raft/replica/group.h"
 
@@ -35,16 +32,6 @@ absl::Status PartContext::AwaitReadBarrier(const std::stop_token& stop) const {
   const raft::AwaitedStatus current;
   replica.ReadBarrier(current.Setter());
   return AwaitUnlessStopped(current, stop);
-}
-
-absl::Status PartContext::RaiseClusterVersion(ClusterVersion version, const std::stop_token& stop) const {
-  if (database().cluster_version() >= version) return absl::OkStatus();
-  CAIRN_RETURN_IF_ERROR(CheckMembersSupport(version, *database().members(), self(), tls.outbound()));
-  v1::RaiseClusterVersion raise;
-  raise.set_version(version);
-  return ProposeAndWait(
-      AsRoot(*database().auth(), EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString())),
-      stop);
 }
 
 bool PartContext::FoundsCluster() const {

@@ -52,15 +52,18 @@ struct PartContext {
   [[nodiscard]] api::MemberPhase phase() const;
   // Whether the data is intact, and the phase table admits the job.
   [[nodiscard]] bool Runs(api::BackgroundJob job) const;
+  // The same for a job of the main thread, which shows it as `name` while it runs.
+  [[nodiscard]] bool Begins(api::BackgroundJob job, const char* name) const {
+    jobs.Enter(name);
+    return Runs(job);
+  }
   [[nodiscard]] bool CanSelfRepair() const;
   // Whether this member is one of a cluster's first members, none of which has published itself yet. That
   // also holds after a restore and after a conversion from etcd. Ask before the replica starts.
   [[nodiscard]] bool FoundsCluster() const;
-  // These three methods block until the outcome is known, or `stop` is requested.
+  // These two methods block until the outcome is known, or `stop` is requested.
   absl::Status ProposeAndWait(Payload command, const std::stop_token& stop) const;
   absl::Status AwaitReadBarrier(const std::stop_token& stop) const;
-  // Fails unless all members confirm that they support the version.
-  absl::Status RaiseClusterVersion(ClusterVersion version, const std::stop_token& stop) const;
 
   const Settings& settings;
   const Resources& resources;

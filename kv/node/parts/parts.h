@@ -15,21 +15,18 @@ namespace cairn::kv::node {
 // The factories of the parts. The arguments must outlive the part. A part whose flags are not
 // set only reports its metrics.
 
-// The periodic jobs that propose entries: publication, lease expiry, auto-compaction, space checks, digests.
-std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes,
-                               std::chrono::steady_clock::time_point now);
+// The periodic jobs that propose entries: publication, lease expiry, promotions, digests.
+std::unique_ptr<Part> MakeJobs(const PartContext& member, NodeAuth& auth, MemberChanges& member_changes);
+// Those that keep the store within its disk and its quota.
+std::unique_ptr<Part> MakeSpaceJobs(const PartContext& member, std::chrono::steady_clock::time_point now);
 // Drives kv/supervisor: the survey, degradation, leadership transfers and self-management.
 absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, MemberChanges& member_changes);
 // With --root-password-file, keeps clients out until it has enabled authentication.
 absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
-// Raises a new cluster to the newest cluster version, or reports that an upgrade is not finished.
-std::unique_ptr<Part> MakeInitialVersion(const PartContext& member);
 // Recounts the usage of prefixes with a quota.
 std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);
 // Reports that usage to the API, the metrics and the log.
 std::unique_ptr<Part> MakePrefixQuotaReports(const PartContext& member);
-// Lets quiet watches resume at the peers, and after a restart.
-std::unique_ptr<Part> MakeQuietRangeExchange(const PartContext& member, QuietRanges& ranges);
 // Keeps the times of revisions right on a member whose clock is wrong, and reports that clock.
 std::unique_ptr<Part> MakeClockComparison(const PartContext& member);
 std::unique_ptr<Part> MakeTracing(const PartContext& member);

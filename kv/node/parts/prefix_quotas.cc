@@ -30,11 +30,7 @@ class PrefixQuotaRecount final : public Part {
     // An earlier recount would return space that is still in use, and its snapshot would keep that on disk.
     const Revision removed = member_.database().removed_revision();
     // A tenant that is short of space does not wait for that, since the removal depends on its neighbours.
-    // But with the tombstones of earlier cluster versions, the snapshot would keep the space long after the
-    // recount.
-    const Revision urgent_at = member_.database().cluster_version() >= kClusterVersionWithSizes
-                                   ? member_.database().reader().compacted_revision()
-                                   : removed;
+    const Revision urgent_at = member_.database().reader().compacted_revision();
     const auto is_due = [&](bool urgent) {
       return std::ranges::any_of(table->all(), [&](const auto& quota) {
         return quota->NeedsRecount(urgent ? urgent_at : removed) && IsUrgent(*quota) == urgent;
@@ -117,7 +113,7 @@ void AddMetricsByPrefix(const PrefixQuotaTable& table, api::MetricFamilies& out)
         &PrefixUsage::UsedRatio);
   gauge("cairn_quota_used_bytes", "Bytes that count for a prefix's quota, with history.",
         &PrefixUsage::bytes);
-  gauge("cairn_quota_live_bytes", "A prefix's bytes without history; with it below cluster version 6.",
+  gauge("cairn_quota_live_bytes", "A prefix's bytes without history.",
         [](const PrefixUsage& usage) { return usage.live_bytes.value_or(usage.bytes); });
   gauge("cairn_quota_limit_bytes", "A prefix's quota.", &PrefixUsage::max_bytes);
   gauge("cairn_quota_used_keys", "Keys below a prefix with a quota.", &PrefixUsage::keys);
@@ -158,8 +154,6 @@ class PrefixQuotaReports final : public Part {
 
   void Describe(cairn::v1::MemberDetails& details) const override {
     const Settings& settings = member_.settings;
-    if (settings.quota_metrics && !settings.listen_metrics_urls.empty() && !IsUpgradeFinished())
-      details.add_waiting_settings(cairn::v1::MemberDetails::QUOTA_METRICS);
     if (member_.database().quotas()->empty()) return;
     details.set_keeps_all_history(
         std::holds_alternative<KeepAll>(settings.retention) ||
@@ -175,12 +169,9 @@ class PrefixQuotaReports final : public Part {
     out.Counter("cairn_prefix_quota_rejections_total",
                 "Writes that this member has rejected for a prefix quota.", rejections_);
     // Tenants reach the client port, and must not learn of each other if monitoring has a port of its own.
-    // Release 0.5.0 has the metrics on both ports, so Prometheus may scrape either until the upgrade is
-    // finished.
     const Settings& settings = member_.settings;
-    const bool named =
-        settings.quota_metrics && (out.port() == api::HttpPort::kMetrics ||
-                                   settings.listen_metrics_urls.empty() || !IsUpgradeFinished());
+    const bool named = settings.quota_metrics &&
+                       (out.port() == api::HttpPort::kMetrics || settings.listen_metrics_urls.empty());
     const PrefixQuotaTable none;
     AddMetricsByPrefix(named ? *table : none, out);
   }
@@ -192,10 +183,6 @@ class PrefixQuotaReports final : public Part {
     double used_ratio = 0;
   };
 
-  [[nodiscard]] bool IsUpgradeFinished() const {
-    return member_.database().cluster_version() >= kClusterVersionWithSizes;
-  }
-
   void NoteRejections(const PrefixQuota& quota, Time now) {
     const std::uint64_t count = quota.unreported_rejections.exchange(0);
     if (count == 0) return;
@@ -204,10 +191,7 @@ class PrefixQuotaReports final : public Part {
     if (!full_.insert_or_assign(quota.prefix, LastRejection{.time = now, .used_ratio = usage.UsedRatio()})
              .second)
       return;
-    LogWarning(IsUpgradeFinished()
-                   ? "a prefix's quota rejects writes: delete keys, or raise it with 'cairnctl quota set'"
-                   : "a prefix's quota rejects writes: raise it with 'cairnctl quota set', or delete keys "
-                     "and run 'cairnctl compaction --latest' as root",
+    LogWarning("a prefix's quota rejects writes: delete keys, or raise it with 'cairnctl quota set'",
                {{"prefix", PrefixText(quota.prefix)},
                 {"limit_bytes", std::to_string(usage.max_bytes)},
                 {"live_bytes", usage.live_bytes ? std::to_string(*usage.live_bytes) : "unknown"},

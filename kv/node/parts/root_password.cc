@@ -78,17 +78,11 @@ class RequiredAuth final : public AuthGate {
 
 // Rejects clients until authentication is on, and turns it on. Any member does that, not only the leader: a
 // rolling restart waits for the first member that has the flag.
-//
-// Releases up to 0.5.0 ignore Bitnami's variables, so their clusters may have clients without a login. Such a
-// variable therefore enables nothing until the upgrade is finished, and stops only this member. A store that
-// nobody has written to is taken for a new cluster's, which must not be open while it waits for its last
-// founder.
 class RootPassword final : public AuthGate {
  public:
   struct Options {
     std::string password;
     std::string_view setting;  // Where the password comes from, for messages.
-    bool waits_for_upgrade = false;
   };
 
   RootPassword(const PartContext& member, Options options)
@@ -99,16 +93,12 @@ class RootPassword final : public AuthGate {
   }
   absl::Status Step(const Tick& /*tick*/) override {
     const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
-    if (!std::exchange(logged_disabled_, disabled) && disabled && !IsDormant())
+    if (!std::exchange(logged_disabled_, disabled) && disabled)
       LogWarning(
           fmt::format("{} will enable authentication again at this member's next start", options_.setting));
     return absl::OkStatus();
   }
   [[nodiscard]] bool IsReady() const override { return was_enabled_ || member_.database().auth()->enabled; }
-  void Describe(cairn::v1::MemberDetails& details) const override {
-    if (IsDormant() && !member_.database().auth()->enabled)
-      details.add_waiting_settings(cairn::v1::MemberDetails::ROOT_PASSWORD_VARIABLE);
-  }
   void Stop(Stage stage, bool /*graceful*/) override {
     if (stage == Stage::kServing) thread_.RequestStop();
     if (stage == Stage::kClientsDrained) thread_.Stop();
@@ -116,37 +106,12 @@ class RootPassword final : public AuthGate {
 
  private:
   static constexpr std::chrono::milliseconds kPoll{100};
-  static constexpr std::chrono::milliseconds kDormantPoll{500};
-
-  [[nodiscard]] bool IsDormant() const {
-    return options_.waits_for_upgrade && member_.database().cluster_version() < kClusterVersionWithSizes &&
-           member_.database().reader().current_revision() > kFirstRevision;
-  }
-
-  // Returns false if the member stops first.
-  bool AwaitFinishedUpgrade() {
-    // A member that joins has yet to learn the cluster's state.
-    while (!member_.replica.has_leader() || !member_.AwaitReadBarrier(stop_).ok()) {
-      SleepUnlessStopped(stop_, kPoll);
-      if (stop_.stop_requested()) return false;
-    }
-    if (!IsDormant() || member_.database().auth()->enabled) return true;
-    LogError(
-        "serving no clients while authentication is off",
-        {{"reason",
-          fmt::format("{} would lock out the clients of a cluster from 0.5.0 or earlier; unset it, or give "
-                      "--root-password-file to enable authentication",
-                      options_.setting)}});
-    while (IsDormant() && !member_.database().auth()->enabled && !stop_.stop_requested())
-      SleepUnlessStopped(stop_, kDormantPoll);
-    return !stop_.stop_requested();
-  }
 
   void Run(const std::stop_token& stop) {
     stop_ = stop;
-    if (options_.waits_for_upgrade && !AwaitFinishedUpgrade()) return;
     for (absl::Status logged; !stop.stop_requested(); SleepUnlessStopped(stop, kPoll)) {
-      if (!member_.replica.has_leader()) continue;
+      if (!member_.replica.has_leader() || member_.database().cluster_version() < kSupportedClusterVersion)
+        continue;
       const absl::Status status = Enable();
       if (status.ok()) return Finish();
       if (member_.database().auth()->enabled || stop.stop_requested()) continue;
@@ -182,7 +147,6 @@ class RootPassword final : public AuthGate {
                        "{} until the takeover is complete",
                        options_.setting));
     }
-    CAIRN_RETURN_IF_ERROR(member_.RaiseClusterVersion(kClusterVersionWithAuth, stop_));
     return SetUpRoot();
   }
 
@@ -230,16 +194,20 @@ absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& membe
   const Settings& settings = member.settings;
   if (settings.forbids_open_store || !settings.open_follower_url.empty())
     return std::make_unique<RequiredAuth>(member);
-  const bool is_new = member.storage.directory().is_new();
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::string> password, RootPasswordFromVariables(settings));
   if (!password) return std::make_unique<Part>();
-  const bool is_in_use = !is_new && member.database().reader().current_revision() > Revision{1};
-  // A cluster that this release has founded on etcd's data has had no upgrade, even if it has missed its
-  // raise.
-  const bool is_imported = is_in_use && member.database().WantsNewestVersion().value_or(false);
+  // Releases up to 0.5.0 ignore the variable, so a cluster that they ran may have clients without a login.
+  // The raise of its version would also make the variable take effect on members of 0.7.0.
+  KvDatabase& database = member.database();
+  if (database.cluster_version() < kSupportedClusterVersion && !member.FoundsCluster() &&
+      database.members()->Find(member.self()) != nullptr && !member.storage.directory().is_new() &&
+      database.reader().current_revision() > kFirstRevision && !database.auth()->enabled) {
+    return absl::FailedPreconditionError(
+        "ETCD_ROOT_PASSWORD would lock out the clients of a cluster from 0.5.0 or earlier; unset it on all "
+        "members, or give --root-password-file to enable authentication");
+  }
   return std::make_unique<RootPassword>(
-      member, RootPassword::Options{
-                  .password = *password, .setting = "ETCD_ROOT_PASSWORD", .waits_for_upgrade = !is_imported});
+      member, RootPassword::Options{.password = *password, .setting = "ETCD_ROOT_PASSWORD"});
 }
 
 }  // namespace

@@ -267,8 +267,6 @@ absl::StatusOr<AdmittedMember> WaitingMember::EnrollAt(const std::string& url, r
     return absl::UnavailableError(url + " leads without --self-managed");
   if (!response.ok())
     return Annotate(response.status(), fmt::format("the leader at {} does not admit this member", url));
-  // An earlier release does not check that itself.
-  if (response->cluster() != cluster.value()) return absl::UnavailableError(url + " leads another cluster");
   absl::StatusOr<Members> genesis = schema::DecodeMembers(response->genesis());
   if (!genesis.ok() || genesis->members.empty() || response->member() == 0)
     return absl::UnavailableError(fmt::format("the response of {} is malformed", url));

@@ -15,7 +15,7 @@
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv::node {
 namespace {

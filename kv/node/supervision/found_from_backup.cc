@@ -81,7 +81,6 @@ absl::Status FoundFromBackup(const Settings& settings, const Resources& resource
   }
   LogInfo("restored the cluster's data", {{"source", settings.restore->source},
                                           {"revision", fmt::to_string(member->store.revision)},
-                                          {"cluster_version", fmt::to_string(member->store.cluster_version)},
                                           {"cluster", fmt::format("{:x}", member->identity.cluster)}});
   return absl::OkStatus();
 }

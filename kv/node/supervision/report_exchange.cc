@@ -2,7 +2,6 @@
 
 #include <memory>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "etcd/rpc.pb.h"
@@ -13,7 +12,7 @@ namespace {
 
 constexpr char kStatusPath[] = "/etcdserverpb.Maintenance/Status";
 
-// For an earlier release, etcd, or a member that converts etcd's files. Only a server with data rejects the
+// For etcd, or a member that converts etcd's files. Only a server with data rejects the
 // call for lack of a user, or does not serve it. Nullopt: no response.
 std::optional<bool> HasDataByStatus(const absl::Status& status,
                                     const etcdserverpb::StatusResponse& response) {
@@ -25,64 +24,54 @@ std::optional<bool> HasDataByStatus(const absl::Status& status,
   return true;
 }
 
-// Shared by its calls in flight.
+// Shared with its call in flight.
 class ReportExchange : public std::enable_shared_from_this<ReportExchange> {
  public:
   ReportExchange(PeerCaller& caller, supervisor::Acts::Call call,
                  std::function<void(absl::StatusOr<v1::PeerReport>)> done)
       : caller_(caller), call_(std::move(call)), done_(std::move(done)) {}
 
-  void Begin() { Send(kExchangePath, call_.request, report_); }
+  void Begin() { Send(kExchangePath, call_.request, report_, &ReportExchange::OnExchanged); }
 
  private:
   void Send(const char* path, const google::protobuf::MessageLite& request,
-            google::protobuf::MessageLite& response) {
-    ++in_flight_;
+            google::protobuf::MessageLite& response, void (ReportExchange::*ended)(const absl::Status&)) {
     caller_.Begin(call_.url,
                   {.path = path, .message = request, .timeout = deadline_ - PeerCaller::Clock::now()},
-                  response, std::bind_front(&ReportExchange::OnEnded, shared_from_this(), path));
+                  response, std::bind_front(ended, shared_from_this()));
   }
 
-  void SendParts(bool only_probe) {
-    const v1::PeerReport& request = call_.request;
+  void OnExchanged(const absl::Status& status) {
+    if (status.ok()) return done_(std::move(report_));
     report_.Clear();
-    if (request.has_probe()) Send(kProbePath, request.probe(), *report_.mutable_probe());
-    if (only_probe) return;
-    if (request.has_survey()) Send(kSurveyPath, request.survey(), *report_.mutable_survey());
-    // An earlier release would take a copy's health for the member's.
-    if (request.has_health() && !request.is_rejected())
-      Send(kCompareHealthPath, request.health(), *report_.mutable_health());
+    if (absl::IsUnavailable(status) && call_.request.has_probe())
+      return Send(kProbePath, call_.request.probe(), *report_.mutable_probe(), &ReportExchange::OnProbed);
+    if (!absl::IsUnimplemented(status)) return done_(status);
+    if (!call_.asks_status || !call_.request.has_survey()) return done_(std::move(report_));
+    Send(kStatusPath, etcdserverpb::StatusRequest(), status_response_, &ReportExchange::OnStatus);
   }
 
-  void OnEnded(std::string_view path, const absl::Status& status) {
-    const bool waits = status.message() == kWaitsToJoin && call_.request.has_probe();
-    if (path == kStatusPath) {
-      const std::optional<bool> has_data = HasDataByStatus(status, status_response_);
-      report_.set_has_data(has_data == true);
-      if (!has_data) error_ = absl::UnavailableError(status.message());
-    } else if (path == kExchangePath && (absl::IsUnimplemented(status) || waits)) {
-      SendParts(/*only_probe=*/waits);
-    } else if (!absl::IsUnimplemented(status)) {
-      error_.Update(status);
-    } else if (path == kProbePath) {
-      report_.clear_probe();
-    } else if (path == kCompareHealthPath) {
-      report_.clear_health();
-    } else {
-      report_.clear_survey();
-      if (call_.asks_status) Send(kStatusPath, etcdserverpb::StatusRequest(), status_response_);
-    }
-    if (--in_flight_ == 0) error_.ok() ? done_(std::move(report_)) : done_(error_);
+  void OnProbed(const absl::Status& status) {
+    if (!status.ok()) return done_(status);
+    // A probe is too little to judge a member by. The next call gets its whole report.
+    if (report_.probe().state() == v1::MemberProbe::RUNNING)
+      return done_(absl::UnavailableError("the member has just started"));
+    done_(std::move(report_));
+  }
+
+  void OnStatus(const absl::Status& status) {
+    const std::optional<bool> has_data = HasDataByStatus(status, status_response_);
+    if (!has_data) return done_(absl::UnavailableError(status.message()));
+    report_.set_has_data(*has_data);
+    done_(std::move(report_));
   }
 
   PeerCaller& caller_;
   const supervisor::Acts::Call call_;
   const std::function<void(absl::StatusOr<v1::PeerReport>)> done_;
   const supervisor::Time deadline_ = PeerCaller::Clock::now() + supervisor::Timing::kCall;
-  int in_flight_ = 0;
   v1::PeerReport report_;
   etcdserverpb::StatusResponse status_response_;
-  absl::Status error_;
 };
 
 }  // namespace

@@ -11,15 +11,12 @@ namespace cairn::kv::node {
 
 inline constexpr char kExchangePath[] = "/cairn.kv.v1.PeerReports/Exchange";
 inline constexpr char kEnrollPath[] = "/cairn.kv.v1.Enrollment/Enroll";
-// Release 0.4.0 exchanges a report in these three calls. A process that waits to join serves only the first.
+// The only call that a process serves while it waits to join.
 inline constexpr char kProbePath[] = "/cairn.kv.v1.Enrollment/Probe";
-inline constexpr char kSurveyPath[] = "/cairn.kv.v1.Survey/Ask";
-inline constexpr char kCompareHealthPath[] = "/cairn.kv.v1.MemberHealth/Compare";
-// How such a process rejects the other calls, in every release.
+// How such a process rejects the other calls. Release 0.7.0 depends on the text.
 inline constexpr char kWaitsToJoin[] = "it waits to join the cluster";
 
-// Begins one of the supervisor's calls. Where Exchange is not served, it makes the calls that are, and
-// assembles a report from their responses.
+// Begins one of the supervisor's calls. If no running member is at the URL, the report says what is.
 void ExchangeReports(PeerCaller& caller, supervisor::Acts::Call call,
                      std::function<void(absl::StatusOr<v1::PeerReport>)> done);
 

@@ -92,9 +92,6 @@ class Supervision final : public Part {
   [[nodiscard]] Facts TakeFacts() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Facts FactsOf(const ClusterView& view) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   v1::PeerReport Respond(const v1::PeerReport& caller);
-  // Serves a call whose request and response are one part of a report.
-  template <typename Message>
-  void ServePart(raft::UnaryRequest& request, Message* (v1::PeerReport::*part)());
 
   const PartContext& member_;
   NodeStorage& storage_ = member_.storage;
@@ -163,7 +160,6 @@ Facts Supervision::TakeFacts() const {
   facts.alarms = member_.database().alarms();
   facts.raft = member_.replica.status();
   facts.is_corrupt = storage_.corruption_state().is_corrupt();
-  facts.cluster_version = member_.database().cluster_version();
   facts.lacks_follow_flag = phase == api::MemberPhase::kNoFlag;
   facts.may_manage = api::Runs(api::BackgroundJob::kSelfManagement, phase);
   return facts;
@@ -227,7 +223,6 @@ void Supervision::Perform(Acts acts) {
   for (const raft::NodeId id : acts.dials) member_.transport->DialEarly(id);
   for (const raft::NodeId id : acts.pings) member_.transport->Ping(id);
   for (const raft::NodeId id : acts.disconnects) member_.transport->Disconnect(id);
-  replica.AllowIdleTime(acts.allows_idle_time);
   degradation_->Set(acts.level, std::move(acts.degradation));
   if (acts.transfer_to) replica.TransferLeadership(acts.transfer_to, retried);
   if (acts.appends_entry) replica.Propose(EncodeCommand(CommandKind::kLeaseExpire, ""), retried);
@@ -328,25 +323,14 @@ v1::PeerReport Supervision::Respond(const v1::PeerReport& caller) {
   return supervisor_.Respond(TakeFacts(), caller);
 }
 
-template <typename Message>
-void Supervision::ServePart(raft::UnaryRequest& request, Message* (v1::PeerReport::*part)()) {
-  v1::PeerReport caller;
-  if (!ParsePeerRequest(request, *(caller.*part)())) return;
-  v1::PeerReport response = Respond(caller);
-  request.respond(grpc::Status::OK, api::ToByteBuffer(*(response.*part)()));
-}
-
 bool Supervision::ServePeer(raft::UnaryRequest& request) {
   const bool self_managed = member_.settings.self_managed;
   if (request.method == kExchangePath) {
     if (v1::PeerReport caller; ParsePeerRequest(request, caller))
       request.respond(grpc::Status::OK, api::ToByteBuffer(Respond(caller)));
-  } else if (request.method == kSurveyPath) {
-    ServePart(request, &v1::PeerReport::mutable_survey);
-  } else if (request.method == kCompareHealthPath) {
-    ServePart(request, &v1::PeerReport::mutable_health);
   } else if (self_managed && request.method == kProbePath) {
-    ServePart(request, &v1::PeerReport::mutable_probe);
+    if (v1::PeerReport caller; ParsePeerRequest(request, *caller.mutable_probe()))
+      request.respond(grpc::Status::OK, api::ToByteBuffer(Respond(caller).probe()));
   } else if (self_managed && request.method == kEnrollPath) {
     enrollment_.Serve(std::move(request));
   } else {

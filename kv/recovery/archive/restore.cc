@@ -68,14 +68,15 @@ class Replayer {
 
   // The cluster compacted as it went, so all these versions together could exceed its quota.
   absl::Status RemoveHistory(const Progress& progress) {
+    if (writer_.cluster_version() < kSupportedClusterVersion)
+      writer_.RaiseClusterVersion(kSupportedClusterVersion);  // The compactor waits for it.
     if (writer_.revision() > writer_.compacted()) writer_.SetCompacted(writer_.revision());
     CAIRN_RETURN_IF_ERROR(Commit());
     WriteIndex();
     CAIRN_RETURN_IF_ERROR(index_status_);
     const StoreOptions& options = generation_.options();
     const std::uint64_t steps =
-        1 + (changes_ + static_cast<std::uint64_t>(writer_.state().live_keys)) / options.compaction_step +
-        generation_.kv().bytes_on_disk() / options.compaction_step_bytes;
+        1 + (changes_ + static_cast<std::uint64_t>(writer_.state().live_keys)) / options.compaction_step;
     constexpr std::uint64_t kPasses = 2;  // About, over the records and the index.
     using enum Compactor::NextStep;
     generation_.compactor().RequestAll();

@@ -92,10 +92,8 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(options.members));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   CAIRN_RETURN_IF_ERROR(kv.FlushAll());
-  CAIRN_ASSIGN_OR_RETURN(const ClusterVersion version, schema::ReadClusterVersion(kv));
   CAIRN_RETURN_IF_ERROR(incoming->MakeCurrent());
-  return RestoredStore{
-      .meta = SnapshotMetaOf(state, options.members), .revision = state.revision, .cluster_version = version};
+  return RestoredStore{.meta = SnapshotMetaOf(state, options.members), .revision = state.revision};
 }
 
 namespace {

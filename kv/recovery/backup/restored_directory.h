@@ -34,7 +34,6 @@ struct RestoreOptions {
 struct RestoredStore {
   raft::SnapshotMeta meta;  // The position at which the new cluster's log starts.
   Revision revision = kFirstRevision;
-  ClusterVersion cluster_version = 0;  // Of the backup; 0 if etcd made it.
 };
 
 struct RestoredContents {

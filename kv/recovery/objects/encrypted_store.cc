@@ -11,7 +11,7 @@
 #include "kv/config/settings_text.h"
 #include "kv/config/urls.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::kv::recovery {
 namespace {
@@ -21,7 +21,7 @@ constexpr std::size_t kKeyBytes = 32;
 // Returns nothing if the text is neither hex nor base64.
 std::string DecodeKeyText(std::string_view bytes) {
   std::string text;
-  for (const std::string& line : TextLines(bytes))
+  for (const std::string& line : TextLines(bytes).value_or(std::vector<std::string>()))
     text += TrimQuotes(std::string_view(line).substr(0, line.find('#')));
   std::string hex = text.substr(text.starts_with("0x") ? 2 : 0);
   std::erase(hex, ' ');

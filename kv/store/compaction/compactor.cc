@@ -84,19 +84,18 @@ compaction::Facts Compactor::facts() const {
 // A scan may have skipped live records when it failed, so nothing continues after an error.
 absl::StatusOr<Compactor::NextStep> Compactor::Step() {
   CAIRN_RETURN_IF_ERROR(failure_);
-  // The format is read for each step, because a tombstone for one version would remove a whole packed row.
-  CAIRN_ASSIGN_OR_RETURN(const bool by_tables, schema::ExpiresByTables(kv_));
+  // An earlier release can open a store below format 6, and takes every stored record for a live one.
+  CAIRN_ASSIGN_OR_RETURN(const bool has_format, schema::ExpiresByTables(kv_));
   const std::uint64_t store_bytes = kv_.total_bytes();
   const std::uint64_t index_bytes = kv_.bytes_of(Family::kIndex);
   compaction::Steps::Input input;
   {
     const absl::MutexLock lock(&mu_);
-    facts_.by_tables = by_tables;
     facts_.flushes = kv_.flushes();
     facts_.store_bytes = store_bytes;
     facts_.scan_bytes = index_bytes < options_.always_scanned_bytes ? 0 : index_bytes;
     if (std::holds_alternative<compaction::Idle>(state_)) state_ = Choose(facts(), status_);
-    scheduled_ = !std::holds_alternative<compaction::Idle>(state_);
+    scheduled_ = has_format && !std::holds_alternative<compaction::Idle>(state_);
     if (!scheduled_) return NextStep::kNone;
     input = {.state = state_, .facts = facts(), .status = status_, .dead_rows = dead_rows_.worst};
   }
@@ -157,8 +156,7 @@ std::uint64_t Compactor::RequestAll() {
 
 Compactor::Status Compactor::status() const {
   const absl::MutexLock lock(&mu_);
-  const compaction::Facts now = facts();
-  return {status_, IsCounting(state_, now, status_), IsLagging(state_, now)};
+  return {status_, IsCounting(state_, facts(), status_)};
 }
 
 }  // namespace cairn::kv

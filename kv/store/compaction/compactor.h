@@ -31,7 +31,6 @@ class Compactor {
   enum class NextStep : std::uint8_t { kNone, kSoon, kAfterAPause };
   struct Status : compaction::Status {
     bool counting = false;  // As compaction::IsCounting().
-    bool lagging = false;   // As compaction::IsLagging().
   };
 
   // `compacted` is the published compact revision. All arguments must outlive the compactor.
@@ -46,7 +45,8 @@ class Compactor {
   // Releases what it holds of the engine, which may then be closed. No step may follow.
   void Close();
 
-  // Waits with a compact revision until the watermark reaches it. An error is permanent.
+  // Waits with a compact revision until the watermark reaches it, and until the store has format 6. An error
+  // is permanent.
   absl::StatusOr<NextStep> Step();
 
   // Call a few times a second. Returns whether a step is due and none is scheduled.

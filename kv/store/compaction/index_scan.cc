@@ -93,21 +93,20 @@ LiveRecords::Totals LiveRecords::In(const TableFile& table) const {
   return sum;
 }
 
-TableFiles::Filter LiveRecords::FilterFor(std::string_view first_key, std::string_view last_key,
-                                          bool skips) const {
+TableFiles::Filter LiveRecords::FilterFor(std::string_view first_key, std::string_view last_key) const {
   const auto live = std::make_shared<std::vector<RevisionId>>();
   ForEach(first_key, last_key, [&live](RevisionId id, std::uint64_t /*row_bytes*/) { live->push_back(id); });
   const RevisionId first = LowerId(first_key);
   const RevisionId end = std::min(IdAfter(UpperId(last_key, bound_)), bound_);
   live->push_back(end);  // Stops the last skip.
   std::ranges::sort(*live);
-  return [live, first, end, skips](std::string_view key, std::string_view value, std::string& skip_to) {
+  return [live, first, end](std::string_view key, std::string_view value, std::string& skip_to) {
     const RevisionId id = schema::DecodeRevisionKey(key).value_or(end);
     if (id < first || id >= end) return false;
     const RevisionId next = *std::ranges::lower_bound(*live, id);
     if (next == id) return false;
     const auto revisions = static_cast<std::uint64_t>(next.main.value() - id.main.value());
-    if (skips && revisions > 1 + kMinSkippedBytes / (value.size() + 1)) skip_to = schema::RevisionKey(next);
+    if (revisions > 1 + kMinSkippedBytes / (value.size() + 1)) skip_to = schema::RevisionKey(next);
     return true;
   };
 }

@@ -37,10 +37,9 @@ class LiveRecords {
 
   [[nodiscard]] const std::string& bound_key() const { return bound_key_; }
   [[nodiscard]] Totals In(const TableFile& table) const;
-  // Drops the dead records in [first_key, last_key], and no other row. Independent of this object. With
-  // `skips`, long runs of them are not read, and their tombstones go too.
-  [[nodiscard]] TableFiles::Filter FilterFor(std::string_view first_key, std::string_view last_key,
-                                             bool skips) const;
+  // Drops the dead records in [first_key, last_key], and no other row. Independent of this object. Long
+  // runs of them are not read, and their tombstones go too.
+  [[nodiscard]] TableFiles::Filter FilterFor(std::string_view first_key, std::string_view last_key) const;
 
  private:
   struct Span {

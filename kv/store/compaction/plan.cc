@@ -18,12 +18,11 @@ constexpr std::size_t kMaxTotals = 256;
 
 // A scan costs the same however little has died. So it waits until the dead bytes can amount to half of what
 // it reads, which makes its cost follow the writes. It does not wait if a caller does, or if the store is so
-// close to its limit that dead bytes could be taken for a lack of space. Below format 6 the tombstones would
-// pile up meanwhile.
+// close to its limit that dead bytes could be taken for a lack of space.
 //
 // The live records are not kept in memory, so a goal that has become much tighter needs another scan.
 bool IsScanDue(const Facts& facts, const Status& status) {
-  const bool is_worth_it = facts.died_bytes >= facts.scan_bytes / 2 || !facts.by_tables;
+  const bool is_worth_it = facts.died_bytes >= facts.scan_bytes / 2;
   const bool is_needed = facts.awaited > status.scanned || facts.room.bytes < facts.store_bytes / 4;
   if (status.scanned < status.removed && (is_worth_it || is_needed)) return true;
   const bool tighter =
@@ -134,11 +133,6 @@ bool IsCounting(const State& state, const Facts& facts, const Status& status) {
   if (status.removed < facts.compacted) return true;
   return status.scanned < status.removed &&
          (std::holds_alternative<Scanning>(state) || IsScanDue(facts, status));
-}
-
-bool IsLagging(const State& state, const Facts& facts) {
-  const auto* removing = std::get_if<Removing>(&state);
-  return removing != nullptr && !facts.by_tables && removing->target < facts.compacted;
 }
 
 // Dropping a total only loosens the bound. The first and the last stay.

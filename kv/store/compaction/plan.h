@@ -16,7 +16,6 @@ struct Facts {
   std::uint64_t requests = 0;          // Defragmentations so far.
   std::uint64_t ticks = 0;
   Room room = {};
-  bool by_tables = false;  // The store has format 6.
   std::uint64_t flushes = 0;
   std::uint64_t store_bytes = 0;
   std::uint64_t scan_bytes = 0;           // What a scan would read; 0 if that is too little to matter.
@@ -26,7 +25,7 @@ struct Facts {
 
 // Invariant: reclaimed <= scanned <= removed <= Facts::compacted, and reclaimed <= done <= removed.
 struct Status {
-  Revision removed = kNeverCompacted;    // The history below has its tombstones, if it needs any.
+  Revision removed = kNeverCompacted;    // The index is written, and the stamps are deleted, below it.
   Revision scanned = kNeverCompacted;    // `dead_bytes` is as of this compact revision.
   Revision done = kNeverCompacted;       // All work that this compact revision is worth has been tried.
   Revision reclaimed = kNeverCompacted;  // The same, and the work included a scan.
@@ -42,7 +41,7 @@ struct Status {
 };
 
 struct Idle {};
-// Waits for the index, and writes tombstones below format 6.
+// Waits for the index, and deletes the stamps.
 struct Removing {
   Revision target;
 };
@@ -73,8 +72,6 @@ enum class Outcome : std::uint8_t { kWorked, kEnded, kPinned, kEngineIsBusy, kLa
 
 // Whether Status::dead_bytes lacks something that is about to be counted.
 [[nodiscard]] bool IsCounting(const State& state, const Facts& facts, const Status& status);
-// Whether the compact revision advanced again while tombstones were being written.
-[[nodiscard]] bool IsLagging(const State& state, const Facts& facts);
 
 // The bytes of the records that writes have replaced or deleted, as a total at some revisions. They die when
 // the compact revision passes those writes.

@@ -75,7 +75,7 @@ absl::StatusOr<bool> Reclaimer::MeasureOneTable(Room room) {
   if (table == tables.end()) return false;
   LiveRecords::Totals& live = live_.at({table->first_key, table->last_key});
   live.unsized = live.row_bytes = 0;
-  const TableFiles::Filter is_dead = survivors_.records.FilterFor(table->first_key, table->last_key, false);
+  const TableFiles::Filter is_dead = survivors_.records.FilterFor(table->first_key, table->last_key);
   const auto cursor = kv_.NewCursor(
       Family::kRevisions, {.lower = table->first_key,
                            .upper = std::min(table->last_key + '\0', survivors_.records.bound_key()),
@@ -156,8 +156,9 @@ absl::StatusOr<std::vector<Reclaimer::Weighed>> Reclaimer::Weigh() const {
   return tables;
 }
 
-// Tombstones make tables overlap, and a live record then counts for each table whose range has it. The dead
-// bytes of the whole group are still known, so those that no table accounts for are spread over all of them.
+// The tombstones of earlier releases make tables overlap, and a live record then counts for each table whose
+// range has it. The dead bytes of the whole group are still known, so those that no table accounts for are
+// spread over all of them.
 void Reclaimer::ShareOut(std::uint64_t dead_bytes, std::span<Weighed> group) const {
   std::uint64_t uncertain = 0;
   for (Weighed& table : group) {
@@ -243,7 +244,7 @@ bool Reclaimer::IsWorthRewriting(const FamilySize& size, const Goal& goal) const
 
 absl::StatusOr<Outcome> Reclaimer::Reclaim(const Weighed& table, bool may_write) {
   CAIRN_ASSERT(!IsBusy(table) && table.first_key < survivors_.records.bound_key(), "table {}", table.name);
-  if (table.all_dead && (mode_.by_tables || !table.overlaps)) {
+  if (table.all_dead) {
     CAIRN_RETURN_IF_ERROR(files_.Unlink(Family::kRevisions, table));
     // The engine keeps a table that it has just taken, or that shares a key with its neighbour.
     CAIRN_ASSIGN_OR_RETURN(const std::vector<TableFile> left, files_.List(Family::kRevisions));
@@ -251,8 +252,7 @@ absl::StatusOr<Outcome> Reclaimer::Reclaim(const Weighed& table, bool may_write)
   }
   if (!may_write) return Outcome::kLacksSpace;
   if (IsPinnedByCheckpoint(kv_, table)) return Outcome::kPinned;
-  files_.SetFilter(Family::kRevisions,
-                   survivors_.records.FilterFor(table.first_key, table.last_key, mode_.by_tables));
+  files_.SetFilter(Family::kRevisions, survivors_.records.FilterFor(table.first_key, table.last_key));
   const absl::Cleanup free_filter = [this] { files_.SetFilter(Family::kRevisions, {}); };
   CAIRN_ASSIGN_OR_RETURN(const Rewritten rewritten,
                          RewriteIfItFits(kv_, Family::kRevisions, {static_cast<const TableFile*>(&table), 1},

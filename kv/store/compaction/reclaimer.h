@@ -23,7 +23,6 @@ namespace cairn::kv {
 class Reclaimer {
  public:
   struct Mode {
-    bool by_tables = false;   // Without it, no tombstone is dropped before its record.
     bool everything = false;  // For a defragmentation.
   };
 

@@ -4,7 +4,6 @@
 #include <utility>
 #include <variant>
 
-#include "kv/store/compaction/tombstones.h"
 #include "kv/store/observer.h"
 #include "kv/store/stamps/stamp_rows.h"
 #include "raft/base/assert.h"
@@ -32,8 +31,7 @@ absl::StatusOr<schema::Compaction> Steps::Load() {
 }
 
 absl::StatusOr<Steps::Result> Steps::Make(const Input& input) {
-  if (const auto* removing = std::get_if<Removing>(&input.state))
-    return Remove(removing->target, input.facts);
+  if (const auto* removing = std::get_if<Removing>(&input.state)) return Remove(removing->target);
   CAIRN_ASSERT(progress_.done == input.status.removed && progress_.target == progress_.done,
                "stored {} to {}, removed {}", progress_.done, progress_.target, input.status.removed);
   if (input.status.damaged) return Result{.outcome = Outcome::kEnded, .dead_bytes = 0};
@@ -55,21 +53,15 @@ absl::StatusOr<Steps::Result> Steps::Make(const Input& input) {
   return Result{.outcome = Outcome::kFoundDamage};
 }
 
-absl::StatusOr<Steps::Result> Steps::Remove(Revision target, const Facts& facts) {
+absl::StatusOr<Steps::Result> Steps::Remove(Revision target) {
   if (progress_.done == progress_.target) {
     if (options_.observer != nullptr) options_.observer->BeforeRemoval(kv_, target);
-    // Includes the previous compact revision, whose deletions were kept for watchers.
-    progress_ = {
-        .done = progress_.done, .target = target, .next = {.main = std::max(progress_.done, Revision{0})}};
+    progress_.target = target;
   }
   CAIRN_ASSERT(progress_.target == target, "removing up to {}, not {}", progress_.target, target);
   CAIRN_ASSIGN_OR_RETURN(const Revision watermark, ReadWatermark(kv_));
   if (watermark >= target || index_.Empty()) indexed_ = target;
   if (indexed_ < target) return Result{.outcome = Outcome::kEngineIsBusy};
-  if (!facts.by_tables) {
-    CAIRN_RETURN_IF_ERROR(RemoveSomeRows(kv_, options_, progress_));
-    if (progress_.done < target) return Result{};
-  }
   CAIRN_RETURN_IF_ERROR(schema::DeleteStampRows(kv_, stamps_from_, std::max(target, Revision{0})));
   progress_.done = target;
   CAIRN_RETURN_IF_ERROR(StoreProgress());
@@ -117,7 +109,7 @@ absl::StatusOr<Steps::Result> Steps::ContinueScan(bool requested, const Facts& f
       const bool everything = requested || std::ranges::any_of(reclaimers_, &Reclaimer::takes_everything);
       if (reclaimers_.size() == 2) reclaimers_.pop_back();
       reclaimers_.emplace_back(kv_, options_, std::move(scan_->walk).TakeSurvivors(), scan_->index,
-                               Reclaimer::Mode{.by_tables = facts.by_tables, .everything = everything});
+                               Reclaimer::Mode{.everything = everything});
       // This write separates later snapshots from those that pin the reclaimer.
       CAIRN_RETURN_IF_ERROR(StoreProgress());
     }

@@ -55,7 +55,7 @@ class Steps {
     std::optional<Descent> descent = {};           // Once no snapshot is older than that.
   };
 
-  absl::StatusOr<Result> Remove(Revision target, const Facts& facts);
+  absl::StatusOr<Result> Remove(Revision target);
   absl::Status BeginScan(bool requested, const Facts& facts);
   absl::StatusOr<Result> ContinueScan(bool requested, const Facts& facts);
   absl::StatusOr<Result> Reclaim(const Facts& facts);

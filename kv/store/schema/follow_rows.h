@@ -19,9 +19,6 @@ absl::StatusOr<FollowState> DecodeFollow(std::string_view value);
 // The row that holds one piece of a command until its last piece arrives.
 std::string CommandPartRow(std::uint32_t number);
 
-// An empty `meta` row: a cluster that is founded on this store takes the newest cluster version.
-inline constexpr std::string_view kRaiseVersionRow = "raise-version";
-
 // The `meta` row of a store that was converted from etcd. It holds a StoreOrigin.
 inline constexpr std::string_view kOriginRow = "etcd-origin";
 

@@ -24,8 +24,6 @@ inline constexpr std::int64_t kFormatWithAuth = 5;
 // Adds the packed rows of version_rows.h, and leaves dead records without tombstones. With cluster version 6.
 inline constexpr std::int64_t kFormatWithPackedRows = 6;
 inline constexpr std::int64_t kNewestFormat = kFormatWithPackedRows;
-// Older formats are upgraded on opening (format_upgrade.h).
-inline constexpr std::int64_t kOldestFormat = 1;
 inline constexpr std::int64_t kSubMax = 0xffffffff;  // A sub revision has four bytes.
 inline constexpr std::size_t kRevisionBytes = 12;    // Of an encoded revision ID.
 
@@ -78,7 +76,6 @@ absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const Kv
 
 inline constexpr std::string_view kStateRow = "state";
 inline constexpr std::string_view kFormatRow = "format";
-inline constexpr std::string_view kUpgradingRow = "upgrading";  // Present during a format upgrade.
 inline constexpr std::string_view kCompactedRow = "compacted";
 inline constexpr std::string_view kCompactionRow = "compaction";
 inline constexpr std::string_view kLastScanRow = "last_scan";  // Optional.

@@ -14,7 +14,7 @@ constexpr char kResponses = 'a';
 constexpr char kJournal = 'j';
 constexpr std::size_t kNumberBytes = 8;
 
-// The repeated fields of a response row. They differ from a response's own, for IsLegacyResponseRow().
+// The repeated fields of a response row.
 constexpr std::uint32_t kSequence = 6;
 constexpr std::uint32_t kResponse = 7;
 constexpr std::uint32_t kSessionIdField = 8;  // In the journal.
@@ -79,11 +79,6 @@ std::string ResponsesRow(SessionId id, std::uint64_t number) {
 void AppendResponse(std::string& row, std::uint64_t sequence, std::string_view response) {
   wire::AppendInt(row, kSequence, static_cast<std::int64_t>(sequence));
   wire::AppendBytes(row, kResponse, response);
-}
-
-bool IsLegacyResponseRow(std::string_view value) {
-  wire::FieldReader reader(value);
-  return reader.Next() && reader.field() < kSequence;
 }
 
 absl::StatusOr<std::vector<NumberedResponse>> DecodeResponses(std::string_view value) {

@@ -59,8 +59,6 @@ struct NumberedResponse {
   std::string_view response = {};  // Encoded; points into the row.
 };
 absl::StatusOr<std::vector<NumberedResponse>> DecodeResponses(std::string_view value);
-// Detects a row of format 1, which holds one response and is keyed by its sequence number.
-bool IsLegacyResponseRow(std::string_view value);
 
 // The bounds of all sessions' response rows.
 CursorBounds ResponsesRows();

@@ -1,10 +1,8 @@
 #include "kv/store/schema/stored_responses.h"
 
-#include <absl/container/btree_map.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
@@ -28,25 +26,12 @@ absl::Status StoredResponses::Load(OrderedKv& kv) {
 }
 
 absl::Status StoredResponses::LoadRows(OrderedKv& kv) {
-  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-  absl::btree_map<SessionId, std::string> moved;  // Responses from rows of format 1.
   const auto rows = kv.NewCursor(Family::kSession, schema::ResponsesRows());
   for (rows->Seek(schema::ResponsesRows().lower); rows->Valid(); rows->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const schema::ResponseRowId row_id, schema::DecodeResponsesRow(rows->key()));
-    if (schema::IsLegacyResponseRow(rows->value())) {
-      schema::AppendResponse(moved[row_id.session], row_id.number, rows->value());
-      batch->Delete(Family::kSession, rows->key());
-    } else {
-      CAIRN_RETURN_IF_ERROR(LoadRow(row_id, rows->value()));
-    }
+    CAIRN_RETURN_IF_ERROR(LoadRow(row_id, rows->value()));
   }
-  CAIRN_RETURN_IF_ERROR(rows->status());
-  for (const auto& [session, responses] : moved) {
-    CAIRN_PROBE("store_answers_moved_to_one_row");
-    CAIRN_RETURN_IF_ERROR(LoadRow({.session = session, .number = 0}, responses));
-    batch->Put(Family::kSession, schema::ResponsesRow(session, 0), responses);
-  }
-  return moved.empty() ? absl::OkStatus() : kv.Write(*batch);
+  return rows->status();
 }
 
 absl::Status StoredResponses::LoadRow(const schema::ResponseRowId& row_id, std::string_view value) {

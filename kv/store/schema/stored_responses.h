@@ -29,7 +29,7 @@ class StoredResponses {
   StoredResponses(SessionTable& sessions, std::size_t max_journal_bytes)
       : sessions_(sessions), max_journal_bytes_(max_journal_bytes) {}
 
-  // Loads the responses into the table, and converts rows of format 1. Returns DataLoss if a row is damaged
+  // Loads the responses into the table. Returns DataLoss if a row is damaged
   // or has no session. REQUIRES: this is the first call, and the table has the store's sessions.
   absl::Status Load(OrderedKv& kv);
 

@@ -28,13 +28,7 @@ std::string DisplayName(const cairn::v1::MemberReport& report) {
 }
 
 std::string ReleaseOf(const MemberReport& member) {
-  if (!member.has_version()) return "unknown";
-  const auto& version = member.version();
-  // The first release lacks the RPC. So does etcd, which differs only by the version in its status.
-  if (version.server().empty()) return member.status().version() == "3.6.0" ? "0.1.0" : "unknown";
-  if (version.server() != "0.1.0") return version.server();
-  // The next two also report 0.1.0, and each added a cluster version. A build may not know its commit.
-  return version.supported_cluster_version() < 3 ? "0.2.0" : "0.3.0";
+  return member.version().server().empty() ? "unknown" : member.version().server();
 }
 
 const cairn::v1::MemberDetails::Link* LinkOf(const MemberReport& from, const MemberReport& to) {

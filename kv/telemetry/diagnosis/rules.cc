@@ -35,7 +35,7 @@ void CheckVersions(const Reports& all, const Commands& commands, Findings& out) 
   for (const MemberReport& member : all) {
     if (!member.has_version()) continue;
     const auto& version = member.version();
-    by_version[version.server().empty() ? "an older build"
+    by_version[version.server().empty() ? "not cairn"
                                         : fmt::format("{} ({})", ReleaseOf(member), version.commit())]
         .push_back(DisplayName(member));
   }

@@ -230,10 +230,7 @@ PrefixQuotas ClusterQuotas(const Reports& all) {
   if (newest == all.end()) return {};
   PrefixQuotas quotas = newest->details().quotas();
   std::map<std::string_view, cairn::v1::QuotaUsage*> by_prefix;
-  for (cairn::v1::QuotaUsage& quota : quotas) {
-    by_prefix[quota.prefix()] = &quota;
-    quota.set_used_ratio(UsageOf(quota).UsedRatio());  // Earlier releases do not report it.
-  }
+  for (cairn::v1::QuotaUsage& quota : quotas) by_prefix[quota.prefix()] = &quota;
   for (const MemberReport& member : all) {
     if (&member == &*newest) continue;
     for (const cairn::v1::QuotaUsage& own : member.details().quotas()) {

@@ -78,11 +78,13 @@ void CheckOverload(const MemberReport& member, const Commands& commands, Finding
 }
 
 const char* AdviceOn(const cairn::v1::LimitShortage& shortage) {
-  // Unlike all else that clients share, leases outlive the client's process.
+  // Unlike all else that clients share, leases and sessions outlive the client's process.
   if (shortage.limit() == "leases") {
     return "Make that client reuse or revoke its leases; restarting it frees none. A tenant's limit follows "
            "its number of keys (docs/operating/tenants.md).";
   }
+  if (shortage.limit() == "sessions")
+    return "Make that client reuse or close its sessions; restarting it frees none.";
   return "Restart or slow down that client. If it needs that much, raise the limit "
          "(docs/operating/sizing.md).";
 }

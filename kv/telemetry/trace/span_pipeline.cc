@@ -189,7 +189,7 @@ void PeerNotifier::Step(std::span<const TracedEntry> entries) {
     for (const TracedEntry& entry : entries) {
       if (peer.queued.size() < kMaxTracedEntries) peer.queued.push_back(entry);
     }
-    // A new channel takes the next URL and the current certificates. Older members respond UNIMPLEMENTED.
+    // A new channel takes the next URL and the current certificates.
     const std::optional<grpc::Status> status = peer.sender ? peer.sender->Poll() : std::nullopt;
     if (status && status->error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) peer.sender.reset();
     if (!peer.queued.empty()) Send(urls, peer);

@@ -118,4 +118,31 @@ void ServedCalls::NewLeader() {
   unconfirmed_.clear();
 }
 
+void CallRouter::Receive(NodeId from, LeaderCalls message) {
+  if (!message.are_responses) return served_.Add(from, std::move(message.calls));
+  for (LeaderCalls::Call& response : message.calls) pending_.Responded(std::move(response));
+}
+
+bool CallRouter::SendCalls(std::optional<NodeId> leader) {
+  if (!leader || !pending_.has_unsent()) return false;
+  if (!served_.has_service()) pending_.FailAll(absl::UnimplementedError("the group takes no calls"));
+  if (leader != self_ && !peers_.LinkTo(*leader).connected) return false;
+  bool sent = false;
+  while (pending_.has_unsent())
+    sent |= Send(*leader, {.are_responses = false, .calls = pending_.TakeUnsent()});
+  return sent;
+}
+
+bool CallRouter::SendResponses() {
+  bool sent = false;
+  for (auto& [to, responses] : served_.TakeResponses())
+    sent |= Send(to, {.are_responses = true, .calls = std::move(responses)});
+  return sent;
+}
+
+bool CallRouter::Send(NodeId to, LeaderCalls message) {
+  to == self_ ? Receive(self_, std::move(message)) : peers_.Send(to, std::move(message));
+  return to != self_;
+}
+
 }  // namespace cairn::raft

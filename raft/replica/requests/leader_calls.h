@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -88,6 +89,7 @@ class ServedCalls {
   // Call when the term or the leader has changed.
   void NewLeader();
 
+  [[nodiscard]] bool has_service() const { return service_ != nullptr; }
   [[nodiscard]] bool idle() const { return count_ == 0 && (service_ == nullptr || service_->idle()); }
 
  private:
@@ -102,6 +104,27 @@ class ServedCalls {
   std::vector<LeaderService::Call> unconfirmed_;  // With their responses.
   std::uint64_t round_ = 0;                       // The latest one started.
   std::uint64_t confirmed_round_ = 0;
+};
+
+// Carries calls to the leader and responses back, within this member or through its peers. Not thread-safe.
+class CallRouter {
+ public:
+  // The references must outlive this.
+  CallRouter(NodeId self, PendingCalls& pending, ServedCalls& served, PeerPort& peers)
+      : self_(self), pending_(pending), served_(served), peers_(peers) {}
+
+  void Receive(NodeId from, LeaderCalls message);
+  // These two return whether a peer was sent something, which then needs PeerPort::Flush().
+  [[nodiscard]] bool SendCalls(std::optional<NodeId> leader);
+  [[nodiscard]] bool SendResponses();
+
+ private:
+  bool Send(NodeId to, LeaderCalls message);
+
+  const NodeId self_;
+  PendingCalls& pending_;
+  ServedCalls& served_;
+  PeerPort& peers_;
 };
 
 }  // namespace cairn::raft

@@ -133,7 +133,6 @@ struct ReplicaRuntime::State final : TurnRunner {
 
   Thread thread;
   std::atomic<bool> stopped{false};
-  std::atomic<bool> allows_idle_time{false};
   std::atomic<PeerPort*> peers{nullptr};  // Null before Start(). For RejectForwards() only.
 };
 
@@ -205,7 +204,6 @@ void ReplicaRuntime::State::Deliver(event::BeginStop& e) {
 }
 
 void ReplicaRuntime::State::Tick() {
-  replica->AllowIdleTime(allows_idle_time);
   replica->Tick();
   // The store flushes in the background without a completion callback, so poll it.
   const EntryId flushed = machine.flushed();
@@ -341,10 +339,6 @@ void ReplicaRuntime::Submit(Requests requests) {
 }
 
 void ReplicaRuntime::PeersChanged() { state_->inbox.Add(event::PeersChanged{}); }
-
-void ReplicaRuntime::AllowIdleTime(bool allow) { state_->allows_idle_time = allow; }
-
-bool ReplicaRuntime::allows_idle_time() const { return state_->allows_idle_time; }
 
 Term ReplicaRuntime::term() const { return state_->published_term.load(std::memory_order_relaxed); }
 

@@ -60,9 +60,6 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
 
   // Call when the result of PeersOf() changes without a membership change.
   void PeersChanged();
-  // As Replica::AllowIdleTime(), from the next tick.
-  void AllowIdleTime(bool allow);
-  [[nodiscard]] bool allows_idle_time() const;
   // As Core::CommittedEntries(); empty after Stop(). `done` is called once and must not block.
   void ReadCommitted(Index from, std::size_t max_bytes, absl::AnyInvocable<void(std::vector<Entry>)> done);
 

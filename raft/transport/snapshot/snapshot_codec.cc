@@ -29,7 +29,7 @@ void Write(const SnapshotBegin& in, wire::SnapshotPart& out) {
 
 void Write(const SnapshotResume& in, wire::SnapshotPart& out) {
   ToWire(in.from, *out.mutable_resume());
-  out.set_sends_receipts(in.sends_receipts);
+  out.set_sends_receipts(true);  // Release 0.7.0 paces only then.
 }
 
 void Write(const SnapshotChunk& in, wire::SnapshotPart& out) {
@@ -51,7 +51,7 @@ absl::StatusOr<SnapshotPart> Read(const wire::SnapshotPart& in, FrameReader& fra
                            .meta = raft::FromWire(in.begin().meta()),
                            .manifest = in.begin().manifest()};
     case wire::SnapshotPart::kResume:
-      return SnapshotResume{.from = FromWire(in.resume()), .sends_receipts = in.sends_receipts()};
+      return SnapshotResume{.from = FromWire(in.resume())};
     case wire::SnapshotPart::kReceipt:
       return SnapshotReceipt{.bytes = in.receipt()};
     case wire::SnapshotPart::kChunk: {

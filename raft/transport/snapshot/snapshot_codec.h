@@ -28,7 +28,6 @@ struct SnapshotBegin {
 };
 struct SnapshotResume {
   SnapshotSink::Position from;
-  bool sends_receipts = false;
 };
 struct SnapshotChunk {
   SnapshotSink::Position at;

@@ -101,8 +101,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     }
     CAIRN_ASSIGN_OR_RETURN(sink_, receiver_.environment_.hooks.receive_snapshot(begin.meta, begin.manifest));
     receiver_.LogBegin(from_, begin.meta.last.index);
-    sends_receipts_ = begin.hello.paces && receiver_.environment_.self.paces;
-    Write(SnapshotResume{.from = sink_->next(), .sends_receipts = sends_receipts_});
+    Write(SnapshotResume{.from = sink_->next()});
     stream_->Read();
     return absl::OkStatus();
   }
@@ -122,7 +121,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     if (const auto link = receiver_.peers_.Find(from_)) link->CountReceived(chunk.bytes.size());
     // The receipt precedes the write, since it measures the path.
     chunk_bytes_ += chunk.bytes.size();
-    if (sends_receipts_) Write(SnapshotReceipt{.bytes = chunk_bytes_});
+    Write(SnapshotReceipt{.bytes = chunk_bytes_});
     // The sink may already have skipped an empty file.
     const bool passed_empty_file = chunk.bytes.empty() && chunk.at != sink_->next();
     if (!passed_empty_file) {
@@ -181,7 +180,6 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
   IdleTimer idle_timer_{receiver_.loop_};       // Cancels a stream that stalls later.
   bool begun_ = false;
   bool received_ = false;
-  bool sends_receipts_ = false;
   std::uint64_t chunk_bytes_ = 0;
   std::optional<SnapshotPart> waiting_;  // For the end of the write in flight.
   NodeId from_;

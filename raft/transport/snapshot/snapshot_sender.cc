@@ -109,8 +109,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
         if (at_ != SnapshotSink::Position{})
           sender_.counters_.resumes.fetch_add(1, std::memory_order_relaxed);
         stage_ = Stage::kSending;
-        if (std::get<SnapshotResume>(*part).sends_receipts)
-          window_.emplace(sender_.environment_.options.queue_delay);
+        window_.emplace(sender_.environment_.options.queue_delay);
         if (!std::exchange(begin_logged_, true)) Log("sending");
         stream_->Read();
         return SendNext();
@@ -146,17 +145,15 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     SkipFinishedFiles();
     if (at_.file == source_->files().size()) {
       // The long timeout is for the verification, so it must not cover chunks in flight.
-      if ((window_ && window_->in_flight() > 0) || !stream_->ClaimWrite()) return;
+      if (window_->in_flight() > 0 || !stream_->ClaimWrite()) return;
       stage_ = Stage::kEnded;
       StartIdleTimer(sender_.environment_.options.snapshot_finish_timeout);
       return stream_->Write(EncodeSnapshotPart(SnapshotEnd{}), ByteStream::Last::kYes);
     }
     const std::uint64_t left = source_->files()[at_.file].size - at_.offset;
     std::size_t length = std::min<std::uint64_t>(left, sender_.MaxChunkBytes());
-    if (window_) {
-      if (!window_->is_open()) return;
-      length = std::min(length, window_->piece_bytes());
-    }
+    if (!window_->is_open()) return;
+    length = std::min(length, window_->piece_bytes());
     const std::chrono::milliseconds wait = sender_.Throttle(length);
     if (wait.count() == 0) return SendChunk(length);
     delayed_ = true;
@@ -191,7 +188,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     empty_sent_ = length == 0;
     sender_.counters_.bytes.fetch_add(length, std::memory_order_relaxed);
     if (const auto link = sender_.peers_.Find(to_)) link->CountSent(length);
-    if (window_) window_->OnSent(length, SendWindow::Clock::now());  // Every chunk gets a receipt.
+    window_->OnSent(length, SendWindow::Clock::now());  // Every chunk gets a receipt.
     writing_ = true;
     stream_->Write(EncodeSnapshotPart(chunk));
   }
@@ -248,7 +245,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   const Term term_;
   std::unique_ptr<SnapshotSource> source_;  // Null before Start() and after End().
   std::shared_ptr<ByteStream> stream_;
-  std::optional<SendWindow> window_;      // Of stream_, if the receiver sends receipts.
+  std::optional<SendWindow> window_;      // Of stream_, once the receiver has responded.
   IdleTimer idle_timer_{sender_.loop_};   // Runs while stream_ is open.
   Stage stage_ = Stage::kAwaitingResume;  // Progress of the current attempt.
   SnapshotSink::Position at_;             // The next position to send.

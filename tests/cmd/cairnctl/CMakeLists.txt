@@ -19,7 +19,7 @@ endfunction()
 cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands/kv/put_line.cc)
 cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config cairn_kv_model)
 cairnctl_fuzzer(commands/record_reader_fuzzer.cc
-  PARTS commands/transfer/json_scanner.cc commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
+  PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
   DEPS cairn_kv_model cairn_proto_etcd cairn_json)
 cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc output/pretty_value.cc
   DEPS cairn_proto_etcd cairn_json)

@@ -137,7 +137,7 @@ TEST(HistoryCheckers, ReadLocks) {
       R"({"process":2,"f":"acquire","start":0,"end":6,"outcome":"ok","lock":"l","token":7})";
   EXPECT_EQ(CheckLockHistory(Lines({first, release, second})).validity, Validity::kValid);
   EXPECT_EQ(CheckUnfencedLockHistory(Lines({first, release, second})).reason,
-            "two holders; this is why fencing is needed (docs/locks.md)");
+            "two holders; this is why fencing is needed (docs/applications/locks.md)");
 }
 
 TEST(HistoryCheckers, ReadWatches) {

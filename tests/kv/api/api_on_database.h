@@ -25,7 +25,7 @@
 #include "tests/eventually.h"
 #include "tests/kv/api/fake_group.h"
 #include "tests/kv/api/snapshot_of.h"
-#include "tests/kv/store/memory/memory_store_directory.h"
+#include "tests/kv/apply/member_under_test.h"
 
 namespace cairn::kv::api {
 
@@ -37,6 +37,7 @@ class ApiOnDatabase : public testing::Test {
     members.config.voters = {raft::NodeId{1}};
     members.members.resize(1);
     members.members[0].id = raft::NodeId{1};
+    test::InitializeAt(kSupportedClusterVersion, store_directory_, members);
     database_ = KvDatabase::OpenInMemory(store_directory_, {}, members).value();
     const MemberIdentity identity = {.cluster_id = 9, .member_id = 1, .raft_term = [] { return 1; }};
     hub_ = Hub::Create(database_->reader(), identity, {});

@@ -94,7 +94,6 @@ Hub::Counts FakeHub::counts() const {
 }
 
 void FakeHub::OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> /*revisions*/) {}
-void FakeHub::OnCompacted(Revision /*compacted*/) {}
 void FakeHub::OnStateReplaced(Revision /*current*/, Revision /*compacted*/) {}
 
 void FakeHub::Emit(const etcdserverpb::WatchResponse& response) {

@@ -23,7 +23,6 @@ class FakeHub final : public Hub {
   [[nodiscard]] LimitState watch_limit() const override { return {}; }
 
   void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) override;
-  void OnCompacted(Revision compacted) override;
   void OnStateReplaced(Revision current, Revision compacted) override;
 
   // Sends a response on every open stream, from the caller's thread.

@@ -228,6 +228,7 @@ class SteppedCompaction : public testing::Test {
     worker_ = worker.get();
     machine_.reset();
     store_.reset();
+    InitializeAt(kSupportedClusterVersion, store_directory_);
     store_ = *Store::Open(store_directory_, std::move(worker), options_, OneMember());
     machine_ = std::make_unique<KvStateMachine>(
         *store_,
@@ -331,27 +332,6 @@ TEST_F(SteppedCompaction, TheHashIncludesAllChangesAtTheCompactRevision) {
   EXPECT_EQ(Records(), 4U) << "of two keys, and two changes of the third";
 }
 
-TEST_F(SteppedCompaction, AStepHasAByteLimit) {
-  options_.compaction_step = 1000;
-  options_.compaction_step_bytes = 100'000;
-  Open();
-  for (int i = 0; i < 30; ++i) {
-    etcdserverpb::PutRequest put;
-    put.set_key("k");
-    put.set_value(std::string(50'000, 'v'));
-    Apply(CommandKind::kPut, put);
-  }
-  Compact(31);
-  bool done = false;
-  store_->WhenCompacted(Revision{31}, [&done](const absl::Status& status) { done = status.ok(); });
-  int steps = 0;
-  for (; !done && worker_->RunOne(); ++steps) {
-  }
-  EXPECT_TRUE(done);
-  EXPECT_GE(steps, 15) << "two values a step";
-  EXPECT_EQ(Records(), 1U);
-}
-
 TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
   for (int steps = 1; steps < 20; ++steps) {
     store_directory_ = MemoryStoreDirectory();
@@ -375,44 +355,6 @@ TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
     EXPECT_EQ(Values(0), "27 28 29 ");
     EXPECT_EQ(Values(25), "21 22 23 ");
   }
-}
-
-TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
-  constexpr int kPuts = 1500;
-  options_ = {};
-  std::uint64_t writes = 1;
-  for (std::uint64_t kept = 1; kept <= writes; ++kept) {
-    store_directory_ = MemoryStoreDirectory();
-    Open();
-    etcdserverpb::PutRequest put;
-    for (int i = 0; i < kPuts; ++i) {
-      put.set_key(fmt::format("k{}", i % 3));
-      Apply(CommandKind::kPut, put);
-    }
-    Compact(kPuts + 1);
-    const std::uint64_t before = store_directory_.current().writes();
-    store_directory_.current().FlushAfterWrite(before + kept);
-    worker_->RunAll();
-    writes = store_directory_.current().writes() - before;
-    Open();
-    worker_->RunAll();
-    EXPECT_EQ(Records(), 3U) << "with " << kept << " of " << writes << " writes";
-  }
-  EXPECT_GT(writes, 10U);
-}
-
-TEST_F(SteppedCompaction, ASecondCompactionIsABacklogUntilTheFirstFinishes) {
-  Open();
-  Fill();
-  Compact(10);
-  for (int i = 0; i < 3; ++i) worker_->RunOne();
-  EXPECT_FALSE(machine_->has_compaction_backlog());
-  Compact(31);
-  for (; Records() > 24; worker_->RunOne()) EXPECT_TRUE(machine_->has_compaction_backlog());
-  while (store_->generation()->compactor().status().done < Revision{10}) worker_->RunOne();
-  do {
-    EXPECT_FALSE(machine_->has_compaction_backlog());
-  } while (worker_->RunOne());
 }
 
 TEST_F(SteppedCompaction, AnIndexThatIsWrittenFarEnoughIsNotFrozen) {

@@ -76,19 +76,16 @@ class Determinism : public testing::TestWithParam<std::uint64_t> {
  protected:
   std::vector<raft::Entry> entries_ = RandomRequests(GetParam()).Entries(400);
 
-  // Half of the seeds change to format 6 on the way.
+  // Each log raises the version. Half of them begin under an earlier release.
   Determinism() {
-    if (GetParam() <= 3) return;
-    v1::RaiseClusterVersion raise;
-    raise.set_version(kClusterVersionWithSizes);
-    raft::Entry& entry = entries_[20 * GetParam()];
+    raft::Entry& entry = entries_[GetParam() <= 3 ? 0 : 20 * GetParam()];
     entry.kind = raft::EntryKind::kCommand;
-    entry.payload = EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
+    entry.payload = RaiseTo();
   }
 
   std::pair<Responses, std::string> OneByOne() {
     MemoryStoreDirectory store_directory;
-    MemberUnderTest member(store_directory);
+    MemberUnderTest member(store_directory, SmallOptions(), kFirstClusterVersion);
     Responses responses;
     ApplyAll(member, entries_, [] { return 1; }, responses);
     return {responses, StateOf(member)};
@@ -101,7 +98,7 @@ TEST_P(Determinism, BatchBoundariesDoNotAffectResults) {
   Rng rng(GetParam());
   for (const int sizes : {7, 400, 0}) {
     MemoryStoreDirectory store_directory;
-    MemberUnderTest member(store_directory);
+    MemberUnderTest member(store_directory, SmallOptions(), kFirstClusterVersion);
     Responses others;
     ApplyAll(member, entries_, [&] { return sizes != 0 ? sizes : rng.Between(1, 30); }, others);
     EXPECT_EQ(others, responses) << "batches of " << sizes;
@@ -117,7 +114,7 @@ TEST_P(Determinism, SplitsAndWriteBehindDoNotAffectResults) {
   options.store.compaction_step = 3;
   options.store.reclaim_bytes = 0;
   MemoryStoreDirectory store_directory;
-  MemberUnderTest member(store_directory, options);
+  MemberUnderTest member(store_directory, options, kFirstClusterVersion);
   Responses others;
   ApplyAll(member, entries_, [] { return 5; }, others);
   EXPECT_EQ(others, responses);
@@ -127,7 +124,7 @@ TEST_P(Determinism, SplitsAndWriteBehindDoNotAffectResults) {
 TEST_P(Determinism, StateIsTheSameWithoutWaitingClients) {
   const auto [responses, state] = OneByOne();
   MemoryStoreDirectory store_directory;
-  MemberUnderTest member(store_directory);
+  MemberUnderTest member(store_directory, SmallOptions(), kFirstClusterVersion);
   std::vector<raft::ApplyItem> items(entries_.size());
   for (std::size_t i = 0; i < items.size(); ++i) items[i].entry = entries_[i];
   ASSERT_TRUE(member.machine().Apply(items).ok());
@@ -151,7 +148,7 @@ TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndResponses) 
   std::uint64_t durable = 0;
   std::uint64_t in_vain = 0;  // Lives in a row that made nothing durable: the next request needs more writes.
   for (;; ++crashes) {
-    MemberUnderTest member(store_directory, options);
+    MemberUnderTest member(store_directory, options, kFirstClusterVersion);
     in_vain = std::exchange(durable, member.applied().value()) == member.applied().value() ? in_vain + 1 : 0;
     ASSERT_LT(in_vain, 1000U) << "never gets beyond entry " << durable;
     const std::uint64_t flush_write = store_directory.current().writes() + rng.Between(1, 9 + in_vain);
@@ -183,7 +180,7 @@ TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
   options.store.compaction_pause = std::chrono::milliseconds(0);
   options.store.reclaim_bytes = 0;
   for (std::size_t stop = 80;; stop += 80) {
-    MemberUnderTest member(directory, options);
+    MemberUnderTest member(directory, options, kFirstClusterVersion);
     const std::size_t end = std::min(stop, entries_.size());
     const std::vector<raft::Entry> some(entries_.begin(),
                                         entries_.begin() + static_cast<std::ptrdiff_t>(end));

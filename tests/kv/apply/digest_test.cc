@@ -11,10 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/schema/schema.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/apply/random_requests.h"
-#include "tests/kv/store/older_format.h"
 
 namespace cairn::kv::test {
 namespace {
@@ -24,47 +22,6 @@ void ApplyEntries(MemberUnderTest& member, const std::vector<raft::Entry>& entri
   std::vector<raft::ApplyItem> items(to - from);
   for (std::size_t i = 0; i < items.size(); ++i) items[i].entry = entries[from + i];
   ASSERT_TRUE(member.machine().Apply(items).ok());
-}
-
-// What a program that knew no digests would have written: no sum, no hash of any record.
-void ForgetDigests(MemoryKv& kv) {
-  ASSERT_TRUE(RewriteInFormatTwo(kv).ok());
-  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-  schema::StateRow state =
-      *schema::DecodeState((*kv.Get(Family::kMeta, schema::kStateRow, nullptr))->bytes());
-  ASSERT_NE(std::exchange(state.sum, 0), 0U);
-  batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
-  const auto cursor = kv.NewCursor(Family::kIndex, {.lower = "", .upper = std::nullopt}, nullptr);
-  int versions = 0;
-  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-    VersionInfo info = *schema::DecodeVersion(cursor->value());
-    if (std::exchange(info.hash, 0) != 0) ++versions;
-    batch->Put(Family::kIndex, cursor->key(), schema::EncodeVersion(info));
-  }
-  EXPECT_GT(versions, 0) << "nothing had been written behind";
-  ASSERT_TRUE(kv.Write(*batch).ok());
-  ASSERT_TRUE(kv.FlushAll().ok());
-}
-
-TEST(StateDigest, IsRecomputedForALegacyStore) {
-  const std::vector<raft::Entry> entries = RandomRequests(11).Entries(400);
-  MemoryStoreDirectory store_directory;
-  MemberUnderTest always(store_directory);
-  ApplyEntries(always, entries, 0, entries.size());
-
-  MemoryStoreDirectory old_directory;
-  DatabaseOptions options = SmallOptions();
-  options.store.key_index_bytes = 1;  // So that versions are in the index family.
-  {
-    MemberUnderTest old(old_directory, options);
-    ApplyEntries(old, entries, 0, 250);
-    ASSERT_TRUE(old.database().Close().ok());
-  }
-  ForgetDigests(old_directory.current());
-  MemberUnderTest now(old_directory, options);
-  EXPECT_EQ(now.database().digest().value, always.database().DigestAt(raft::Index{250}));
-  ApplyEntries(now, entries, 250, entries.size());
-  EXPECT_EQ(now.database().digest(), always.database().digest());
 }
 
 TEST(StateDigest, IsKnownForEachOfTheLastEntriesAndNoOther) {

@@ -56,7 +56,6 @@ class CountingFeed final : public RevisionFeed {
         log += fmt::format("in {}-{} ", revision->within->begin, revision->within->end);
     }
   }
-  void OnCompacted(Revision /*compacted*/) override {}
   void OnStateReplaced(Revision /*current*/, Revision /*compacted*/) override {}
   std::string log;
 };

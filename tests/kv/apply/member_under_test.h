@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,9 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
+#include "kv/store/directory/disk_store_directory.h"
+#include "kv/store/generation.h"
+#include "kv/store/schema/auth_rows.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_store_directory.h"
@@ -50,14 +54,42 @@ inline DatabaseOptions SmallOptions() {
   return options;
 }
 
+inline Payload RaiseTo(ClusterVersion version = kSupportedClusterVersion) {
+  v1::RaiseClusterVersion raise;
+  raise.set_version(version);
+  return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
+}
+
+// Gives a new store the cluster version without an entry, so that the log of a test begins at index 1.
+inline void InitializeAt(ClusterVersion version, StoreDirectory& directory,
+                         const Members& members = OneMember()) {
+  OpenedStore store = directory.OpenCurrent().value();
+  if (store.kv->Get(Family::kMeta, schema::kStateRow).value() != nullptr) return;
+  const std::shared_ptr<Generation> generation = Generation::Open(std::move(store), {}, &members).value();
+  const std::unique_ptr<WriteBatch> batch = generation->kv().NewBatch();
+  if (version > kFirstClusterVersion) schema::PutClusterVersion(version, *batch);
+  ASSERT_TRUE(generation->kv().Write(*batch).ok());
+  ASSERT_TRUE(generation->kv().FlushAll().ok());
+}
+
+// A new store has `version`. A lower one than the supported is for the logs of earlier releases.
 class MemberUnderTest {
  public:
   // In memory, without threads; `store_directory` keeps the flushed state.
-  explicit MemberUnderTest(StoreDirectory& store_directory, const DatabaseOptions& options = SmallOptions())
-      : database_(*KvDatabase::OpenInMemory(store_directory, options, OneMember())) {}
+  explicit MemberUnderTest(StoreDirectory& store_directory, const DatabaseOptions& options = SmallOptions(),
+                           ClusterVersion version = kSupportedClusterVersion) {
+    InitializeAt(version, store_directory);
+    database_ = *KvDatabase::OpenInMemory(store_directory, options, OneMember());
+  }
   // On RocksDB.
-  explicit MemberUnderTest(const std::string& directory, const DatabaseOptions& options = SmallOptions())
-      : database_(*KvDatabase::Open(directory, options, OneMember())) {}
+  explicit MemberUnderTest(const std::string& directory, const DatabaseOptions& options = SmallOptions(),
+                           ClusterVersion version = kSupportedClusterVersion) {
+    if (!std::filesystem::exists(directory) || std::filesystem::is_empty(directory)) {
+      DiskStoreDirectory store_directory(directory, options.store);
+      InitializeAt(version, store_directory);
+    }
+    database_ = *KvDatabase::Open(directory, options, OneMember());
+  }
 
   KvDatabase& database() { return *database_; }
   Reader& reader() { return database_->reader(); }

@@ -15,12 +15,6 @@
 namespace cairn::kv::test {
 namespace {
 
-Payload RaiseForQuotas(ClusterVersion version = kClusterVersionWithQuotas) {
-  v1::RaiseClusterVersion raise;
-  raise.set_version(version);
-  return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
-}
-
 // 0 bytes remove it.
 Payload QuotaCommand(const std::string& prefix, std::uint64_t bytes, std::uint64_t keys = 0) {
   v1::ChangeQuota change;
@@ -37,11 +31,12 @@ Payload RecountOn(MemberUnderTest& member) {
       member.database().RecountQuotas([](const auto&) { return true; }, {}).value());
 }
 
+// The rules under which the logs of releases 0.4.0 and 0.5.0 replay. LiveQuotas has the present ones.
 class PrefixQuotas : public testing::Test {
  protected:
   static constexpr std::int64_t kOne = VersionBytes("a/1", "v");
 
-  PrefixQuotas() { member_.Apply(RaiseForQuotas()); }
+  PrefixQuotas() { member_.Apply(RaiseTo(kClusterVersionWithQuotas)); }
 
   absl::Status Set(const std::string& prefix, std::uint64_t bytes, std::uint64_t keys = 0) {
     absl::Status status = member_.Apply(QuotaCommand(prefix, bytes, keys))->status;
@@ -60,7 +55,7 @@ class PrefixQuotas : public testing::Test {
   }
 
   MemoryStoreDirectory directory_;
-  MemberUnderTest member_{directory_};
+  MemberUnderTest member_{directory_, SmallOptions(), kFirstClusterVersion};
 };
 
 TEST_F(PrefixQuotas, HistoryCountsUntilItIsCompacted) {
@@ -159,7 +154,7 @@ class LiveQuotas : public PrefixQuotas {
   static constexpr std::int64_t kLease = 7;
 
   LiveQuotas() {
-    member_.Apply(RaiseForQuotas(kClusterVersionWithSizes));
+    member_.Apply(RaiseTo(kClusterVersionWithSizes));
     etcdserverpb::LeaseGrantRequest grant;
     grant.set_id(kLease);
     grant.set_ttl(1000);
@@ -274,13 +269,13 @@ class QuotaCluster {
  public:
   explicit QuotaCluster(std::uint64_t seed) : requests_(seed), rng_(requests_.rng()) {
     for (std::size_t i = 0; i < others_.size(); ++i) Restart(i);
-    Append(RaiseForQuotas());
+    Append(RaiseTo(kClusterVersionWithQuotas));
   }
 
   void Run() {
     std::uint64_t until_upgrade = rng_.Below(400);
     for (const raft::Entry& entry : requests_.Entries(400)) {
-      if (until_upgrade-- == 0) Append(RaiseForQuotas(kClusterVersionWithSizes));
+      if (until_upgrade-- == 0) Append(RaiseTo(kClusterVersionWithSizes));
       if (entry.kind == raft::EntryKind::kCommand) Append(entry.payload);
       if (rng_.Chance(1, 12)) ChangeAQuota();
       if (rng_.Chance(1, 25)) CompactRecent();
@@ -333,7 +328,7 @@ class QuotaCluster {
 
   void Restart(std::size_t i) {
     others_[i].reset();
-    others_[i] = std::make_unique<MemberUnderTest>(homes_[i], Splitting());
+    others_[i] = std::make_unique<MemberUnderTest>(homes_[i], Splitting(), kFirstClusterVersion);
   }
 
   void CatchUp(std::size_t i) {
@@ -418,7 +413,7 @@ class QuotaCluster {
   RandomRequests requests_;
   Rng& rng_;
   TempDirectory directory_;
-  MemberUnderTest first_{directory_.path()};
+  MemberUnderTest first_{directory_.path(), SmallOptions(), kFirstClusterVersion};
   std::array<MemoryStoreDirectory, 2> homes_;
   std::array<std::unique_ptr<MemberUnderTest>, 2> others_;
   std::vector<raft::Entry> log_;
@@ -444,24 +439,21 @@ void CompareWithRecounts(int seeds) {
 
 // A start adds up the changes since the stored usage, so it must be stored before they are removed.
 TEST(QuotaUsage, SurvivesARestartAfterSmallChangesWereCompactedAndRemoved) {
-  for (const ClusterVersion version : {kClusterVersionWithQuotas, kClusterVersionWithSizes}) {
-    MemoryStoreDirectory directory;
-    std::optional<MemberUnderTest> member(std::in_place, directory);
-    member->Apply(RaiseForQuotas(version));
-    member->Apply(QuotaCommand("a/", 9999));
-    member->Apply(RecountOn(*member));
-    for (int i = 0; i < 5; ++i) ASSERT_TRUE(member->Put("a/1", "v").ok());
-    ASSERT_TRUE(member->Compact(member->reader().current_revision().value()).ok());
-    ASSERT_EQ(member->database().Defragment(), absl::OkStatus());
-    ASSERT_EQ(directory.current().FlushAll(), absl::OkStatus());
-    const auto digest = member->database().digest().value;
+  MemoryStoreDirectory directory;
+  std::optional<MemberUnderTest> member(std::in_place, directory);
+  member->Apply(QuotaCommand("a/", 9999));
+  member->Apply(RecountOn(*member));
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(member->Put("a/1", "v").ok());
+  ASSERT_TRUE(member->Compact(member->reader().current_revision().value()).ok());
+  ASSERT_EQ(member->database().Defragment(), absl::OkStatus());
+  ASSERT_EQ(directory.current().FlushAll(), absl::OkStatus());
+  const auto digest = member->database().digest().value;
 
-    member.emplace(directory);
-    const PrefixUsage usage = member->database().quotas()->Find("a/")->usage();
-    EXPECT_EQ(usage.bytes, 5 * VersionBytes("a/1", "v"));
-    EXPECT_EQ(usage.keys, 1);
-    EXPECT_EQ(member->database().digest().value, digest);
-  }
+  member.emplace(directory);
+  const PrefixUsage usage = member->database().quotas()->Find("a/")->usage();
+  EXPECT_EQ(usage.bytes, 5 * VersionBytes("a/1", "v"));
+  EXPECT_EQ(usage.keys, 1);
+  EXPECT_EQ(member->database().digest().value, digest);
 }
 
 TEST(QuotaUsage, EqualsARecountOnEachMemberThroughCrashesAndSnapshots) { CompareWithRecounts(4); }

@@ -369,37 +369,5 @@ TEST_F(Sessions, ReopeningInTheSameBatchStartsWithAnEmptyCache) {
   EXPECT_EQ(Put(restarted, 2, 0).body.prev_kv().value(), "one, anew") << "never asked in this session";
 }
 
-TEST_F(DrainedSessions, ReadLegacyResponseRows) {
-  member_.OpenSession(7, 60);
-  Put(1, 0, "one");
-  Put(2, 0, "two");
-  Put(3, 0, "three");
-  std::uint64_t digest = member_.database().digest().value;
-  ASSERT_TRUE(member_.database().Close().ok());
-  const std::unique_ptr<WriteBatch> batch = store_directory_.current().NewBatch();
-  for (std::uint64_t row = 0; row < 3; ++row) {
-    const auto value =
-        store_directory_.current().Get(Family::kSession, schema::ResponsesRow(SessionId{7}, row), nullptr);
-    const auto responses = schema::DecodeResponses((*value)->bytes());
-    batch->Delete(Family::kSession, schema::ResponsesRow(SessionId{7}, row));
-    batch->Put(Family::kSession, schema::ResponsesRow(SessionId{7}, responses->front().sequence),
-               responses->front().response);
-  }
-  batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{1}));
-  ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
-  ASSERT_TRUE(store_directory_.current().FlushAll().ok());
-  for (int start = 0; start < 2; ++start) {
-    MemberUnderTest restarted(store_directory_, WithoutJournal());
-    EXPECT_EQ(restarted.database().digest().value, digest);
-    EXPECT_EQ(Rows(), 2);
-    EXPECT_EQ((*store_directory_.current().Get(Family::kMeta, schema::kFormatRow, nullptr))->bytes(),
-              schema::EncodeRevision(Revision{schema::kFormat}))
-        << "an older program must not take the new rows for damage";
-    EXPECT_EQ(Put(restarted, 3, 0).body.prev_kv().value(), "two");
-    digest = restarted.database().digest().value;  // The session lives longer now.
-    ASSERT_TRUE(restarted.database().Close().ok());
-  }
-}
-
 }  // namespace
 }  // namespace cairn::kv::test

@@ -45,7 +45,6 @@ class RecordingFeed final : public RevisionFeed {
   void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) override {
     for (const auto& revision : revisions) log += fmt::format("{} ", revision->revision);
   }
-  void OnCompacted(Revision compacted) override { log += fmt::format("compacted:{} ", compacted); }
   void OnStateReplaced(Revision current, Revision compacted) override {
     log += fmt::format("replaced:{}/{} ", current, compacted);
   }

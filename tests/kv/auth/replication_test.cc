@@ -8,17 +8,12 @@ namespace {
 
 class AuthReplication : public testing::Test {
  protected:
-  static Payload RaiseTo(ClusterVersion version) {
-    v1::RaiseClusterVersion raise;
-    raise.set_version(version);
-    return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
-  }
   absl::Status Change(const std::string& text) {
     return member_->Apply(EncodeCommand(CommandKind::kAuthChange, ChangeOf(text).SerializeAsString()))
         ->status;
   }
   void Enable() {
-    member_->Apply(RaiseTo(kClusterVersionWithAuth));
+    member_->Apply(test::RaiseTo());
     for (const char* text :
          {"ADD_USER user:'root'", "ADD_USER user:'gone'", "ADD_ROLE role:'r'", "DELETE_USER user:'gone'",
           "GRANT_PERMISSION role:'r' permission{key:'k'}", "GRANT_ROLE user:'root' role:'root'", "ENABLE"}) {
@@ -30,13 +25,14 @@ class AuthReplication : public testing::Test {
   void SetUp() override { member_->SetTime(ClusterTime{1}); }
 
   MemoryStoreDirectory store_directory_;
-  std::optional<test::MemberUnderTest> member_{std::in_place, store_directory_};
+  std::optional<test::MemberUnderTest> member_{std::in_place, store_directory_, test::SmallOptions(),
+                                               kFirstClusterVersion};
 };
 
 TEST_F(AuthReplication, NeedsTheClusterVersion) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Change("ADD_USER user:'root'")));
   std::vector<raft::ApplyItem> items(1);
-  items[0].entry = member_->NextEntry(raft::EntryKind::kCommand, RaiseTo(kSupportedClusterVersion + 1));
+  items[0].entry = member_->NextEntry(raft::EntryKind::kCommand, test::RaiseTo(kSupportedClusterVersion + 1));
   EXPECT_TRUE(absl::IsFailedPrecondition(member_->machine().Apply(items)));
   EXPECT_EQ(member_->database().cluster_version(), kFirstClusterVersion);
 }

@@ -85,6 +85,25 @@ TEST(Client, AReadLeavesAFrozenNode) {
   EXPECT_TRUE(testing::WithShortTimeout(milliseconds(100), run));
 }
 
+TEST(Client, ASlowCallStaysAtAMemberThatResponds) {
+  const auto run = [](milliseconds timeout) {
+    FakeCluster cluster(2);
+    Client client(cluster.endpoints());
+    testing::ConnectAll(client.endpoints());
+    cluster.DelayCalls(0);
+    const std::jthread disk([&] {
+      std::this_thread::sleep_for(4 * timeout);
+      cluster.Thaw(0);
+    });
+    CallOptions options;
+    options.timeout += 4 * timeout;
+    options.attempt_timeout = timeout;
+    EXPECT_TRUE(client.kv().Get(GetOf("k"), options).ok());
+    return cluster.calls(0) == 1 && cluster.calls(1) == 0;
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(100), run));
+}
+
 TEST(Client, AWriteToAFrozenNodeEndsWithItsDeadlineAndAnUnknownOutcome) {
   const auto run = [](milliseconds timeout) {
     FakeCluster cluster(2);

@@ -61,6 +61,7 @@ class FakeCluster::Node {
     builder.RegisterService(&lease_);
     builder.RegisterService(&watch_);
     builder.RegisterService(&auth_);
+    builder.RegisterService(&members_);
     server_ = builder.BuildAndStart();
     CAIRN_ASSERT(server_ != nullptr, "cannot listen on port {}", port);
   }
@@ -79,6 +80,7 @@ class FakeCluster::Node {
   // Guarded by State::mu.
   bool dying = false;
   bool frozen = false;
+  bool responds_to_probes = false;
   bool has_leader = true;
   int calls = 0;
   int open_watches = 0;
@@ -236,6 +238,21 @@ class FakeCluster::Node {
       }
       response->set_token(state.token);
       return grpc::Status::OK;
+    }
+
+   private:
+    Node& node_;
+  };
+
+  // For the client's probes, which are no calls of a test.
+  class MemberLists final : public pb::Cluster::Service {
+   public:
+    explicit MemberLists(Node& node) : node_(node) {}
+
+    grpc::Status MemberList(grpc::ServerContext* context, const pb::MemberListRequest* /*request*/,
+                            pb::MemberListResponse* /*response*/) override {
+      const absl::MutexLock lock(&node_.state_.mu);
+      return node_.responds_to_probes ? grpc::Status::OK : node_.AwaitService(*context);
     }
 
    private:
@@ -411,6 +428,7 @@ class FakeCluster::Node {
   Leases lease_;
   Watches watch_;
   Logins auth_{*this};
+  MemberLists members_{*this};
   const UniqueFd reservation_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   std::unique_ptr<grpc::Server> server_;
 };
@@ -440,6 +458,11 @@ void FakeCluster::Restart(std::size_t node) { state_->nodes[node]->Start(); }
 void FakeCluster::Freeze(std::size_t node) {
   const absl::MutexLock lock(&state_->mu);
   state_->nodes[node]->frozen = true;
+}
+
+void FakeCluster::DelayCalls(std::size_t node) {
+  const absl::MutexLock lock(&state_->mu);
+  state_->nodes[node]->frozen = state_->nodes[node]->responds_to_probes = true;
 }
 
 void FakeCluster::Thaw(std::size_t node) {

@@ -40,6 +40,8 @@ class FakeCluster {
 
   // Requests to `node` hang until Thaw(); the connection stays open.
   void Freeze(std::size_t node);
+  // The same, but the member responds to probes, as with a slow disk.
+  void DelayCalls(std::size_t node);
   void Thaw(std::size_t node);
   // Calls of `node` fail with this; an OK status ends that.
   void FailWith(std::size_t node, grpc::Status status);

@@ -69,13 +69,8 @@ TEST(KeepAliveSchedule, AResponseCorrectsTheEstimatedTtl) {
 }
 
 TEST(KeepAliveSchedule, TheResponseTimeoutIsAtMostAThirdOfTheTtl) {
-  KeepAliveSchedule patient = NineSeconds(seconds(60));
-  EXPECT_EQ(patient.answer_due(), SteadyTime::max());
-  patient.OnSent(After(10));
-  EXPECT_EQ(patient.answer_due(), After(3010));
-  KeepAliveSchedule hasty = NineSeconds(milliseconds(200));
-  hasty.OnSent(After(10));
-  EXPECT_EQ(hasty.answer_due(), After(210));
+  EXPECT_EQ(NineSeconds(seconds(60)).patience(), seconds(3));
+  EXPECT_EQ(NineSeconds(milliseconds(200)).patience(), milliseconds(200));
 }
 
 TEST(KeepAliveSchedule, ALostRequestIsResentAtOnce) {

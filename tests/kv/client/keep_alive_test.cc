@@ -8,6 +8,7 @@
 
 #include "kv/client/client.h"
 #include "raft/base/status.h"
+#include "tests/eventually.h"
 #include "tests/kv/client/fake_cluster.h"
 #include "tests/kv/client/short_timeout.h"
 
@@ -148,7 +149,9 @@ TEST(KeepAlive, TheDestructorStopsIt) {
 TEST(KeepAlive, DoesWithoutCallbacks) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
+  cluster.AddLease(kLease, 1);
   const auto keep_alive = client.KeepLeaseAlive(Options(), {});
+  EXPECT_TRUE(Eventually([&] { return cluster.renewals().size() >= 2; })) << "the second follows a response";
   keep_alive->Stop();
 }
 

@@ -155,7 +155,7 @@ TEST(AuthRejections, DoNotResolveEarlierAttempts) {
   }
   EXPECT_EQ(Judge(CallKind::kWrite, attempts.back()), Verdict::kTryElsewhere);
   // Part of this range was delivered, so it must not start over.
-  EXPECT_FALSE(IsStaleToken("the response stream broke: etcdserver: invalid auth token"));
+  EXPECT_FALSE(IsStaleToken(ErrorOf("the response stream broke: etcdserver: invalid auth token")));
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "kv/model/errors.h"
+
 namespace cairn::kv::client {
 namespace {
 
@@ -62,7 +64,8 @@ TEST(Judge, AWriteInASessionIsRetriedUntilItsOutcomeIsKnown) {
   for (const Attempt& attempt :
        {Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
         Reported(grpc::StatusCode::DEADLINE_EXCEEDED, ""),
-        Reported(grpc::StatusCode::RESOURCE_EXHAUSTED, "cairn: too many answers are remembered"), kNotSent}) {
+        Reported(grpc::StatusCode::RESOURCE_EXHAUSTED, std::string(errors::SessionFull().message())),
+        kNotSent}) {
     EXPECT_EQ(Judge(CallKind::kInSession, attempt), Verdict::kTryElsewhere);
   }
   const Attempt without_response = Reported(
@@ -99,6 +102,49 @@ TEST(Outcome, IsUnknownForWhateverMayStillHappen) {
   EXPECT_EQ(OutcomeOf(kNotSent), Outcome::kNotApplied);
   EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader")),
             Outcome::kNotApplied);
+}
+
+TEST(Judge, AFullTableOfSessionsIsNoFullSession) {
+  const Attempt attempt =
+      Reported(grpc::StatusCode::RESOURCE_EXHAUSTED, std::string(errors::TooManySessions().message()));
+  EXPECT_EQ(Judge(CallKind::kInSession, attempt), Verdict::kGiveUp);
+}
+
+TEST(Outcome, ARefusedRemovalWasNotApplied) {
+  for (const absl::Status& refusal : {errors::Unhealthy(), errors::NotEnoughStartedMembers()}) {
+    EXPECT_EQ(
+        OutcomeOf(Reported(static_cast<grpc::StatusCode>(refusal.code()), std::string(refusal.message()))),
+        Outcome::kNotApplied);
+  }
+}
+
+TEST(ServerErrors, AreThoseOfTheMember) {
+  using enum ServerError;
+  const std::vector<std::pair<absl::Status, ServerError>> named = {
+      {errors::NoLeader(), kNoLeader},
+      {errors::TooManyRequests(), kTooManyRequests},
+      {errors::Quarantined(), kAskAnother},
+      {errors::Stalled(), kAskAnother},
+      {errors::CatchingUp(), kAskAnother},
+      {errors::NotSupportedForLearner(), kLearner},
+      {errors::LoadingFromEtcd(), kRefused},
+      {errors::TimeoutLeaderFailure(), kTimedOut},
+      {errors::SessionNotFound(), kSessionNotFound},
+      {errors::SessionFull(), kSessionFull},
+      {errors::SequenceOutOfOrder(), kSequenceOutOfOrder},
+      {errors::SequenceAcknowledged(), kSequenceAcknowledged},
+      {errors::TooManySessions(), kTooManySessions},
+      {errors::Compacted(), kCompacted},
+      {errors::NoSpace(), kNoSpace},
+      {errors::Corrupt(), kCorrupt},
+      {errors::LeaseExists(), kLeaseExists},
+      {errors::LeaseNotFound(), kLeaseNotFound},
+      {errors::TooManyOps(), kTooManyOperations},
+      {errors::RequestTooLarge(), kTooLarge},
+      {errors::LearnerNotReady(), kLearnerNotReady},
+      {errors::EmptyKey(), kOther},
+      {absl::UnavailableError("a proxy says: etcdserver: no leader"), kNone}};
+  for (const auto& [status, error] : named) EXPECT_EQ(ErrorOf(status), error) << status;
 }
 
 TEST(Backoff, GrowsToItsLimitAndVariesByAQuarter) {

@@ -254,14 +254,6 @@ TEST_F(DataDirectoryTest, ALogWithoutAnIdentityIsRejected) {
   EXPECT_THAT(Rejection(wanted), HasSubstr("log has no identity file"));
 }
 
-TEST_F(DataDirectoryTest, ALegacyLogAtTheDefaultPathGetsAnIdentity) {
-  CreateComplete();
-  fs::remove(Path() + "/log/identity");
-
-  EXPECT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
-  EXPECT_TRUE(fs::exists(Path() + "/log/identity"));
-}
-
 // A first start was killed, the next one was given another --wal-dir, and the member has lived with that.
 TEST_F(DataDirectoryTest, ALogThatAnAbortedFirstStartLeftIsNotTakenAgain) {
   ASSERT_TRUE(DataDirectory::Open(DefaultOptions()).ok());

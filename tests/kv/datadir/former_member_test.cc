@@ -151,7 +151,12 @@ TEST_F(FormerMemberTest, NothingMovesOnceAnotherDirectoryIsAtThePath) {
 TEST_F(FormerMemberTest, FilesOfAnUnknownOwnerAreRejected) {
   log_ = root_ + "/home";
   std::filesystem::create_directories(log_ + "/photos");
-  EXPECT_FALSE(FormerMember::Open(data_, log_).ok());
+  std::ofstream(log_ + "/photos/one") << "picture";
+  const absl::Status status = FormerMember::Open(data_, log_).status();
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_NE(status.message().find(log_), std::string::npos) << status;
+  EXPECT_EQ(files::ReadHead(log_ + "/photos/one", 100).bytes, "picture");
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(log_), {}), 1);
 }
 
 }  // namespace

@@ -44,7 +44,10 @@ class PublisherTest : public ::testing::Test {
               .peer_urls = {"http://h:2"},
               .incarnation = raft::Incarnation{9}} {
     members_->members.push_back({.id = raft::NodeId{5}, .peer_urls = {"http://h:2"}});
-    publisher_ = std::make_unique<Publisher>(group_, [this] { return members_; }, self_);
+    publisher_ = std::make_unique<Publisher>(
+        group_, as_root_,
+        Publisher::State{.members = [this] { return members_; }, .version = [this] { return version_; }},
+        self_);
   }
 
   static std::unique_ptr<raft::ApplyResult> Result(absl::Status status) {
@@ -54,6 +57,8 @@ class PublisherTest : public ::testing::Test {
   }
 
   FakeGroup group_;
+  FakeGroup as_root_;
+  ClusterVersion version_ = kSupportedClusterVersion;
   kv::MemberInfo self_;
   std::shared_ptr<kv::Members> members_ = std::make_shared<kv::Members>();
   std::unique_ptr<Publisher> publisher_;
@@ -96,6 +101,22 @@ TEST_F(PublisherTest, ProposesNothingIfAlreadyPublished) {
 
   EXPECT_TRUE(publisher_->done());
   EXPECT_TRUE(group_.commands.empty());
+}
+
+TEST_F(PublisherTest, RaisesTheVersionOfAnEarlierReleaseBeforeItIsDone) {
+  members_->members[0] = self_;
+  version_ = kClusterVersionWithQuotas;
+  ASSERT_TRUE(publisher_->Step(now_).ok());
+  ASSERT_EQ(as_root_.commands.size(), 1U);
+  EXPECT_EQ(DecodeCommand(as_root_.commands[0].bytes())->kind, CommandKind::kRaiseClusterVersion);
+  group_.Respond(Result(absl::OkStatus()));
+  ASSERT_TRUE(publisher_->Step(now_ + milliseconds(2000)).ok());
+  EXPECT_FALSE(publisher_->done());
+  EXPECT_EQ(as_root_.commands.size(), 2U) << "the first was lost";
+
+  version_ = kSupportedClusterVersion;
+  ASSERT_TRUE(publisher_->Step(now_ + milliseconds(2001)).ok());
+  EXPECT_TRUE(publisher_->done());
 }
 
 TEST_F(PublisherTest, TriesAgainAfterAPauseUntilItIsApplied) {

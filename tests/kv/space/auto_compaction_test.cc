@@ -11,6 +11,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/errors.h"
+#include "kv/space/store_size.h"
 #include "tests/kv/scripted_group.h"
 
 namespace cairn::kv::test {
@@ -72,6 +73,30 @@ TEST_F(AutoCompactionTest, RetriesALostProposal) {
   group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
   StepTo(110);
   EXPECT_EQ(Proposed(), 0);
+}
+
+TEST_F(AutoCompactionTest, TheDefaultKeepsAllHistoryUntilItsSpaceIsNeeded) {
+  constexpr std::uint64_t kGiB = 1 << 30;
+  constexpr int kMonth = 30 * 24 * 60;
+  for (const SpaceInUse needed : {SpaceInUse{.store_bytes = 2 * kGiB + 1},
+                                  {.store_bytes = kGiB + 1, .volume_bytes = 4 * kGiB},
+                                  {.has_quota = true},
+                                  {.any_disk_is_low = true}}) {
+    SpaceInUse space{.store_bytes = kGiB, .volume_bytes = needed.volume_bytes};
+    AutoCompaction compaction(
+        group_, [this] { return current_; }, KeepFor{std::chrono::hours(1)}, start_,
+        [&space] { return !NeedsSpaceOfHistory(space); });
+    for (int minute = 0; minute <= kMonth; ++minute) {
+      ASSERT_EQ(Proposed(), std::nullopt) << "minute " << minute;
+      if (minute == kMonth) space = needed;
+      current_ = Revision{minute};
+      compaction.Step(start_ + std::chrono::minutes(minute));
+    }
+    ASSERT_NE(Proposed(), std::nullopt);
+    EXPECT_LE(Proposed(), kMonth - 60) << "the last hour stays";
+    EXPECT_GE(Proposed(), kMonth - 120);
+    Respond(absl::OkStatus());
+  }
 }
 
 TEST_F(AutoCompactionTest, OnlyTheLeaderProposes) {

@@ -6,7 +6,7 @@ cairn_test(kv_store_test
           store_test.cc worker_test.cc writer_test.cc
           compaction/plan_test.cc compaction/table_merges_test.cc ../../raft/core/trace_file.cc
           directory/disk_store_directory_test.cc directory/image_manifest_test.cc directory/incoming_files_test.cc
-          schema/format_upgrade_test.cc schema/lease_rows_test.cc schema/schema_test.cc schema/session_rows_test.cc
+          schema/lease_rows_test.cc schema/schema_test.cc schema/session_rows_test.cc
           schema/stored_responses_test.cc
           index/index_writer_test.cc index/key_table_test.cc
           memory/memory_kv_test.cc

@@ -43,6 +43,20 @@ TEST(Generation, ARetiredOneIsClosedAndRemovedByTheWorkerAndNotByItsLastReader) 
   EXPECT_TRUE(removed);
 }
 
+TEST(Generation, AStoreOfAnUnknownFormatIsRejectedAndLeftAlone) {
+  for (const std::int64_t format : {schema::kFormat - 1, schema::kNewestFormat + 1}) {
+    const auto kv = std::make_shared<MemoryKv>();
+    const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+    batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{format}));
+    batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState({}));
+    ASSERT_TRUE(kv->Write(*batch).ok());
+    const std::uint64_t writes = kv->writes();
+    EXPECT_TRUE(absl::IsFailedPrecondition(
+        Generation::Open({.kv = kv, .name = "memory", .remove = {}}, {}, nullptr).status()));
+    EXPECT_EQ(kv->writes(), writes);
+  }
+}
+
 TEST(Generation, ARetiredOneIsRemovedInlineWithoutAWorker) {
   bool removed = false;
   std::shared_ptr<Generation> generation = OpenRemovable(removed);

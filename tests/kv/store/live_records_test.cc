@@ -33,7 +33,7 @@ TEST(LiveRecords, NoQuestionAboutAnyTableLosesALiveRecord) {
       records.Add({.id = nth(n)});
     }
     const TableFile table = rng.Chance(1, 2) ? tables[0] : random_table();
-    const TableFiles::Filter drops = records.FilterFor(table.first_key, table.last_key, /*skips=*/true);
+    const TableFiles::Filter drops = records.FilterFor(table.first_key, table.last_key);
     std::uint64_t count = 0;
     for (std::uint64_t n = 0; n <= 200; ++n) {
       const std::string key = schema::RevisionKey(nth(n));

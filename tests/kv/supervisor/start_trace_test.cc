@@ -135,7 +135,6 @@ class StartTrace : public Supervisors, public testing::WithParamInterface<std::s
     host.process = &Start(host.member, options, host.disk);
     host.process->is_hidden = Has("unreachable");
     host.process->dials = !Has("slow-to-dial");
-    host.process->is_earlier_release = Has("earlier-release");
     names_[host.process] = name;
   }
 

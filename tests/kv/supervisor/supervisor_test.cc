@@ -95,7 +95,6 @@ TEST_F(Supervisors, TheEntryThatMakesACopyOlderIsProposedEachSecondUntilItIsAppe
                    .receiver = facts.raft.self,
                    .incarnation = raft::Incarnation{3}};
   copy.run = raft::RunId{99};
-  copy.paces = true;
   copy.last = facts.raft.last;
   std::vector<int> proposed;
   for (int tick = 0; tick < 20; ++tick) {

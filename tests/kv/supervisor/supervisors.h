@@ -77,7 +77,6 @@ class Supervisors : public testing::Test {
     bool streams_last = false;  // With `runs` off: its peers do not notice.
     bool is_hidden = false;     // Only `hosts` leads to it.
     bool dials = true;
-    bool is_earlier_release = false;  // It admits any process, and gives no verdict.
     Degradation::Level level = Degradation::Level::kNone;
     std::vector<SupervisorEvent> events = {};
     std::set<raft::NodeId> early_dials = {};
@@ -187,15 +186,13 @@ class Supervisors : public testing::Test {
                             .receiver = judge.id,
                             .incarnation = other.options.incarnation,
                             .run = other.options.run,
-                            .paces = !other.is_earlier_release,
                             .last = other.last,
                             .token_checksum = members_->HasPeerUrl(other.options.peer_urls.front(), {})
                                                   ? 0
                                                   : other.options.token_checksum};
     const MemberInfo* const member = members_->Find(other.id);
-    return (judge.is_earlier_release || judge.supervisor.AdmitsStream(FactsOf(judge), hello, dialled)) &&
-           !HasStreamWith(judge, other.id) && member != nullptr &&
-           member->incarnation.value_or(hello.incarnation) == hello.incarnation;
+    return judge.supervisor.AdmitsStream(FactsOf(judge), hello, dialled) && !HasStreamWith(judge, other.id) &&
+           member != nullptr && member->incarnation.value_or(hello.incarnation) == hello.incarnation;
   }
 
   void Connect() {
@@ -284,10 +281,6 @@ class Supervisors : public testing::Test {
       }
       absl::StatusOr<v1::PeerReport> result = CallWaiting(call.url, call.request);
       if (to != nullptr && Reaches(process, *to)) result = to->supervisor.Respond(FactsOf(*to), call.request);
-      if (result.ok() && to != nullptr && to->is_earlier_release) {
-        result->clear_last_entry();
-        result->clear_caller_rejection();
-      }
       process.supervisor.OnResult(FactsOf(process), call.url, std::move(result));
     }
     if (!acts.transfer_to) return;

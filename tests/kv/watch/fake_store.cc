@@ -96,7 +96,6 @@ void FakeStore::Compact(Revision revision) {
       }
     }
   }
-  if (feed_ != nullptr) feed_->OnCompacted(revision);
 }
 
 Revision FakeStore::current_revision() const {

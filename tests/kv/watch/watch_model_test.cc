@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "etcd/kv.pb.h"
-#include "kv/watch/quiet_ranges.h"
 #include "raft/base/rng.h"
 #include "tests/kv/watch/watch_test_base.h"
 
@@ -62,7 +61,6 @@ class RandomRun {
 
   HubOptions Options(std::uint64_t seed) {
     HubOptions options;
-    options.quiet_ranges = seed % 7 < 4 ? &quiet_ : nullptr;
     options.ring_bytes = seed % 3 == 0 ? 0 : 1000 * (seed % 20);
     options.previous_bytes = 500 * (seed % 5);
     options.catch_up_revisions = 1 + seed % 30;
@@ -289,7 +287,6 @@ class RandomRun {
 
   Rng rng_;
   FakeStore store_;
-  QuietRanges quiet_;
   std::unique_ptr<Hub> hub_;
   std::vector<Client> clients_;
   int step_ = 0;

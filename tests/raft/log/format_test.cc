@@ -101,21 +101,6 @@ TEST(LogFormat, GoldenFileIsWrittenAndRead) {
   EXPECT_EQ(Difference(model, opened->contents), "");
 }
 
-// Without a salt, what stands behind its mark may be a client's value; so it gets no more batches either.
-TEST(LogFormat, AFormat1SegmentIsReadUpToItsSyncMarkerAndSealed) {
-  LogModel model;
-  for (const LogStep& step : GoldenScript()) model.Apply(step);
-  SimDisk disk;
-  std::string file = Undump(ReadText(GoldenPath("segment_of_format_1.hex")), 8192);
-  EncodeFrameHeader({.generation = Generation{2}, .batch = BatchNumber{1000}},
-                    &file[file.size() - kFrameHeaderBytes]);
-  disk.Put(SegmentName(Generation{2}), std::move(file));
-  absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(disk, kGolden);
-  ASSERT_TRUE(opened.ok()) << opened.status();
-  EXPECT_EQ(Difference(model, opened->contents), "");
-  EXPECT_EQ(AppendAndReopen(disk, kGolden, *std::move(opened)), "");
-}
-
 TEST(LogFormat, SegmentHeadersRoundTrip) {
   const SegmentHeader header{.generation = Generation{7},
                              .salt = Salt{0x5a17},

@@ -92,7 +92,7 @@ TEST(LogRecovery, ATruncatedSealedSegmentWithoutASizeIsCorruption) {
   SimDisk disk;
   const std::string name = WriteSegments(disk)[1];
   SegmentHeader header = DecodeSegmentHeader(disk.Contents(name)).value();
-  header.bytes = 0;  // As in format 1.
+  header.bytes = 0;  // As a repair writes it.
   disk.Put(name, EncodeSegmentHeader(header) + disk.Contents(name).substr(kSegmentHeaderBytes, 904));
   EXPECT_THAT(std::string(MessageOf(Recover(disk).status())), HasSubstr("offset 5000: the file is cut"));
 }

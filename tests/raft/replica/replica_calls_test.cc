@@ -54,7 +54,6 @@ class ReplicaCalls : public testing::Test {
   // Leads, with an entry that does not commit.
   void LeadWithSlowLog() {
     node_.Lead();
-    node_.replica.AllowIdleTime(true);
     began_ = TimeOfNewEntry();
   }
   std::uint64_t TimeOfNewEntry() {
@@ -88,7 +87,7 @@ TEST_F(ReplicaCalls, ADeposedLeaderDoesNotRespond) {
 }
 
 TEST_F(ReplicaCalls, AFollowerSendsACallAgainUntilItHasAResponse) {
-  node_.peers.links[kPeer].knows_calls = true;
+  node_.peers.links[kPeer].connected = true;
   node_.Follow(Term{1});
   Call();
   for (int i = 0; i < 100; ++i) {
@@ -105,18 +104,17 @@ TEST_F(ReplicaCalls, AFollowerSendsACallAgainUntilItHasAResponse) {
   EXPECT_EQ(result_, absl::StatusOr<std::string>("b"));
 }
 
-TEST_F(ReplicaCalls, ALeaderOfAnEarlierReleaseIsSentNone) {
+TEST_F(ReplicaCalls, ACallWaitsForAStreamToTheLeader) {
   node_.Follow(Term{1});
   Call();
-  EXPECT_FALSE(result_) << "there is no stream yet";
-  node_.peers.links[kPeer].knows_calls = false;
-  node_.Tick();
-  EXPECT_TRUE(absl::IsUnimplemented(result_.value().status()));
   EXPECT_THAT(node_.Sent<LeaderCalls>(kPeer), IsEmpty());
+  node_.peers.links[kPeer].connected = true;
+  node_.Tick();
+  EXPECT_THAT(node_.Sent<LeaderCalls>(kPeer), SizeIs(1));
 }
 
 TEST_F(ReplicaCalls, ANewLeaderEndsThem) {
-  node_.peers.links[kPeer].knows_calls = true;
+  node_.peers.links[kPeer].connected = true;
   node_.Follow(Term{1});
   Call();
   node_.DeliverInTerm(kOther, Term{2}, HeartbeatRequest{});
@@ -144,19 +142,11 @@ TEST_F(ReplicaCalls, APauseCountsLittleWhateverTheElectionTimeout) {
   options.core.election_ticks = 500;
   OneReplica node(options);
   node.Lead();
-  node.replica.AllowIdleTime(true);
   node.Tick();
   node.now = MonotonicTime{node.now.value() + 60'000};
   node.Propose("x");
   node.Turn();
   EXPECT_EQ(node.replica.core().status().time, ClusterTime{310});
-}
-
-TEST_F(ReplicaCalls, ClusterTimeWaitsForTheLogBesideAnEarlierRelease) {
-  node_.peers.links[kOther].knows_calls = false;
-  LeadWithSlowLog();
-  Hear(300);
-  EXPECT_EQ(TimeOfNewEntry() - began_, 100U);
 }
 
 }  // namespace

@@ -278,11 +278,8 @@ TEST(MisbehavingPeer, ASilentStreamGetsKeepalivesAndIsReplaced) {
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {proxy.url()}, .incarnation = {}}});
   Frame frame;
-  frame.hello = Hello{.cluster = a.options.cluster,
-                      .member = NodeId{2},
-                      .receiver = a.id(),
-                      .incarnation = Incarnation{1},
-                      .paces = true};
+  frame.hello = Hello{
+      .cluster = a.options.cluster, .member = NodeId{2}, .receiver = a.id(), .incarnation = Incarnation{1}};
   // The last two reads are the confirmation and a keepalive. They fail if the stream has timed out already.
   ASSERT_TRUE(Eventually([&] {
     return proxy.Accept() && proxy.Read() && proxy.Write(EncodeFrame(frame)) && proxy.Read() && proxy.Read();

@@ -68,22 +68,6 @@ TEST(Transport, MessagesArriveInOrderAndInFewFrames) {
   }));
 }
 
-TEST(Transport, NothingLeavesBeforeFlush) {
-  // A keepalive flushes too, as does the end of the dialler's last handshake write. So the sender is the
-  // accepting side of a stream that is not paced.
-  TestMember a(2);
-  TestMember b(1);
-  b.options.paces = false;
-  Connect({&a, &b});
-  const std::uint64_t before = a.StatsOf(b.id()).frames_sent;
-  a.transport->Send(b.id(), Numbered(1));
-  a.transport->Send(b.id(), Numbered(2));
-  EXPECT_EQ(a.StatsOf(b.id()).frames_sent, before);
-  a.transport->Flush();
-  EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 2; }));
-  EXPECT_EQ(a.StatsOf(b.id()).frames_sent, before + 1);
-}
-
 TEST(Transport, APingOnAnIdleStreamGetsOneFrameBack) {
   TestMember a(1);
   TestMember b(2);
@@ -160,29 +144,15 @@ TEST(Transport, OneStreamForEachPairDialledByTheLowerId) {
   EXPECT_EQ(b.StatsOf(a.id()).streams_opened, 1u);
 }
 
-TEST(Transport, LargeBacklogIsSplitIntoFramesOfBoundedSize) {
+TEST(Transport, ALargeBacklogArrivesInOrderInSeveralFrames) {
   TestMember a(1);
   TestMember b(2);
-  a.options.max_frame_bytes = 64 << 10;
   Connect({&a, &b});
   for (std::uint64_t i = 1; i <= 100; ++i) a.transport->Send(b.id(), Numbered(i, 10000));
   a.transport->Flush();
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 100; }));
   EXPECT_EQ(b.recorder.With([&](const Seen& seen) { return NumbersFrom(seen, a.id()); }), UpTo(100));
-  EXPECT_GE(a.StatsOf(b.id()).frames_sent, 100u * 10000 / (64 << 10));
-}
-
-// Eight in one frame kept a busy follower from hearing its leader for nearly its election timeout.
-TEST(Transport, FullAppendsArriveOneByOneAtAPeerThatDoesNotPace) {
-  TestMember a(1);
-  TestMember b(2);
-  b.options.paces = false;
-  Connect({&a, &b});
-  const std::uint64_t before = a.StatsOf(b.id()).frames_sent;
-  for (std::uint64_t i = 1; i <= 8; ++i) a.transport->Send(b.id(), Numbered(i, 1'000'000));
-  a.transport->Flush();
-  EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 8; }));
-  EXPECT_EQ(a.StatsOf(b.id()).frames_sent, before + 8);
+  EXPECT_GE(a.StatsOf(b.id()).frames_sent, 2U);
 }
 
 TEST(Transport, AHeartbeatOvertakesALargeAppendInBothDirections) {
@@ -361,45 +331,6 @@ TEST(Transport, ForwardsThatCannotLeaveComeBackAsRejected) {
     EXPECT_EQ(rejected.proposals, std::vector<ProposalId>{id});
     EXPECT_TRUE(rejected.overloaded);
   });
-}
-
-TEST(Transport, AStuckPeerCostsBoundedMemoryAndFindsTheNewestHeartbeat) {
-  TestMember a(1);
-  TestMember b(2);
-  a.options.max_queue_bytes = 4 << 20;
-  b.options.paces = false;  // Otherwise the stream never fills, and the heartbeats pass.
-  Connect({&a, &b});
-  b.recorder.Hold();
-  // Far more than the kernel and gRPC take in for a peer that does not read.
-  constexpr std::uint64_t kMessages = 1500;
-  for (std::uint64_t i = 1; i <= kMessages; ++i) {
-    a.transport->Send(b.id(), Numbered(i, 64 << 10));
-    a.transport->Flush();
-  }
-  constexpr std::uint64_t kRounds = 1000;
-  for (std::uint64_t round = 1; round <= kRounds; ++round) {
-    a.transport->Send(b.id(), Heartbeat(round));
-    a.transport->Flush();
-  }
-  PeerStats stats = a.StatsOf(b.id());
-  EXPECT_LE(stats.queue_bytes, 4u << 20);
-  EXPECT_GE(stats.messages_dropped, kMessages / 2);
-  EXPECT_GE(stats.messages_replaced, kRounds * 9 / 10);
-  // Once for each time the queue overflowed, which it cannot do often while the peer does not read.
-  EXPECT_GE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 1);
-  EXPECT_LE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 10);
-
-  b.recorder.Release();
-  EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) {
-    for (const auto& received : seen.messages) {
-      const auto* beat = std::get_if<HeartbeatRequest>(&std::get<RaftMessage>(received.message).body);
-      if (beat != nullptr && beat->round == ReadRound{kRounds}) return true;
-    }
-    return false;
-  }));
-  stats = a.StatsOf(b.id());
-  EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.messages.size(); }), stats.messages_sent);
-  EXPECT_EQ(stats.messages_sent + stats.messages_dropped + stats.messages_replaced, kMessages + kRounds);
 }
 
 TEST(Transport, AStuckPacedPeerCostsBoundedMemoryAndAHalfSentForwardComesBack) {

@@ -79,7 +79,6 @@ void Bystander::Dial() {
                             .receiver = member.id,
                             .incarnation = *facts_.members->Find(self)->incarnation,
                             .run = run_,
-                            .paces = true,
                             .last = facts_.raft.last};
     const kv::MemberInfo* const known = facts.members->Find(self);
     if (known == nullptr || !known->incarnation ||

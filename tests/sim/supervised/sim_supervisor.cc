@@ -73,7 +73,6 @@ kv::supervisor::Facts SimSupervisor::TakeFacts() const {
                               .members = process.database().members(),
                               .alarms = process.database().alarms(),
                               .raft = process.status()};
-  facts.cluster_version = process.database().cluster_version();
   facts.raft.cluster = cluster_.member(id_).files().cluster;
   for (const kv::MemberInfo& peer : facts.members->members) {
     if (process.peer_port().IsConnected(peer.id) && supervised_.CanConnect(id_, peer.id.value()))

@@ -10,6 +10,7 @@
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/diagnose/state_verdict.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/datadir/directory_check.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
@@ -95,8 +96,7 @@ class MemberComparison {
     }
     for (std::size_t i = 0; i < responses.size(); ++i) {
       const std::string_view failure = MessageOf(responses[i].status());
-      states_[i].learner =
-          failure.find(MessageOf(kv::errors::NotSupportedForLearner())) != std::string_view::npos;
+      states_[i].learner = IsError(responses[i].status(), kv::client::ServerError::kLearner);
       if (!states_[i].learner && states_[i].failure.empty()) states_[i].failure = failure;
       // A member that has not applied the last compaction hashes the same history differently.
       if (responses[i].ok() && responses[i]->compact_revision() == compacted)

@@ -10,6 +10,7 @@
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "kv/client/response_check.h"
+#include "kv/client/server_error.h"
 #include "kv/telemetry/diagnosis/certificate_probe.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
@@ -132,8 +133,8 @@ bool IsPeerPort(const std::shared_ptr<grpc::Channel>& channel) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);
   pb::AuthStatusResponse response;
-  return pb::Auth::NewStub(channel)->AuthStatus(&context, {}, &response).error_message() ==
-         "not served on the peer port";
+  return kv::client::ErrorOf(pb::Auth::NewStub(channel)->AuthStatus(&context, {}, &response)) ==
+         kv::client::ServerError::kPeerPort;
 }
 
 void FetchMissingReports(CommandContext& context, kv::diagnosis::Reports& reports) {

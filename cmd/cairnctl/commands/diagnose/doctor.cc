@@ -14,7 +14,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
 #include "cmd/cairnctl/output/space_report.h"
-#include "kv/model/cluster_version.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
@@ -31,42 +30,6 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
   return report.voter() ? "follower" : "learner";
 }
 
-struct ClusterVersions {
-  std::uint32_t current = 0;
-  std::uint32_t supported = UINT32_MAX;  // By all members.
-
-  explicit ClusterVersions(const v1::DiagnoseResponse& cluster) {
-    for (const auto& report : cluster.members()) {
-      current = std::max(current, report.version().cluster_version());
-      supported = std::min(supported, report.version().supported_cluster_version());
-    }
-  }
-  // Releases that support less lack the command's RPC.
-  [[nodiscard]] bool CanFinishUpgrade() const {
-    return current > 0 && current < supported && supported >= kv::kClusterVersionWithSizes;
-  }
-};
-
-// This is no finding, because an operator may keep the way back open for any time.
-std::string UnfinishedUpgradeText(const v1::DiagnoseResponse& cluster) {
-  const ClusterVersions versions(cluster);
-  const bool has_variable = std::ranges::any_of(cluster.members(), [](const auto& report) {
-    return std::ranges::count(report.details().waiting_settings(),
-                              v1::MemberDetails::ROOT_PASSWORD_VARIABLE) > 0;
-  });
-  std::string dormant = has_variable
-                            ? "\nETCD_ROOT_PASSWORD enables nothing until the upgrade is finished, so "
-                              "the members that have it serve no clients.\n"
-                            : "";
-  if (!versions.CanFinishUpgrade()) return dormant;
-  return dormant + fmt::format(
-                       "\nThe cluster version is {}, and all members support {}. Once you will not go back "
-                       "to an earlier "
-                       "release,\n"
-                       "`cairnctl cluster finish-upgrade` turns on the newer formats.\n",
-                       versions.current, versions.supported);
-}
-
 // Format the report of `cairnctl doctor`.
 std::string DoctorText(const v1::DiagnoseResponse& cluster) {
   std::string text;
@@ -80,7 +43,6 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
     dead +=
         DeadBytesText(kv::EscapeUnprintable(kv::diagnosis::DisplayName(report)), report.details().store());
   if (!dead.empty()) text += "\n" + dead;
-  text += UnfinishedUpgradeText(cluster);
   if (!cluster.quotas().empty()) text += "\n" + QuotaText(cluster.quotas());
   for (const auto& finding : cluster.merged_findings()) {
     text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
@@ -116,10 +78,10 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
          {"advice", finding.advice()},
          {"command", finding.command()}});
   }
-  if (const ClusterVersions versions(cluster); versions.current > 0) {
-    json["cluster_version"] = versions.current;
-    json["upgrade_unfinished"] = versions.CanFinishUpgrade();
-  }
+  std::uint32_t cluster_version = 0;
+  for (const auto& report : cluster.members())
+    cluster_version = std::max(cluster_version, report.version().cluster_version());
+  if (cluster_version > 0) json["cluster_version"] = cluster_version;
   if (!cluster.quotas().empty()) json["quotas"] = QuotaJson(cluster.quotas());
   return DumpJson(json) + "\n";
 }

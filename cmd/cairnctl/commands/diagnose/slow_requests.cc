@@ -94,8 +94,7 @@ absl::StatusOr<v1::SlowRequestsResponse> FetchSlowRequests(kv::client::Client& c
       kv::client::CallKind::kRead, options, endpoint, [&](v1::Members::Stub&, grpc::ClientContext& context) {
         return kv::client::RejectEmpty(stub->SlowRequests(&context, {}, &response), response);
       });
-  if (absl::IsUnimplemented(status))
-    return absl::UnimplementedError("the server is etcd, a proxy or an older cairnd");
+  if (absl::IsUnimplemented(status)) return absl::UnimplementedError("the server is etcd or a proxy");
   CAIRN_RETURN_IF_ERROR(status);
   return response;
 }

@@ -9,6 +9,7 @@
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/cli/signals.h"
 #include "kv/client/response_check.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/status.h"
@@ -18,9 +19,8 @@ namespace {
 
 absl::Status ExplainHistoryError(const absl::Status& status) {
   if (absl::IsUnimplemented(status))
-    return absl::UnimplementedError(
-        "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
-  if (status.message() == kv::errors::Compacted().message())
+    return absl::UnimplementedError("the server is etcd or a proxy; give --endpoints cairn's members");
+  if (IsError(status, kv::client::ServerError::kCompacted))
     return absl::OutOfRangeError(
         "the history was compacted while it was read; a new attempt with --archive reads beyond compaction");
   return status;

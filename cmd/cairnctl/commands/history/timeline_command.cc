@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cmd/cairnctl/commands/history/timeline.h"
+#include "kv/client/server_error.h"
 #include "kv/store/stamps/resolve_time.h"
 #include "raft/base/status.h"
 
@@ -13,7 +14,7 @@ namespace cairn::ctl {
 namespace {
 
 bool SaysClusterWasEmpty(const absl::Status& status) {
-  return MessageOf(status).starts_with(kv::kClusterWasEmpty);
+  return IsError(status, kv::client::ServerError::kClusterWasEmpty);
 }
 
 // The error for a moment outside the span ends with that span.
@@ -129,7 +130,7 @@ absl::Status RunTimelineQuery(CommandContext& context, const Arguments& argument
   const absl::StatusOr<TimelineQuery> query = QueryOf(context.flags(), arguments, flags);
   if (!query.ok()) {
     absl::Status reported = context.Report(query.status());
-    if (MessageOf(query.status()).find("no time zone") == std::string_view::npos) return reported;
+    if (!kv::LacksTimeZone(flags.from) && !kv::LacksTimeZone(flags.to)) return reported;
     if (const auto timelines = OpenTimelines(context, flags, /*needs_cluster=*/false); timelines.ok())
       ShowKeptSpan(context, timelines->past());
     return reported;

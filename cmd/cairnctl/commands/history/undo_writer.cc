@@ -6,6 +6,7 @@
 #include "cmd/cairnctl/commands/history/known_leases.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "kv/model/prefix_quota.h"
 #include "raft/base/status.h"
@@ -90,8 +91,8 @@ absl::Status UndoWriter::Send(const Batch& batch) {
 }
 
 absl::Status UndoWriter::OnRejected(const Batch& batch, const absl::Status& status) {
-  if (status.message() == kv::errors::LeaseNotFound().message()) return MarkEndedLeases(batch);
-  if (MessageOf(status).starts_with(MessageOf(kv::errors::NoSpace())))
+  if (IsError(status, kv::client::ServerError::kLeaseNotFound)) return MarkEndedLeases(batch);
+  if (IsError(status, kv::client::ServerError::kNoSpace))
     context_.Err("Do not compact before the undo is complete. If a prefix is full, root can complete it.\n");
   if (absl::IsPermissionDenied(status)) {
     context_.Err("The user may not write at least one of these keys:\n");

@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -49,7 +50,7 @@ absl::Status RunCompaction(CommandContext& context, const Arguments& arguments,
   request.set_revision(revision);
   request.set_physical(flags.physical);
   const absl::Status status = context.client().kv().Compact(request, context.call_options()).status();
-  if (!flags.latest || status.message() != kv::errors::Compacted().message()) CAIRN_RETURN_IF_ERROR(status);
+  if (!flags.latest || !IsError(status, kv::client::ServerError::kCompacted)) CAIRN_RETURN_IF_ERROR(status);
   return context.Write(fmt::format("compacted revision {}\n", revision));
 }
 

@@ -8,6 +8,7 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/commands/lease/lease.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -71,7 +72,7 @@ absl::StatusOr<pb::DeleteRangeResponse> DeleteLeasedKeys(CommandContext& context
       *request.add_success()->mutable_request_txn() = DeletionOfLeasedKey(key, lease);
     const absl::StatusOr<pb::TxnResponse> response =
         context.client().kv().Txn(request, context.call_options());
-    const bool lacks_space = MessageOf(response.status()).starts_with(MessageOf(kv::errors::NoSpace()));
+    const bool lacks_space = IsError(response.status(), kv::client::ServerError::kNoSpace);
     if (lacks_space && total.deleted() > 0) {
       if (limit > 0) break;
       return Annotate(response.status(), fmt::format("deleted {}, but not the other {}",

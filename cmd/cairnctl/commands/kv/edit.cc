@@ -19,8 +19,9 @@
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {
@@ -149,10 +150,10 @@ absl::StatusOr<std::string> EditUntilValid(CommandContext& context, const Edited
   CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
   while (true) {
     CAIRN_RETURN_IF_ERROR(RunEditor(path));
-    CAIRN_ASSIGN_OR_RETURN(std::string text, files::ReadAll(path));
-    if (HasUtf16ByteOrderMark(text))
-      return BadInput("nothing was written: save the text as UTF-8, not as UTF-16");
-    text = value.WithoutAdditions(std::move(text));
+    CAIRN_ASSIGN_OR_RETURN(const std::string bytes, files::ReadAll(path));
+    absl::StatusOr<std::string> decoded = DecodeText(bytes, Lines::kVerbatim);
+    if (!decoded.ok()) return BadInput(fmt::format("nothing was written: {}", MessageOf(decoded.status())));
+    std::string text = value.WithoutAdditions(*std::move(decoded));
     if (text != value.Text() && absl::StripAsciiWhitespace(text).empty())
       return absl::CancelledError(
           "nothing was written: the file is empty; `put KEY \"\"` stores an empty value");

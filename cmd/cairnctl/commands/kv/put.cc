@@ -55,7 +55,7 @@ absl::Status ForEachPut(InputLineReader& reader, InputLineReader::Mode mode,
 
 absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader::Mode mode) {
   if (mode == InputLineReader::Mode::kRaw) return InputFile::Open(path);
-  CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(path));
+  CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenText(path));
   InputLineReader reader(file.get(), mode);
   bool is_first = true;
   const absl::Status status = ForEachPut(reader, mode, [&is_first](std::uint64_t number, const PutLine& put) {
@@ -97,9 +97,6 @@ absl::Status PutFile(CommandContext& context, const std::string& path, const Put
     return progress.rejected;
   };
   InputLineReader reader(file.get(), mode);
-  // The pipeline has no thread, so it would hold the last lines until more arrive.
-  const auto await_input = [&](std::chrono::milliseconds wait) { return reader.HasInput(wait); };
-  reader.OnPause([&] { return pipeline->FlushUnless(await_input).ok() && progress.rejected.ok(); });
   absl::Status status = ForEachPut(reader, mode, send);
   // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = pipeline->Flush();
@@ -119,7 +116,8 @@ constexpr Usage kPutUsage = {
         "If the condition of an --if flag does not hold, nothing is written and the exit code is 1.\n"
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
         "each once, also when members fail meanwhile; etcd and its gRPC proxy do not support this.\n"
-        "The file is UTF-8 text, validated before the first write. Byte order marks, the CR of CRLF\n"
+        "The file is UTF-8 or UTF-16 text, validated before the first write. Byte order marks, the CR of "
+        "CRLF\n"
         "and blank lines are dropped. A third column or a title row is an error. Use --raw for any other "
         "bytes.",
     .examples =

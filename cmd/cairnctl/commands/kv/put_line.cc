@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "raft/base/utf8.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {

@@ -8,6 +8,7 @@
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/kv.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -222,9 +223,8 @@ absl::Status RejectAccidentalRange(const FlagSet& given) {
 }
 
 bool ExceedsMemberLimits(const absl::Status& status) {
-  return status.message() == kv::errors::TooManyOps().message() ||
-         status.message() == kv::errors::RequestTooLarge().message() ||
-         MessageOf(status).find("message larger than max") != std::string_view::npos;
+  return IsError(status, kv::client::ServerError::kTooManyOperations) ||
+         IsError(status, kv::client::ServerError::kTooLarge);
 }
 
 void WatchFlags::AddTo(FlagSet& flags) {

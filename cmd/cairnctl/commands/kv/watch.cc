@@ -13,6 +13,7 @@
 #include "cmd/cairnctl/commands/kv/txn.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/printer.h"
+#include "kv/client/server_error.h"
 #include "kv/config/environment.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
@@ -221,7 +222,7 @@ absl::Status RunWatch(CommandContext& context, const Arguments& /*arguments*/,
   WatchRunner runner(context, std::move(plan));
   const absl::Status end = runner.Run();
   if (absl::IsAborted(end)) return ExitWith(kError);
-  if (absl::IsUnavailable(end) || MessageOf(end).find("authentication failed") != std::string_view::npos) {
+  if (absl::IsUnavailable(end) || IsError(end, kv::client::ServerError::kLoginFailed)) {
     return ExitWith(kError);
   }
   context.Report(absl::CancelledError("watch is canceled by the server")).IgnoreError();

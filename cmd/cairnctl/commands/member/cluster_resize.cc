@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "kv/client/server_error.h"
 #include "kv/model/member.h"
 #include "kv/model/text.h"
 #include "raft/base/join_text.h"
@@ -97,7 +98,7 @@ absl::StatusOr<v1::ResizeResponse> AwaitSize(CommandContext& context, std::uint3
       if (voters == nullptr) voters = ConnectToVoters(context, *state);
     } else if (!absl::IsUnavailable(state.status()) && !absl::IsDeadlineExceeded(state.status()) &&
                !absl::IsResourceExhausted(state.status()) &&
-               !MessageOf(state.status()).ends_with("for learner")) {
+               !IsError(state.status(), kv::client::ServerError::kLearner)) {
       return state;
     }
     const std::string text =

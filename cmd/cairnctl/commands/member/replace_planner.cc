@@ -6,6 +6,7 @@
 
 #include "cmd/cairnctl/commands/member/new_member.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/model/text.h"
 #include "raft/base/status.h"
 
@@ -29,7 +30,7 @@ std::string NameAndId(const pb::Member& member) {
 }
 
 bool IsBehind(const absl::Status& status) {
-  return MessageOf(status).find("in sync with leader") != std::string_view::npos;
+  return IsError(status, kv::client::ServerError::kLearnerNotReady);
 }
 
 std::string ReplacePlanner::PlaceholderUrl(const pb::Member& old_member) {

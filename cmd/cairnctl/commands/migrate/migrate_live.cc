@@ -181,7 +181,7 @@ absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, Migration
       });
   if (absl::IsUnimplemented(status)) {
     return absl::UnimplementedError(
-        "the server is etcd, a proxy or an older cairnd; give --endpoints the members that have "
+        "the server is etcd or a proxy; give --endpoints the members that have "
         "--follow-etcd");
   }
   CAIRN_RETURN_IF_ERROR(status);

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/etcd/compare/rows.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
@@ -42,7 +43,7 @@ absl::StatusOr<std::int64_t> OldestEtcdRevision(const kv::etcd::compare::Connect
   while (readable - compacted > 1) {
     request.set_revision(compacted + (readable - compacted) / 2);
     absl::Status status = member.Read(&etcdserverpb::KV::Stub::Range, request, {}).status();
-    if (!status.ok() && MessageOf(status) != MessageOf(kv::errors::Compacted())) return status;
+    if (!status.ok() && !IsError(status, kv::client::ServerError::kCompacted)) return status;
     (status.ok() ? readable : compacted) = request.revision();
   }
   return readable;

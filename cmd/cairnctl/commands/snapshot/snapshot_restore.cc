@@ -156,13 +156,6 @@ absl::Status RunSnapshotRestore(CommandContext& context, const Arguments& argume
   context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                           member.store.revision.value(), member.identity.member.value(),
                           member.identity.cluster.value()));
-  if (const kv::ClusterVersion version = member.store.cluster_version;
-      version > 0 && version < kv::kSupportedClusterVersion) {
-    context.Err(
-        fmt::format("it has cluster version {}, and can go back to an earlier release, until you run "
-                    "`cairnctl cluster finish-upgrade`\n",
-                    version));
-  }
   if (flags.initial_cluster.find(',') != std::string::npos &&
       !context.flags().IsSet("initial-cluster-token")) {
     context.Err(

@@ -80,7 +80,7 @@ class KeyImporter {
   absl::Status Run(CommandContext& context, const Arguments& arguments) {
     CAIRN_RETURN_IF_ERROR(CheckUsage(context.options().format, arguments));
     if (!context.flags().IsSet("dest-prefix")) flags_.destination = flags_.prefix;
-    CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenRewindable(arguments.empty() ? "-" : arguments[0]));
+    CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenText(arguments.empty() ? "-" : arguments[0]));
     KeyRecord largest;
     const absl::Status checked = ForEachRecord(file, "Checking", [&largest](KeyRecord& record) {
       if (record.key.size() + record.value.size() > largest.key.size() + largest.value.size())
@@ -154,28 +154,24 @@ class KeyImporter {
                              absl::FunctionRef<absl::Status(KeyRecord&)> visit) {
     CAIRN_RETURN_IF_ERROR(file.Rewind());
     ProgressBar bar(step, step.empty() ? 0 : file.size());
-    RecordReader reader(file.get());
     unselected_ = 0;
-    while (true) {
-      CAIRN_ASSIGN_OR_RETURN(std::optional<KeyRecord> record, reader.Next());
-      if (!record) {
-        losses_ = reader.losses();
+    const auto select = [&](KeyRecord& record) {
+      bar.Show(static_cast<std::uint64_t>(std::ftell(file.get())));
+      if (!record.key.starts_with(flags_.prefix) ||
+          (flags_.leases == "skip" && (record.lease != 0 || record.ttl))) {
+        ++unselected_;
         return absl::OkStatus();
       }
-      bar.Show(reader.bytes_read());
-      if (!record->key.starts_with(flags_.prefix) ||
-          (flags_.leases == "skip" && (record->lease != 0 || record->ttl))) {
-        ++unselected_;
-        continue;
-      }
-      if (record->key.replace(0, flags_.prefix.size(), flags_.destination).empty())
-        return BadInput(fmt::format("{}: the key is empty without its prefix", record->position.Text()));
+      if (record.key.replace(0, flags_.prefix.size(), flags_.destination).empty())
+        return BadInput(fmt::format("{}: the key is empty without its prefix", record.position.Text()));
       if (flags_.leases == "drop") {
-        record->dropped_lease = std::exchange(record->lease, 0);
-        record->ttl.reset();
+        record.dropped_lease = std::exchange(record.lease, 0);
+        record.ttl.reset();
       }
-      CAIRN_RETURN_IF_ERROR(visit(*record));
-    }
+      return visit(record);
+    };
+    CAIRN_ASSIGN_OR_RETURN(losses_, ReadRecords(file.get(), select));
+    return absl::OkStatus();
   }
 
   // With `unknown_outcome`, revisions after the last known one may be the import's too.
@@ -226,7 +222,7 @@ class KeyImporter {
 
   ImportFlags flags_;
   std::int64_t unselected_ = 0;
-  RecordReader::Losses losses_;
+  RecordLosses losses_;
 };
 
 absl::Status RunImport(CommandContext& context, const Arguments& arguments, const ImportFlags& flags) {

@@ -10,6 +10,7 @@
 #include "cmd/cairnctl/commands/kv/key_levels.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/server_error.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -54,7 +55,7 @@ absl::Status ImportWriter::CheckSize(const KeyRecord& record) {
   put.set_key(record.key);
   put.set_value(record.value.substr(std::min(kTxnWrapperBytes, record.value.size())));
   absl::Status status = context_.client().kv().RepeatableTxn(probe, context_.call_options()).status();
-  const bool lacks_space = status.message() == kv::errors::NoSpace().message();
+  const bool lacks_space = IsError(status, kv::client::ServerError::kNoSpace);
   if (lacks_space && options_.dry_run != nullptr) foreseen_ = Annotate(status, "the import would stop");
   if (lacks_space || absl::IsPermissionDenied(status))
     return absl::OkStatus();  // The writes name the first such record.
@@ -93,7 +94,7 @@ absl::StatusOr<std::int64_t> ImportWriter::Grant(std::chrono::seconds ttl) {
                             static_cast<std::int64_t>(RandomNonZero() >> (64 - kImportLeaseRandomBits));
     absl::Status status = context_.client().lease().Grant(ttl, id, context_.call_options()).status();
     if (status.ok()) return id;
-    if (status.message() != kv::errors::LeaseExists().message() || attempt == kImportAttemptsMax)
+    if (!IsError(status, kv::client::ServerError::kLeaseExists) || attempt == kImportAttemptsMax)
       return status;
   }
 }
@@ -187,10 +188,10 @@ absl::Status ImportWriter::Send(Batch batch) {
       status = Write(batch);
     }
   }
-  const bool lease_ended = status.message() == kv::errors::LeaseNotFound().message();
+  const bool lease_ended = IsError(status, kv::client::ServerError::kLeaseNotFound);
   // These rejections change nothing, and halving finds the record that caused them.
   if (batch.size() > 1 && (lease_ended || ExceedsMemberLimits(status) || absl::IsPermissionDenied(status))) {
-    if (status.message() == kv::errors::TooManyOps().message())
+    if (IsError(status, kv::client::ServerError::kTooManyOperations))
       max_batch_keys_ = std::min(max_batch_keys_, batch.size() / 2);
     CAIRN_RETURN_IF_ERROR(Send(batch.first(batch.size() / 2)));
     return Send(batch.subspan(batch.size() / 2));

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <iterator>
+#include <nlohmann/json.hpp>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -13,12 +15,16 @@
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {
 
 constexpr std::uint64_t kRecordTtlMax = 9'000'000'000;  // The servers' limit.
+constexpr std::uint64_t kMaxTokenBytes = 256 << 20;     // Escapes make a value up to six times as long.
+constexpr int kMaxRecordDepth = 64;
 
 // The first eight are read. `get`, `watch` and `history` print the others, which a put cannot set.
 constexpr std::string_view kRecordFields[] = {
@@ -45,25 +51,19 @@ class RecordFields {
  public:
   struct Field {
     bool is_string = false;
-    std::string text;  // Decoded if it is a string.
+    std::string text;  // Decoded if it is a string. Of an array or an object, only the opening bracket.
   };
 
   explicit RecordFields(std::span<const std::string_view> names) : names_(names) {}
 
-  // Consumes the object from after the name of its first field.
-  absl::Status Read(JsonScanner& scanner, std::string name) {
-    while (true) {
-      const std::size_t index = IndexOf(name);
-      if (index == names_.size()) return UnknownRecordField(name);
-      std::optional<Field>& field = fields_.at(index);
-      if (field) return BadInput("a field appears twice");
-      field = {.is_string = scanner.Peek() == '"', .text = ""};
-      if (name == "value" && (scanner.Peek() == '[' || scanner.Peek() == '{')) return NotAString(name);
-      CAIRN_ASSIGN_OR_RETURN(field->text, field->is_string ? scanner.TakeString() : scanner.TakeValue());
-      if (scanner.TakeIf('}')) return absl::OkStatus();
-      if (!scanner.TakeIf(',')) return scanner.Unexpected("',' or '}'");
-      CAIRN_ASSIGN_OR_RETURN(name, scanner.TakeName());
-    }
+  absl::Status Add(const std::string& name, Field value) {
+    const std::size_t index = IndexOf(name);
+    if (index == names_.size()) return UnknownRecordField(name);
+    if (fields_.at(index)) return BadInput("a field appears twice");
+    if (name == "value" && !value.is_string && (value.text == "[" || value.text == "{"))
+      return NotAString(name);
+    fields_.at(index) = std::move(value);
+    return absl::OkStatus();
   }
 
   // Null counts as absent, because jq prints it for a field that its input lacks.
@@ -125,53 +125,16 @@ absl::Status ReadRecordLease(RecordFields& fields, KeyRecord& record) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
-std::string RecordPosition::Text() const {
-  return in_line == 1 ? fmt::format("line {}", line) : fmt::format("line {}, object {}", line, in_line);
-}
-
-absl::StatusOr<bool> RecordReader::FindObject() {
-  for (int c = scanner_.Peek(); c != EOF; c = scanner_.Peek()) {
-    if (c == '{') return true;
-    if (c == 0 || c >= 0xFE) return scanner_.Unexpected("");
-    scanner_.Take();
-    if (c == ',' || c == 0x1A) continue;  // 0x1A is the end-of-file mark of DOS tools.
-    if (c == 0xEF && scanner_.Take() == 0xBB && scanner_.Take() == 0xBF) continue;
-    if (c == 0x1F) return BadInput("the file is compressed; pipe it through zcat");
-    if (c != (in_array_ ? ']' : '['))
-      return BadInput(R"(expected an object such as {"key":"a","value":"b"})");
-    in_array_ = !in_array_;
-    array_is_consul_.reset();
-  }
-  if (in_array_) return BadInput("the file ends inside an array");
-  return false;
-}
-
-absl::StatusOr<std::string> RecordReader::OpenObject() {
-  CAIRN_RETURN_IF_ERROR(scanner_.Expect('{'));
-  position_ = {.line = scanner_.line(),
-               .in_line = position_.line == scanner_.line() ? position_.in_line + 1 : 1};
-  if (scanner_.Peek() == '}') return BadInput(R"(the object needs either "key" or "key_base64")");
-  return scanner_.TakeName();
-}
-
-absl::StatusOr<KeyRecord> RecordReader::ReadRecord(std::string name) {
-  RecordFields fields(kRecordFields);
-  CAIRN_RETURN_IF_ERROR(fields.Read(scanner_, std::move(name)));
+absl::StatusOr<KeyRecord> RecordOf(RecordFields& fields, RecordLosses& losses) {
   if (const auto* const type = fields.Find("type"); type != nullptr && type->text != "PUT")
     return BadInput("the type is not PUT; import deletes no keys");
-  const auto* const flags = fields.Find("flags");
-  // Consul also decodes an object that lacks its flags.
-  if (std::exchange(array_is_consul_, flags != nullptr).value_or(flags != nullptr) != (flags != nullptr) &&
-      in_array_)
-    return BadInput(R"(only some objects have Consul's "flags", so it is unclear which values are base64)");
   KeyRecord record;
   CAIRN_ASSIGN_OR_RETURN(record.key, fields.TakeBytes("key", "key_base64"));
-  if (flags != nullptr && fields.Find("value_base64") == nullptr) {
+  if (const auto* const flags = fields.Find("flags");
+      flags != nullptr && fields.Find("value_base64") == nullptr) {
     if (flags->is_string || !ParseUint(flags->text, 10).ok())
       return BadInput(R"("flags" must be a whole number, as in Consul's format, whose values are base64)");
-    if (flags->text != "0") ++losses_.consul_flags;
+    if (flags->text != "0") ++losses.consul_flags;
     CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", "`consul kv export`"));
   } else {
     CAIRN_ASSIGN_OR_RETURN(record.value, fields.TakeBytes("value", "value_base64"));
@@ -180,41 +143,8 @@ absl::StatusOr<KeyRecord> RecordReader::ReadRecord(std::string name) {
   return record;
 }
 
-absl::Status RecordReader::ReadResponseUpToKeys(std::string name) {
-  while (true) {
-    if (std::ranges::count(kResponseFields, name) == 0) return UnknownRecordField(name);
-    if (name == "kvs" && scanner_.TakeIf('[')) {
-      in_response_keys_ = !scanner_.TakeIf(']');
-      if (in_response_keys_) return absl::OkStatus();
-    } else {
-      CAIRN_ASSIGN_OR_RETURN(const std::string value, scanner_.TakeValue());
-      if (name == "kvs" && value != "null") return BadInput(R"("kvs" must be an array)");
-      if (name == "more") losses_.limited = value == "true";
-    }
-    if (scanner_.TakeIf('}')) return absl::OkStatus();
-    if (!scanner_.TakeIf(',')) return scanner_.Unexpected("',' or '}'");
-    CAIRN_ASSIGN_OR_RETURN(name, scanner_.TakeName());
-  }
-}
-
-absl::Status RecordReader::CloseResponseKeys() {
-  if (!scanner_.TakeIf(']')) return scanner_.Unexpected("',' or ']'");
-  in_response_keys_ = false;
-  // etcdctl leaves out an empty value, so such a dump would empty every key.
-  if (!std::exchange(has_response_values_, false))
-    return BadInput(
-        R"(no key has a value, as after --keys-only; if all values are empty, jq '.kvs[].value = ""' says so)");
-  if (scanner_.TakeIf('}')) return absl::OkStatus();
-  if (!scanner_.TakeIf(',')) return scanner_.Unexpected("',' or '}'");
-  CAIRN_ASSIGN_OR_RETURN(std::string name, scanner_.TakeName());
-  return ReadResponseUpToKeys(std::move(name));
-}
-
-absl::StatusOr<KeyRecord> RecordReader::ReadResponseKey() {
+absl::StatusOr<KeyRecord> ResponseKeyOf(RecordFields& fields) {
   constexpr std::string_view kTool = "`etcdctl get -w json`";
-  CAIRN_ASSIGN_OR_RETURN(std::string name, OpenObject());
-  RecordFields fields(kResponseKeyFields);
-  CAIRN_RETURN_IF_ERROR(fields.Read(scanner_, std::move(name)));
   KeyRecord record;
   CAIRN_ASSIGN_OR_RETURN(record.key, fields.Decoded("key", kTool));
   CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", kTool));
@@ -224,33 +154,205 @@ absl::StatusOr<KeyRecord> RecordReader::ReadResponseKey() {
     if (!id.ok()) return BadInput(R"("lease" must be a whole number; jq may have rounded it)");
     record.lease = *id;
   }
-  has_response_values_ = has_response_values_ || fields.Find("value") != nullptr;
-  if (!scanner_.TakeIf(',')) CAIRN_RETURN_IF_ERROR(CloseResponseKeys());
   return record;
 }
 
-absl::StatusOr<std::optional<KeyRecord>> RecordReader::Read() {
-  while (!in_response_keys_) {
-    const absl::StatusOr<bool> found = FindObject();
-    if (!found.value_or(false)) position_ = {.line = scanner_.line()};
-    CAIRN_RETURN_IF_ERROR(found.status());
-    if (!*found) return std::nullopt;
-    CAIRN_ASSIGN_OR_RETURN(std::string name, OpenObject());
-    if (std::ranges::count(kResponseFields, name) == 0) return ReadRecord(std::move(name));
-    losses_.limited = false;
-    CAIRN_RETURN_IF_ERROR(ReadResponseUpToKeys(std::move(name)));
-    if (in_response_keys_) --position_.in_line;  // Only its keys are counted.
+// The file, as the input of the JSON library. It counts lines, and ends early within a token that is too
+// long.
+struct RecordInput {
+  // The library compares before each byte that it takes, so the comparison reads.
+  struct Iterator {
+    using iterator_category = std::input_iterator_tag;
+    using value_type = char;
+    using difference_type = std::ptrdiff_t;
+    using pointer = const char*;
+    using reference = char;
+
+    char operator*() const { return static_cast<char>(input->last); }
+    Iterator& operator++() { return *this; }
+    bool operator!=(const Iterator& /*end*/) const { return input->Get() != EOF; }
+
+    RecordInput* input = nullptr;
+  };
+
+  int Get() {
+    last = ++token_bytes > kMaxTokenBytes
+               ? EOF
+               : getc_unlocked(file);  // NOLINT(concurrency-mt-unsafe): one thread.
+    if (last == '\n') ++line;
+    return last;
   }
-  return ReadResponseKey();
+
+  std::FILE* file = nullptr;
+  int last = 0;
+  std::uint64_t line = 1;
+  std::uint64_t token_bytes = 0;
+};
+
+// Takes the events of the JSON library's parser, for one outermost object at a time.
+class RecordParser {
+ public:
+  RecordParser(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit)
+      : input_{.file = file}, visit_(visit) {}
+
+  absl::StatusOr<RecordLosses> Run() {
+    while (FindObject()) {
+      if (!nlohmann::json::sax_parse(RecordInput::Iterator{&input_}, RecordInput::Iterator{}, this,
+                                     nlohmann::json::input_format_t::json, /*strict=*/false))
+        break;
+    }
+    if (std::ferror(input_.file) != 0) return BadInput("cannot read the input: " + ErrnoText(errno));
+    CAIRN_RETURN_IF_ERROR(status_);
+    return losses_;
+  }
+
+  // NOLINTBEGIN(readability-identifier-naming): the library's names.
+  bool null() { return OnValue({.text = "null"}); }
+  bool boolean(bool value) { return OnValue({.text = value ? "true" : "false"}); }
+  bool number_integer(std::int64_t value) { return OnValue({.text = std::to_string(value)}); }
+  bool number_unsigned(std::uint64_t value) { return OnValue({.text = std::to_string(value)}); }
+  bool number_float(double /*value*/, const std::string& text) { return OnValue({.text = text}); }
+  bool string(std::string& text) { return OnValue({.is_string = true, .text = std::move(text)}); }
+  static bool binary(nlohmann::json::binary_t& /*bytes*/) { return false; }
+  bool key(std::string& name) {
+    input_.token_bytes = 0;
+    if (depth_ == 1 && name_.empty() && std::ranges::count(kResponseFields, name) > 0) BeginResponse();
+    if (depth_ == 1 || (depth_ == kResponseKeyDepth && in_response_keys_)) name_ = std::move(name);
+    return true;
+  }
+  bool start_object(std::size_t /*size*/) {
+    if (depth_ == 0 || (depth_ == kResponseKeyDepth - 1 && in_response_keys_)) return BeginRecord();
+    return OnValue({.text = "{"}) && Descend();
+  }
+  bool end_object() { return depth_-- != fields_depth_ || EndRecord(); }
+  bool start_array(std::size_t /*size*/) {
+    if (depth_ != 1 || !is_response_ || name_ != "kvs") return OnValue({.text = "["}) && Descend();
+    in_response_keys_ = true;
+    has_response_values_.reset();
+    return Descend();
+  }
+  bool end_array() {
+    // etcdctl leaves out an empty value, so such a dump would empty every key.
+    if (--depth_ > 1 || !std::exchange(in_response_keys_, false) || has_response_values_ != false)
+      return true;
+    return Fail(
+        R"(no key has a value, as after --keys-only; if all values are empty, jq '.kvs[].value = ""' says so)");
+  }
+  // The library's message would quote the token.
+  bool parse_error(std::size_t /*at*/, const std::string& token, const nlohmann::json::exception& /*error*/) {
+    if (input_.token_bytes > kMaxTokenBytes) return Fail("a value is not closed within 256 MiB");
+    if (input_.last == EOF)
+      return Fail("the object is not closed, so the file is incomplete, as after an interrupted export");
+    if (input_.last == '\n' && token.find('"') != std::string::npos)
+      return Fail("a string is not closed; write a line break as \\n");
+    const bool is_text = input_.last != 0 && (!token.starts_with('"') || IsUtf8(token));
+    return Fail(is_text ? "the object is not valid JSON" : kNotUtf8);
+  }
+  // NOLINTEND(readability-identifier-naming)
+
+ private:
+  static constexpr int kResponseKeyDepth = 3;
+  static constexpr std::string_view kNotUtf8 = "the text is not UTF-8; save the file as UTF-8";
+
+  // Consumes the input before the next opening brace. Returns false at the end, and after an error.
+  bool FindObject() {
+    constexpr std::string_view kSeparators = " \t\r\n,\x1A";  // 0x1A is the end-of-file mark of DOS tools.
+    for (int c = input_.Get(); c != EOF; c = input_.Get()) {
+      if (c == '{') return std::ungetc(c, input_.file) == c;
+      const auto byte = static_cast<char>(c);
+      if (kSeparators.find(byte) != std::string_view::npos ||
+          std::string_view(kByteOrderMark).find(byte) != std::string_view::npos)
+        continue;
+      if (c != (in_array_ ? ']' : '[')) {
+        position_ = {.line = input_.line};
+        if (c == 0x1F) return Fail("the file is compressed; pipe it through zcat");
+        return Fail(c == 0 || c >= 0xFE ? kNotUtf8 : R"(expected an object such as {"key":"a","value":"b"})");
+      }
+      in_array_ = !in_array_;
+      array_is_consul_.reset();
+    }
+    position_ = {.line = input_.line};
+    if (input_.token_bytes > kMaxTokenBytes) return Fail("no object follows within 256 MiB");
+    return in_array_ && Fail("the file ends inside an array");
+  }
+
+  bool BeginRecord() {
+    position_ = {.line = input_.line, .in_line = position_.line == input_.line ? position_.in_line + 1 : 1};
+    if (depth_ == 0) is_response_ = false;
+    fields_.emplace(depth_ == 0 ? std::span<const std::string_view>(kRecordFields) : kResponseKeyFields);
+    fields_depth_ = ++depth_;
+    name_.clear();
+    return true;
+  }
+
+  void BeginResponse() {
+    is_response_ = true;
+    fields_depth_ = 0;
+    losses_.limited = false;
+    --position_.in_line;  // Only its keys are counted.
+  }
+
+  bool Descend() { return ++depth_ <= kMaxRecordDepth || Fail("the object is nested too deeply"); }
+
+  bool OnValue(RecordFields::Field value) {
+    input_.token_bytes = 0;
+    if (depth_ == fields_depth_) return Check(fields_->Add(name_, std::move(value)));
+    if (depth_ == kResponseKeyDepth - 1 && in_response_keys_)
+      return Fail(R"("kvs" must be an array of objects)");
+    if (depth_ > 1) return true;  // A part of a field that an import has no use for.
+    if (std::ranges::count(kResponseFields, name_) == 0) return Check(UnknownRecordField(name_));
+    if (name_ == "more") losses_.limited = value.text == "true";
+    return name_ != "kvs" || value.text == "null" || Fail(R"("kvs" must be an array of objects)");
+  }
+
+  bool EndRecord() {
+    fields_depth_ = 0;
+    if (is_response_) {
+      has_response_values_ = has_response_values_ == true || fields_->Find("value") != nullptr;
+    } else if (const bool has_flags = fields_->Find("flags") != nullptr;
+               std::exchange(array_is_consul_, has_flags) == !has_flags && in_array_) {
+      // Consul also decodes an object that lacks its flags.
+      return Fail(R"(only some objects have Consul's "flags", so it is unclear which values are base64)");
+    }
+    absl::StatusOr<KeyRecord> record = is_response_ ? ResponseKeyOf(*fields_) : RecordOf(*fields_, losses_);
+    if (!record.ok()) return Check(record.status());
+    if (record->key.empty()) return Fail("the key is empty");
+    record->position = position_;
+    status_ = visit_(*record);
+    return status_.ok();
+  }
+
+  bool Check(const absl::Status& status) { return status.ok() || Fail(MessageOf(status)); }
+  bool Fail(std::string_view cause) {
+    position_.in_line = std::max<std::uint64_t>(position_.in_line, 1);
+    status_ = BadInput(fmt::format("{}: {}", position_.Text(), cause));
+    return false;
+  }
+
+  RecordInput input_;
+  const absl::FunctionRef<absl::Status(KeyRecord&)> visit_;
+  absl::Status status_;
+  RecordLosses losses_;
+  RecordPosition position_{.line = 0};
+  bool in_array_ = false;
+  std::optional<bool> array_is_consul_;  // Known after its first object.
+  int depth_ = 0;                        // Of open brackets, from the outermost object on.
+  std::string name_;                     // Of the field in the record or the response.
+  std::optional<RecordFields> fields_;
+  int fields_depth_ = 0;  // 0 outside a record.
+  bool is_response_ = false;
+  bool in_response_keys_ = false;
+  std::optional<bool> has_response_values_;  // Known after its first key.
+};
+
+}  // namespace
+
+std::string RecordPosition::Text() const {
+  return in_line == 1 ? fmt::format("line {}", line) : fmt::format("line {}, object {}", line, in_line);
 }
 
-absl::StatusOr<std::optional<KeyRecord>> RecordReader::Next() {
-  absl::StatusOr<std::optional<KeyRecord>> record = Read();
-  if (scanner_.failed()) return BadInput("cannot read the input: " + ErrnoText(errno));
-  if (record.ok() && *record && (*record)->key.empty()) record = BadInput("the key is empty");
-  if (!record.ok()) return BadInput(fmt::format("{}: {}", position_.Text(), MessageOf(record.status())));
-  if (*record) (*record)->position = position_;
-  return record;
+absl::StatusOr<RecordLosses> ReadRecords(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit) {
+  return RecordParser(file, visit).Run();
 }
 
 }  // namespace cairn::ctl

@@ -30,9 +30,7 @@ constexpr Usage kQuotaSetUsage = {
     .details =
         "--bytes limits the live data, in which a key counts its name, its value and 64 bytes. With history, "
         "the\n"
-        "prefix can take three times as much. Warns of a prefix that looks mistyped. Needs root.\n"
-        "In an upgraded cluster, the first quota needs all members and rules out a downgrade to 0.4.0, and\n"
-        "--bytes includes the history until `cluster finish-upgrade`.",
+        "prefix can take three times as much. Warns of a prefix that looks mistyped. Needs root.",
     .examples =
         "cairnctl quota set /shop/ --bytes 2GiB\n"
         "cairnctl quota set /shop/ --bytes 500MB --keys 100000",

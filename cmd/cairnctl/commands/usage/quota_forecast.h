@@ -18,7 +18,7 @@ class QuotaForecast {
     bool rejects = false;   // One of the puts.
   };
 
-  // Reads the quotas. etcd, older members and those that follow etcd reject the call, and have none.
+  // Reads the quotas. etcd and members that follow etcd reject the call, and have none.
   explicit QuotaForecast(CommandContext& context);
 
   [[nodiscard]] bool has_quotas() const { return !list_.quotas().empty(); }

@@ -43,7 +43,7 @@ std::array<TopList, 4> TopLists(const v1::LoadReport& load) {
 std::string WhyNoLoad(const v1::MemberReport& member) {
   if (member.details().has_load()) return "";
   if (member.has_status() || (member.has_version() && member.error().empty()))
-    return "it runs an older release";
+    return "it is no member of cairn";
   return member.error().empty() ? "no response" : member.error();
 }
 

@@ -23,8 +23,7 @@ absl::StatusOr<Response> CallForUsage(CommandContext& context, kv::client::CallK
         return kv::client::RejectEmpty((Stub(channel).*method)(&call, request, &response), response);
       });
   if (absl::IsUnimplemented(status))
-    return absl::UnimplementedError(
-        "the server is etcd, a proxy or an older cairnd; give --endpoints upgraded members");
+    return absl::UnimplementedError("the server is etcd or a proxy; give --endpoints cairn's members");
   CAIRN_RETURN_IF_ERROR(status);
   return response;
 }

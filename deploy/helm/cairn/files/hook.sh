@@ -149,6 +149,6 @@ elif [ "$size" -gt "$REPLICAS" ] || echo "$voters" | without_pod; then
   shrink # Pods were removed without this Job.
 elif [ "$size" -lt "$REPLICAS" ]; then
   retry update_sole_url # A rendered chart cannot see that clusterDomain changes.
-  # New pods raise the size themselves, but not those of release 0.4.0, nor those that a failed shrink has left waiting.
+  # New pods raise the size themselves, but not those that a failed shrink has left waiting.
   membership "$REPLICAS" --timeout 10s || true
 fi

@@ -20,11 +20,6 @@ fi
 if [ "${TLS_MODE-}" = generated ] && ! cmp -s /etc/cairn/server/ca.crt /etc/cairn/root/ca.crt; then
   fail "the server certificate has another CA than the clients trust, as after a second 'helm template'. Apply the previous manifest."
 fi
-# Under release 0.4.0 a hook enabled authentication, and recorded that.
-if ! cairnd --help | grep -q -e --root-password-file; then
-  [ -z "${ETCD_ROOT_PASSWORD_FILE-}" ] || [ "${RECORDED_AUTH-}" = true ] || fail "root's password needs an image of 0.5.0 or later."
-  [ -z "${ETCD_RESTORE_FROM-}" ] || [ "$state" = existing ] || fail "a restore needs an image of 0.5.0 or later."
-fi
 # cairnd ignores a restore if it has data, and the chart cannot always see that a claim has some.
 origin=/var/lib/cairn/restored
 if [ ! -e /var/lib/cairn/data/identity ]; then

@@ -78,7 +78,6 @@ readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 2, time
 {{- end }}
 {{- end }}
 
-{{/* The flags that release 0.4.0 lacks are variables, which its image ignores. */}}
 {{- define "cairn.memberEnv" -}}
 {{- $name := include "cairn.name" . -}}
 - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

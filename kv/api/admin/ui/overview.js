@@ -73,18 +73,6 @@ function showFigures(members, own, leader) {
   }).map(([label, value]) => make("div", {}, label, make("b", {}, value))));
 }
 
-// An operator may keep the way back open for any time, so this changes no verdict.
-/** @param {MemberReport[]} members @returns {Finding[]} */
-function unfinishedUpgrade(members) {
-  const current = Math.max(...members.map((report) => report.version?.cluster_version ?? 0));
-  const supported = Math.min(...members.map((report) => report.version?.supported_cluster_version ?? 0));
-  return current === 0 || current >= supported ? [] : [{
-    check: "unfinished-upgrade", severity: "note", cause: "The upgrade is not finished",
-    evidence: `The cluster version is ${current}, and all members support ${supported}.`,
-    advice: "Finish it once you will not go back to an earlier release.", command: "cairnctl cluster finish-upgrade --dry-run",
-  }];
-}
-
 /** @param {Diagnosis} diagnosis */
 function showOverview({header, members, merged_findings: findings = []}) {
   /** @param {Int64 | undefined} id */
@@ -97,7 +85,7 @@ function showOverview({header, members, merged_findings: findings = []}) {
   else if (worst?.severity === "warning") showVerdict("void", "Warning", worst.cause, context);
   else showVerdict("pass", "Healthy", "No problems found", context);
   showFigures(members, own, leader);
-  update(byId("findings"), [...findings, ...unfinishedUpgrade(members)].map(findingCard));
+  update(byId("findings"), findings.map(findingCard));
   update(byId("members"), members.map((report) => memberRow(report, leader)));
   showRecovery(members);
   showCharts(members);

@@ -31,7 +31,7 @@ function showLoad({load = {}, members = []}) {
   const missing = members.filter((each) => !each.details?.load).map(({member}) => member.name ?? hexId(member.ID));
   byId("load-note").textContent = load.needs_root ? "Listing users, clients and prefixes needs the root role." :
     `${rows.length ? "The heaviest" : "None"} in the cluster in the last five to ten seconds.` +
-    (missing.length ? ` Without ${missing.join(", ")}: unreachable, or an older release.` : "");
+    (missing.length ? ` Without ${missing.join(", ")}: unreachable.` : "");
 }
 
 /** @param {Partial<Diagnosis>} diagnosis */

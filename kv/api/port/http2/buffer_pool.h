@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <optional>
 
@@ -61,7 +62,6 @@ class BufferPool {
   std::optional<bool> can_spill_;  // Kept until the next tick.
 };
 
-class Diversion;
 class HttpServer;
 
 // What the HTTP/2 connections of all loops share; outlives them. Thread-safe.
@@ -83,7 +83,9 @@ struct Http2Port {
   const std::chrono::milliseconds keepalive_interval = std::chrono::hours(2);
   const std::chrono::milliseconds keepalive_timeout = std::chrono::seconds(20);
   const std::chrono::milliseconds settings_timeout = std::chrono::seconds(10);
-  Diversion* diversion = nullptr;  // Null on the peer port.
+  // Whether new connections must wait for their handshake, because this member does not serve yet. A gRPC
+  // balancer then uses the other members (docs/adr/0007-requests-wait-for-a-leader.md).
+  std::function<bool()> holds_handshakes = [] { return false; };
 
   std::atomic<std::size_t> memory_used{0};  // Updated once in a connection's turn.
   std::atomic<std::size_t> connections{0};

@@ -24,10 +24,9 @@ constexpr std::size_t kPeerWindowBytes = 8 << 20;
 class GrpcStream final : public Http2Stream, private CallStream {
  public:
   GrpcStream(Http2Session& session, Http2Session::StreamId id, const RequestHead& head,
-             const std::shared_ptr<ClientConnection>& client, CallReceiver& receiver, absl::Status rejection)
+             const std::shared_ptr<ClientConnection>& client, CallReceiver& receiver)
       : Http2Stream(session, id, head.bytes()), receiver_(receiver), context_{.connection = client} {
     input_error_ = ParseHead(head);
-    input_error_.Update(std::move(rejection));
   }
 
  private:
@@ -243,8 +242,8 @@ class GrpcStream final : public Http2Stream, private CallStream {
 std::unique_ptr<Http2Stream> MakeGrpcStream(Http2Session& session, Http2Session::StreamId id,
                                             const RequestHead& head,
                                             const std::shared_ptr<ClientConnection>& client,
-                                            CallReceiver& receiver, absl::Status rejection) {
-  return std::make_unique<GrpcStream>(session, id, head, client, receiver, std::move(rejection));
+                                            CallReceiver& receiver) {
+  return std::make_unique<GrpcStream>(session, id, head, client, receiver);
 }
 
 }  // namespace cairn::kv::api

@@ -9,10 +9,10 @@
 namespace cairn::kv::api {
 
 // A gRPC call, which `receiver` gets in the connection's turn unless its head is rejected. Used on its loop's
-// thread only. Unless `rejection` is OK, the call ends with it and never reaches `receiver`.
+// thread only.
 std::unique_ptr<Http2Stream> MakeGrpcStream(Http2Session& session, Http2Session::StreamId id,
                                             const RequestHead& head,
                                             const std::shared_ptr<ClientConnection>& client,
-                                            CallReceiver& receiver, absl::Status rejection);
+                                            CallReceiver& receiver);
 
 }  // namespace cairn::kv::api

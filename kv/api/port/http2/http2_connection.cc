@@ -146,7 +146,6 @@ int Http2Connection::OnHeader(std::string_view name, std::string_view value) {
 
 void Http2Connection::OnData(StreamId id, std::string_view bytes) {
   session_.received_bytes += bytes.size();
-  if (unprocessed_) CheckRepeatable(id, bytes);
   if (Http2Stream* const stream = Http2Stream::Find(session_.get(), id)) stream->OnData(bytes);
 }
 
@@ -178,9 +177,8 @@ void Http2Connection::OnPing(const nghttp2_ping& ping) {
 }
 
 void Http2Connection::OpenStream(StreamId id) {
-  const StreamId previous = std::exchange(highest_opened_, id);
-  skips_handshake_ |= !has_settings_ack_;
-  hold_ = Hold::kNone;
+  highest_opened_ = id;
+  is_held_ = false;
   const auto reject = [&](std::uint32_t code) {
     nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, id, code);
   };
@@ -196,7 +194,7 @@ void Http2Connection::OpenStream(StreamId id) {
   }
   if (is_grpc) {
     had_grpc_ = true;
-    streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver, MaybeDivert(previous)));
+    streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
   } else {
     const HttpStreamOrigin origin{
         .loop = loop_.events, .address = client_->address, .serves_http = serves_http_};
@@ -223,81 +221,28 @@ void Http2Connection::OnFrameSent(const nghttp2_frame_hd& frame) {
   if (Http2Stream* const stream = Http2Stream::Find(session_.get(), frame.stream_id)) stream->OnEndSent();
 }
 
-// --- Diversion ---
-
-Diversion::Mode Http2Connection::DiversionMode() const {
-  return loop_.port.diversion == nullptr ? Diversion::Mode::kOff : loop_.port.diversion->mode();
-}
+// --- While the member starts ---
 
 void Http2Connection::OnSettings(const nghttp2_settings& settings) {
-  has_settings_ack_ |= (settings.hd.flags & NGHTTP2_FLAG_ACK) != 0;
   if (std::exchange(has_settings_, true)) return;
-  for (const auto& [id, value] : std::span(settings.iv, settings.niv)) {
-    first_settings_ |= std::uint64_t{1} << (static_cast<std::uint32_t>(id) % 64);
-    is_own_client_ |= id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == Diversion::kOwnClientTableSize;
-  }
-  if (hold_ == Hold::kNone) return;
-  hold_ = is_own_client_ ? Hold::kNone : ChooseHold();
-  loop_.holds_handshakes |= hold_ != Hold::kNone;
+  for (const auto& [id, value] : std::span(settings.iv, settings.niv))
+    client_->is_own_client |= id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == kOwnClientTableSize;
+  if (client_->is_own_client) is_held_ = may_send_away_ = false;
+  loop_.holds_handshakes |= is_held_;
 }
 
-Http2Connection::Hold Http2Connection::ChooseHold() {
-  const Diversion::Mode mode = DiversionMode();
-  if (mode == Diversion::Mode::kOff) return Hold::kNone;
-  if (mode == Diversion::Mode::kUndecided) return Hold::kWhileUndecided;
-  const auto client = Diversion::Client::At(client_->address, first_settings_);
-  return loop_.port.diversion->TakeReconnect(client, Clock::now()) ? Hold::kWhileDiverting : Hold::kNone;
-}
-
-void Http2Connection::MaybeEndHold(Clock::time_point now) {
-  if (hold_ == Hold::kNone || hold_ == Hold::kUntilSettings) return;
-  const auto holding = hold_ == Hold::kWhileUndecided ? Diversion::Mode::kUndecided : Diversion::Mode::kOn;
-  if (now < hold_until_ && DiversionMode() == holding) {
+// A member without a leader completes handshakes. If it then has to catch up, those clients reconnect once.
+void Http2Connection::HoldOrEnd() {
+  if (!has_settings_ || (!is_held_ && !may_send_away_)) return;
+  if (!loop_.port.holds_handshakes()) {
+    may_send_away_ = true;
+    if (std::exchange(is_held_, false)) Wake();
+  } else if (is_held_) {
     loop_.holds_handshakes = true;
-    return;
-  }
-  hold_ = Hold::kNone;
-  Wake();
-}
-
-absl::Status Http2Connection::MaybeDivert(StreamId previous) {
-  using enum Diversion::Action;
-  if (skips_handshake_ || DiversionMode() != Diversion::Mode::kOn) return absl::OkStatus();
-  const Diversion::Action action = loop_.port.diversion->ActionFor(head_);
-  if (action == kUnprocessed && !unprocessed_) unprocessed_ = Unprocessed{.after = previous};
-  // `etcdctl endpoint status --cluster` makes one such call and connects anew, which must not be held.
-  if (action == kGoaway || (action == kRetryGoClient && std::exchange(had_go_retry_, true))) {
-    ExpectReconnect();
+  } else {
+    may_send_away_ = false;
     BeginGoaway();
   }
-  return Diversion::ErrorOf(action);
-}
-
-void Http2Connection::ExpectReconnect() {
-  if (std::exchange(diverted_, true)) return;
-  loop_.port.diversion->ExpectReconnect(Diversion::Client::At(client_->address, first_settings_),
-                                        Clock::now());
-}
-
-void Http2Connection::CheckRepeatable(StreamId id, std::string_view bytes) {
-  if (id <= unprocessed_->sized || bytes.size() < kMessagePrefixBytes) return;
-  unprocessed_->sized = id;
-  // Sizes are big-endian, so their bytes compare as they do.
-  if (bytes.substr(1, 4) > MessagePrefix(Diversion::kMaxRepeatedBytes).substr(1))
-    unprocessed_->repeatable = false;
-}
-
-// The client repeats these calls, so they must never run. No handler runs while the input is parsed.
-void Http2Connection::ExcludeUnprocessed() {
-  const Unprocessed calls = *std::exchange(unprocessed_, std::nullopt);
-  ExpectReconnect();
-  if (!calls.repeatable || last_stream_chosen_) return BeginGoaway();
-  for (const auto& [id, stream] : streams_) {
-    if (id > calls.after) stream->MarkClosed();
-  }
-  last_stream_chosen_ = true;
-  awaits_goaway_ack_ = false;
-  nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE, calls.after, NGHTTP2_NO_ERROR, nullptr, 0);
 }
 
 // --- Turns ---
@@ -364,12 +309,9 @@ void Http2Connection::Parse(std::string_view bytes) {
   for (std::size_t i = 0; i < resets; ++i) {
     if (!limits_.AllowReset(last_read_)) violation_ = "too_many_resets";
   }
-  if (has_settings_ && is_for_own_client_ && !is_own_client_) return Close();
+  if (has_settings_ && is_for_own_client_ && !client_->is_own_client) return Close();
   if (has_settings_) close_at_ = Clock::time_point::max();
-  if (result >= 0 && violation_.empty()) {
-    if (unprocessed_) ExcludeUnprocessed();
-    return ReturnWindow();
-  }
+  if (result >= 0 && violation_.empty()) return ReturnWindow();
   if (result >= 0) {
     SubmitGoaway(NGHTTP2_ENHANCE_YOUR_CALM, violation_);
     WriteBatch();
@@ -390,9 +332,7 @@ void Http2Connection::ReturnWindow() {
     nghttp2_submit_window_update(session_.get(), NGHTTP2_FLAG_NONE, 0, static_cast<std::int32_t>(increment));
 }
 
-bool Http2Connection::MayWrite() const {
-  return hold_ == Hold::kNone && !loop_.output_held && !socket_->blocked();
-}
+bool Http2Connection::MayWrite() const { return !is_held_ && !loop_.output_held && !socket_->blocked(); }
 
 void Http2Connection::Send() {
   DeliverWritten();
@@ -453,9 +393,9 @@ void Http2Connection::AwaitSocket() {
 void Http2Connection::Tick(Clock::time_point now) {
   if (now >= close_at_) return Close();
   if (state_ != State::kOpen) return;
-  MaybeEndHold(now);
+  HoldOrEnd();
   session_.PublishMemory();  // The session's buffers may have moved to files.
-  // gRPC pings a server from which it reads nothing for 2 s. Behind a snapshot of release 0.5.0 that ping
+  // gRPC pings a server from which it reads nothing for 2 s. Behind a large message that ping
   // would time out on a thin link, so a slow upload gets its window back early.
   if (loop_.port.is_for_peers() && UnreturnedBytes() >= kSlowUploadBytes) {
     nghttp2_submit_window_update(session_.get(), NGHTTP2_FLAG_NONE, 0,
@@ -479,8 +419,9 @@ void Http2Connection::Tick(Clock::time_point now) {
 
 // RFC 9113 §6.8: the first GOAWAY allows every stream, and the second follows a round trip later.
 void Http2Connection::BeginGoaway() {
-  MaybeEndHold(Clock::now());  // A shutdown ends it. A connection that stays held has no calls to move.
-  if (state_ != State::kOpen || hold_ != Hold::kNone) return;
+  // A shutdown ends the hold. A connection that stays held has no calls to move.
+  if (has_settings_ && !loop_.port.holds_handshakes()) is_held_ = false;
+  if (state_ != State::kOpen || is_held_) return;
   if (!last_stream_chosen_ && !std::exchange(awaits_goaway_ack_, true))
     nghttp2_submit_shutdown_notice(session_.get());
   Wake();

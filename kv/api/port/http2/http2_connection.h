@@ -6,7 +6,6 @@
 #include <optional>
 #include <unordered_map>
 
-#include "kv/api/port/http2/diversion.h"
 #include "kv/api/port/http2/flow_control.h"
 #include "kv/api/port/http2/frame_limits.h"
 #include "kv/api/port/http2/http2_stream.h"
@@ -36,6 +35,10 @@ struct Http2Loop {
 // and writes all that is ready together. Internal to kv/api/port/http2. Used on its loop's thread only.
 class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
  public:
+  // cairn's client announces this SETTINGS_HEADER_TABLE_SIZE (kv/client/endpoint.cc). Its handshake is never
+  // held, since it fails over by itself, and `doctor` must always get through.
+  static constexpr std::uint32_t kOwnClientTableSize = 4099;
+
   using Clock = Http2Session::Clock;
 
   // REQUIRES: the socket is attached.
@@ -62,14 +65,6 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
  private:
   enum class State : std::uint8_t { kOpen, kLingering, kClosed };
   using StreamId = Http2Session::StreamId;
-  // How long the handshake is held.
-  enum class Hold : std::uint8_t { kNone, kUntilSettings, kWhileUndecided, kWhileDiverting };
-  // The calls that a GOAWAY is to exclude when the present input is parsed. None of them has begun.
-  struct Unprocessed {
-    StreamId after;          // They are all streams above this one.
-    StreamId sized = after;  // The last stream whose first message has shown its size.
-    bool repeatable = true;  // No message is too large for the client to repeat it.
-  };
 
   static const nghttp2_session_callbacks& Callbacks();
   void CountFrame(const nghttp2_frame_hd& frame);
@@ -82,14 +77,8 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   int AppendDataFrame(StreamId id, const std::uint8_t* header, std::size_t bytes);
   void OnFrameSent(const nghttp2_frame_hd& frame);
 
-  [[nodiscard]] Diversion::Mode DiversionMode() const;
-  Hold ChooseHold();
   void OnSettings(const nghttp2_settings& settings);
-  void MaybeEndHold(Clock::time_point now);
-  absl::Status MaybeDivert(StreamId previous);  // Returns the error for the call in head_, if any.
-  void ExpectReconnect();
-  void CheckRepeatable(StreamId id, std::string_view bytes);
-  void ExcludeUnprocessed();
+  void HoldOrEnd();
 
   void Receive();
   [[nodiscard]] bool MayRead() const;
@@ -123,17 +112,9 @@ class Http2Connection : public std::enable_shared_from_this<Http2Connection> {
   StreamId highest_reset_ = 0;  // By us. Up to it, frames for a closed stream may have been in flight.
   std::string_view violation_;  // The limit that the client has exceeded.
 
-  Hold hold_ =
-      DiversionMode() == Diversion::Mode::kOff && !is_for_own_client_ ? Hold::kNone : Hold::kUntilSettings;
-  const Clock::time_point hold_until_ = Clock::now() + Diversion::kMaxHold;
-  std::optional<Unprocessed> unprocessed_;
-  std::uint64_t first_settings_ = 0;  // As in Diversion::Client.
-  bool is_own_client_ = false;
-  bool has_settings_ack_ = false;
-  // The client has not waited for the handshake, as proxies do not, so a hold would not keep its calls away.
-  bool skips_handshake_ = false;
-  bool had_go_retry_ = false;
-  bool diverted_ = false;
+  // Nothing is sent. A client that does not wait for the handshake, as proxies do not, ends the hold.
+  bool is_held_ = loop_.port.holds_handshakes() || is_for_own_client_;
+  bool may_send_away_ = !is_held_;  // It has its handshake from a time when the member held none.
 
   State state_ = State::kOpen;
   bool has_turn_ = false;  // In the loop's queue, or running.

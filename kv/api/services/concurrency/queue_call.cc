@@ -178,7 +178,7 @@ class QueueCall final : public StreamDriver {
     });
   }
 
-  // For a leader of an earlier release.
+  // For a cluster that follows etcd, whose leader does not keep the leases.
   [[nodiscard]] LeasePromise LeftByLocalState() {
     Backend& backend = call_.backend();
     const auto lease = backend.deps.reader.FindLease(key().lease(), Reader::LeaseKeys::kNone, {});

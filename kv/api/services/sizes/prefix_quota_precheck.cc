@@ -203,7 +203,7 @@ absl::Status CheckTenantLeases(UnaryCall& call) {
   if (leases < kLeasesWithoutKeys || table->empty() || user == nullptr) return absl::OkStatus();
   const std::optional<std::int64_t> keys = CountKeysOfTenant(*state, *user, *table);
   if (!keys || leases < *keys + kLeasesWithoutKeys) return absl::OkStatus();
-  backend.limits.CountLeaseRejection(call.holder());
+  backend.limits.leases.CountRejection(call.holder());
   return absl::ResourceExhaustedError(fmt::format(
       "etcdserver: this user has {} leases for at most {} keys: revoke some leases", leases, *keys));
 }

@@ -10,7 +10,6 @@
 
 #include "cairn/quota_state.pb.h"
 #include "kv/api/services/internal_request.h"
-#include "kv/api/services/raise_version.h"
 #include "kv/api/services/results.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
@@ -19,12 +18,6 @@ namespace cairn::kv::api {
 namespace {
 
 Task ReplicateQuota(UnaryCall& call, v1::ChangeQuota change) {
-  const ClusterDependencies& cluster = call.backend().deps.cluster;
-  if (cluster.version() < kClusterVersionWithQuotas) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
-  if (cluster.version() < kClusterVersionWithQuotas) {
-    if (!change.has_limits()) co_return errors::QuotaNotFound();
-    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseClusterVersion(call, kClusterVersionWithQuotas));
-  }
   const std::string body = change.SerializeAsString();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kChangeQuota, body));
   co_return call.Respond(call.result());

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,6 +22,7 @@
 #include "kv/api/services/disk_admission.h"
 #include "kv/api/services/space_check.h"
 #include "kv/api/services/streams/streams.h"
+#include "kv/apply/session.h"
 #include "kv/apply/validate.h"
 #include "kv/model/command.h"
 #include "kv/model/errors.h"
@@ -151,19 +154,19 @@ void ProposeWhenItFits(Deferred command, std::atomic<bool>& cancelled) {
   SpaceAccount::Claim claim;
   const absl::Status claimed =
       AwaitDiskSpace(backend, command.caller, DemandOf(command.op), cancelled, claim);
-  if (!claimed.ok() && !IsLackOfSpace(claimed)) {
+  if (!claimed.ok() && !absl::IsResourceExhausted(claimed)) {
     cancelled = true;  // The stream ends with this error, so later commands need not wait.
     return command.done(claimed);
   }
-  const Encoded encoded = claimed.ok()
-                              ? *Encode(command.op, backend)
-                              : Encoded{.kind = CommandKind::kTxn, .field = 0, .request = PlaceholderTxn()};
+  const Encoded encoded =
+      claimed.ok() ? *Encode(command.op, backend)
+                   : Encoded{.kind = CommandKind::kTxn, .field = 0, .request = std::string(kPlaceholderTxn)};
   backend.deps.group.Propose(
       CommandOf(backend, command.caller, command.position, encoded.kind, encoded.request),
       [claimed, claim = std::move(claim), done = std::move(command.done)](Result result) mutable {
         if (result.ok() && !claimed.ok()) {
           absl::Status& status = static_cast<KvResult&>(**result).status;
-          if (status == errors::KeyNotFound()) status = claimed;
+          if (status == errors::NoSpace()) status = claimed;
         }
         done(std::move(result));
       });
@@ -176,6 +179,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   explicit PipelineDriver(ServerCall& call)
       : OrderedRequests(call.poller().completions()), call_(call), results_(call.backend().response_memory) {}
   ~PipelineDriver() override {
+    call_.poller().RemoveTicker(this);
     call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
   }
 
@@ -189,6 +193,10 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     auto& request = *NewArenaMessage<PipelineRequest>(&arena);
     if (!ParseMessage(message, request)) {
       return call_.Finish(MalformedRequest("PipelineRequest"));
+    }
+    if (request.heartbeat_ms() > 0) {
+      call_.poller().AddTicker(this, std::bind_front(&PipelineDriver::MaybeSendHeartbeat, this,
+                                                     std::chrono::milliseconds(request.heartbeat_ms())));
     }
     if (request.session() != 0) session_ = SessionId{request.session()};
     SessionSequence position{.session = session_,
@@ -355,6 +363,15 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (!end_.ok() || call_.half_closed()) call_.Finish(end_);
   }
 
+  // A member that is stalled or has no leader ends the stream instead.
+  void MaybeSendHeartbeat(std::chrono::milliseconds interval, std::chrono::steady_clock::time_point now) {
+    if (writing_ || call_.finished() || call_.done() || now - last_heartbeat_ < interval) return;
+    last_heartbeat_ = now;
+    writing_ = true;
+    call_.TrackChunk();
+    call_.Write(EncodeResponse(call_.backend().Header(call_.backend().deps.reader.current_revision()), {}));
+  }
+
   void ReleaseFront() {
     const std::size_t bytes = front().request.bytes;
     bytes_ -= bytes;
@@ -382,6 +399,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   std::uint64_t oldest_ = 0;     // The sequence number of the oldest pending command.
   std::size_t bytes_ = 0;        // Size of pending commands; in request_bytes_in_flight.
   ResponseReservation results_;  // Accounts for results not yet written.
+  std::chrono::steady_clock::time_point last_heartbeat_ = std::chrono::steady_clock::now();
   bool writing_ = false;
   absl::Status end_;  // If not OK, reading stops and the stream ends with this after the last response.
 };

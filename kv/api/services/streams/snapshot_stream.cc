@@ -28,12 +28,9 @@ constexpr std::size_t kBlobBytes = 32 << 10;
 // Poll interval while waiting for another backup to end.
 constexpr std::chrono::milliseconds kBackupPollInterval{50};
 
-// cairn's releases that name no format are known only by their use of gRPC for C++: the caller may set a
-// deadline and prefix the user agent.
 absl::StatusOr<bool> WantsCairnFormat(const ClientMetadata& metadata) {
-  if (!metadata.snapshot_format) return metadata.user_agent.find("grpc-c++/") != std::string::npos;
   if (metadata.snapshot_format == "cairn") return true;
-  if (metadata.snapshot_format == "etcd") return false;
+  if (metadata.snapshot_format.value_or("etcd") == "etcd") return false;
   return absl::InvalidArgumentError("cairn-snapshot-format must be cairn or etcd");
 }
 

@@ -98,7 +98,8 @@ std::string ValueOf(const Strings& values, const std::string& name) {
 absl::StatusOr<Sections> ParseAwsFile(std::string_view bytes) {
   AwsFileParser parser;
   int number = 0;
-  for (const std::string& line : TextLines(bytes)) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> lines, TextLines(bytes));
+  for (const std::string& line : lines) {
     ++number;
     if (!parser.AddLine(line))
       return absl::InvalidArgumentError(

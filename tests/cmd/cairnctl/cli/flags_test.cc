@@ -93,8 +93,9 @@ TEST(Duration, ParsesGoSyntax) {
   EXPECT_EQ(parse("1m30s"), 90'000);
   EXPECT_EQ(parse("1.5s"), 1500);
   EXPECT_EQ(parse("250ms"), 250);
-  EXPECT_EQ(parse("0.9ms"), 0);
-  for (const char* bad : {"", "5", "s", "5x", "-1s", "+1s", "5us", "2e9s", "nans"})
+  EXPECT_EQ(parse("+5us"), 1) << "0 would mean off";
+  EXPECT_EQ(parse("2000\u00b5s"), 2);
+  for (const char* bad : {"", "5", "s", "5x", "-1s", "inf", "2000000000s", "nans"})
     EXPECT_FALSE(parse(bad).has_value()) << bad;
   EXPECT_EQ(DurationText(milliseconds(90'500)), "1m30.5s");
   EXPECT_EQ(DurationText(milliseconds(20)), "20ms");

@@ -2,22 +2,21 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "cmd/cairnctl/commands/transfer/record_reader.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/assert.h"
-#include "raft/json/json.h"
 
 namespace {
 
 // The records before the first error.
 std::vector<cairn::ctl::KeyRecord> ReadRecords(std::string text) {
   std::FILE* const file = fmemopen(text.data(), text.size(), "r");
-  cairn::ctl::RecordReader reader(file);
   std::vector<cairn::ctl::KeyRecord> records;
-  while (const auto record = reader.Next().value_or(std::nullopt)) records.push_back(*record);
+  cairn::ctl::ReadRecords(file, [&](const cairn::ctl::KeyRecord& record) {
+    records.push_back(record);
+    return absl::OkStatus();
+  }).IgnoreError();
   std::fclose(file);
   return records;
 }
@@ -38,30 +37,12 @@ void CheckRoundTrip(const std::string& key, const std::string& value, std::int64
   CAIRN_ASSERT(read[1].key == key && read[1].value == value && read[1].lease == lease, "misread: {}", line);
 }
 
-// The scanner accepts a value exactly if the JSON library does.
-void CheckAgainstLibrary(const std::string& value) {
-  if (value.find_first_of(std::string_view("\0\xEF", 2)) != std::string::npos)
-    return;  // The library skips these.
-  if (std::ranges::count(value, '[') + std::ranges::count(value, '{') > 60) return;
-  std::string text = value + " ";
-  std::FILE* const file = fmemopen(text.data(), text.size(), "r");
-  cairn::ctl::JsonScanner scanner(file);
-  const bool is_string = scanner.Peek() == '"';
-  const absl::StatusOr<std::string> taken = is_string ? scanner.TakeString() : scanner.TakeValue();
-  const bool is_accepted = taken.ok() && scanner.Peek() == EOF;
-  std::fclose(file);
-  CAIRN_ASSERT(is_accepted == cairn::IsValidJson(value), "judged differently: {}", value);
-  CAIRN_ASSERT(!is_accepted || !is_string || cairn::ParseJson(value) == *taken, "misread: {}", value);
-}
-
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const std::string bytes(data, data + size);
   CheckRoundTrip(bytes, bytes.substr(1), 0);
-  CheckAgainstLibrary(bytes);
-  CheckAgainstLibrary('"' + bytes + '"');
   // The valid beginnings let a short run reach the checks of the fields.
   for (const char* start : {"", R"([{"key":"k","value_base64":")", R"({"key":"k","value":"","lease":")",
                             R"({"key":"k","value":"","ttl":)", R"({"key":"k","value":"","previous":)",

@@ -202,7 +202,7 @@ class CatchingUp : public LeaderRules {
     group_.SetLeader(raft::NodeId{0xb2});
     StartUnconfirmed();
     UseChannel(client::MakeChannel({.name = "", .target = Address(port_), .tls = nullptr}, {}));
-    // Only a member that diverts responds, so every other attempt times out.
+    // Only a member that catches up responds, so every other attempt times out.
     ASSERT_TRUE(Eventually([this] {
       grpc::ClientContext context;
       SetDeadline(context, std::chrono::seconds(1));
@@ -223,10 +223,6 @@ TEST_F(CatchingUp, ABalancedClientIsServedByTheOtherMember) {
   const std::unique_ptr<ApiServer> other = ApiServer::Start(options_, std::move(serving)).value();
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
-  // The balancer shares this connection, so it has the member in its rotation from the first call on.
-  const auto connected =
-      grpc::CreateCustomChannel("ipv4:" + Address(port_), grpc::InsecureChannelCredentials(), arguments);
-  ASSERT_TRUE(connected->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(20)));
   UseChannel(grpc::CreateCustomChannel("ipv4:" + Address(port_) + "," + Address(other->ports().at(0)),
                                        grpc::InsecureChannelCredentials(), arguments));
   for (int i = 0; i < 100; ++i) ASSERT_EQ(PutError({}), "") << "put " << i;
@@ -247,7 +243,6 @@ TEST_F(CatchingUp, TheOwnClientFailsOverAndStillGetsTheStatus) {
 TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
   ASSERT_NO_FATAL_FAILURE(StartFollowing());
   UseChannel(channel_);
-  ASSERT_TRUE(channel_->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(20)));
   auto put = std::async(std::launch::async, [this] { return PutError({}); });
   EXPECT_TRUE(Eventually([this] { return channel_->GetState(false) == GRPC_CHANNEL_CONNECTING; }));
   EXPECT_EQ(put.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
@@ -256,13 +251,25 @@ TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
   EXPECT_EQ(group_.proposals(), 1U);
 }
 
-TEST_F(CatchingUp, AMemberThatHasEnrolledItselfDivertsUntilItIsPromoted) {
+TEST_F(CatchingUp, AMemberThatHasEnrolledItselfSendsTheOwnClientAwayUntilItIsPromoted) {
   Members members = *members_;
   members.members[0].learner = members.members[0].enrolled = true;
   members_ = std::make_shared<const Members>(members);
   is_learner_ = is_current_ = true;
   ASSERT_NO_FATAL_FAILURE(StartFollowing());
   EXPECT_EQ(PutError(HasLeader()), kRejection);
+}
+
+// The learner's error would end the watches of etcd's Go client.
+TEST_F(LeaderRules, AVoterThatHasNotYetAppliedItsAdditionIsNoLearner) {
+  Members members = *members_;
+  members.members[0].id = raft::NodeId{0xdead};
+  members_ = std::make_shared<const Members>(members);
+  is_learner_ = true;
+  StartUnconfirmed();
+  EXPECT_EQ(WatchError({{"client-api-version", "3.5"}}), "there is no connection available");
+  EXPECT_EQ(PutError({}), "etcdserver: request timed out");
+  EXPECT_EQ(group_.proposals(), 0U);
 }
 
 TEST_F(LeaderRules, AStopEndsTheHeldCalls) {

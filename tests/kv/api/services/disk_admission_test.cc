@@ -129,6 +129,8 @@ TEST_F(DiskAdmission, ATransactionCostsItsMoreExpensiveBranch) {
 TEST_F(DiskAdmission, ARetryInASessionGetsItsFirstResultThoughItWouldNoLongerFit) {
   EXPECT_THAT(DeleteAll(1).error_message(), StartsWith(kNoSpace));
   Measure(100 * kSomeKeys);
+  EXPECT_THAT(DeleteAll(1).error_message(), StartsWith("etcdserver: mvcc: database space exceeded"));
+  EXPECT_EQ(KeysBelow("a").size(), 100U);
   ASSERT_TRUE(DeleteAll(2).ok());
   for (int key = 100; key < 150; ++key) ASSERT_TRUE(Put(fmt::format("a/{}", key), "again").ok());
   Measure(kSomeKeys);

@@ -1,4 +1,4 @@
-// The figures of docs/recipes.md: recipes_bench ENDPOINTS [BACKLOG]. It leaves its keys behind.
+// The figures of docs/applications/recipes.md: recipes_bench ENDPOINTS [BACKLOG]. It leaves its keys behind.
 
 #include <absl/strings/numbers.h>
 

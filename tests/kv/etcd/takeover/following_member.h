@@ -37,7 +37,6 @@ class FollowingMember final : public raft::Group, public RevisionFeed {
                           absl::AnyInvocable<void(absl::Status)> /*done*/) override {}
   void ChangeMembership(raft::MembershipChange /*change*/, raft::ProposeDone /*done*/) override {}
   void OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> /*revisions*/) override {}
-  void OnCompacted(Revision /*compacted*/) override {}
   void OnStateReplaced(Revision /*current*/, Revision /*compacted*/) override {}
 
   int proposals_left = INT32_MAX;

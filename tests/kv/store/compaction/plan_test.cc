@@ -39,7 +39,7 @@ class CompactionPlan : public testing::Test {
   std::string RunCommand(const std::string& line) {
     const std::vector<std::string> words = absl::StrSplit(line, ' ');
     if (words[0] == "new") {
-      facts_ = {.by_tables = true, .store_bytes = 10'000, .scan_bytes = 1000};
+      facts_ = {.store_bytes = 10'000, .scan_bytes = 1000};
       status_ = {};
     } else if (words[0] == "set") {
       for (const std::string& word : std::span(words).subspan(1))
@@ -57,11 +57,15 @@ class CompactionPlan : public testing::Test {
 
   void Set(const std::string& name, std::int64_t value) {
     const std::map<std::string, std::variant<Revision*, std::uint64_t*, bool*>> fields = {
-        {"compacted", &facts_.compacted}, {"awaited", &facts_.awaited},
-        {"requests", &facts_.requests},   {"ticks", &facts_.ticks},
-        {"room", &facts_.room.bytes},     {"low", &facts_.room.disk_is_low},
-        {"by_tables", &facts_.by_tables}, {"flushes", &facts_.flushes},
-        {"died", &facts_.died_bytes},     {"slow_reads", &facts_.reads_skip_dead_rows},
+        {"compacted", &facts_.compacted},
+        {"awaited", &facts_.awaited},
+        {"requests", &facts_.requests},
+        {"ticks", &facts_.ticks},
+        {"room", &facts_.room.bytes},
+        {"low", &facts_.room.disk_is_low},
+        {"flushes", &facts_.flushes},
+        {"died", &facts_.died_bytes},
+        {"slow_reads", &facts_.reads_skip_dead_rows},
         {"dead", &status_.dead_bytes}};
     std::visit([value]<class Field>(Field* field) { *field = static_cast<Field>(value); }, fields.at(name));
   }
@@ -95,7 +99,6 @@ class CompactionPlan : public testing::Test {
     if (rng.Chance(1, 10)) facts_.died_bytes = rng.Below(1000);
     if (rng.Chance(1, 10)) status_.dead_bytes = rng.Below(5000);
     if (rng.Chance(1, 30)) facts_.reads_skip_dead_rows = true;
-    if (rng.Chance(1, 100)) facts_.by_tables = true;
   }
 
   Facts facts_;
@@ -116,7 +119,6 @@ TEST_F(CompactionPlan, EndsEveryWaitAndComesToRestEvenIfAnObstacleStays) {
     SCOPED_TRACE(seed);
     Rng rng(seed);
     RunCommand("new");
-    facts_.by_tables = rng.Chance(3, 4);
     for (int step = 0; step < 300; ++step) {
       Disturb(rng);
       const Status before = status_;

@@ -42,9 +42,6 @@ TEST(SessionRows, OneHoldsSeveralResponses) {
   EXPECT_EQ(responses->at(0).response, one);
   EXPECT_EQ(responses->at(1).sequence, 10U);
   EXPECT_EQ(responses->at(1).response, other);
-  EXPECT_FALSE(schema::IsLegacyResponseRow(row));
-  EXPECT_TRUE(schema::IsLegacyResponseRow(one));
-  EXPECT_TRUE(schema::IsLegacyResponseRow(other));
 }
 
 TEST(SessionRows, AResponseIsTheStatusTheRevisionAndTheBody) {

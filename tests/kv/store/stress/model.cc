@@ -105,6 +105,16 @@ etcdserverpb::RangeRequest RandomRange(Rng& rng) {
 
 namespace {
 
+std::uint64_t SumOf(const SessionTable& sessions) {
+  std::uint64_t sum = 0;
+  for (const SessionId id : sessions.DueBy(ClusterTime{~std::uint64_t{0}}, sessions.size())) {
+    const SessionState& session = *sessions.Find(id);
+    sum += HashOf(id, session);
+    for (const auto& [sequence, response] : session.responses) sum += HashOfResponse(id, sequence, response);
+  }
+  return sum;
+}
+
 // The digest comes from a stored sum, so it would not show a missing row.
 absl::StatusOr<std::string> Summarize(Generation& generation) {
   std::uint32_t leases = 0;
@@ -146,7 +156,8 @@ Model::Model(std::uint64_t seed, std::size_t entries) {
   Member member = Member::InMemory();
   Reader& reader = member.store->reader();
   summaries_.push_back(Summarize(*member.store->generation()).value());
-  const std::size_t raises_at = rng.Between(1, entries * 2 / 3);
+  // Some logs begin under an earlier release.
+  const std::size_t raises_at = seed % 4 == 0 ? rng.Between(1, entries / 3) : 1;
   for (std::size_t index = 1; index <= entries; ++index) {
     raft::Entry entry;
     entry.id = {.term = raft::Term{1}, .index = raft::Index{index}};

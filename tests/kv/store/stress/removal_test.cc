@@ -43,7 +43,7 @@ struct RemovalShape {
 class RemovalRun {
  public:
   RemovalRun(std::uint64_t seed, RemovalShape shape)
-      : rng_(seed), shape_(shape), raises_in_round_(seed % (kRounds + 1)) {
+      : rng_(seed), shape_(shape), is_upgraded_(seed % 4 == 0) {
     if (shape.on_disk) {
       member_.store_directory = std::make_unique<DiskStoreDirectory>(directory_.path(), options_);
     } else {
@@ -53,6 +53,7 @@ class RemovalRun {
   }
 
   void Run() {
+    if (!is_upgraded_) Append(RaiseToPackedRows());
     for (std::uint64_t round = 0; round < kRounds; ++round) {
       for (std::uint64_t n = rng_.Between(shape_.writes / 4, shape_.writes); n > 0; --n) Write();
       if (rng_.Chance(1, 4)) DeleteMostKeys();
@@ -60,10 +61,14 @@ class RemovalRun {
         EXPECT_TRUE(member_.kv().FlushAll().ok());
       }
       Compact();
-      const std::uint64_t raises_at_step = rng_.Below(8);
+      if (is_upgraded_ && round == 0) {
+        worker_->RunAll();
+        ASSERT_EQ(compactor().status().removed, kNeverCompacted) << "the compactor must wait for format 6";
+        Append(RaiseToPackedRows());
+        member_.store->ReclaimSpace({});
+      }
       for (std::uint64_t step = 0; worker_->RunOne(); ++step) {
         ASSERT_NO_FATAL_FAILURE(CheckReads());
-        if (round >= raises_in_round_ && step == raises_at_step) Append(RaiseToPackedRows());
         if (step < 60) MaybeDisturb();
       }
       if (rng_.Chance(1, 3)) Restart();
@@ -280,11 +285,10 @@ class RemovalRun {
     WriteIndex();
     Resume();
     const Revision compacted = member_.store->generation()->compacted();
-    const bool by_tables = schema::ExpiresByTables(member_.kv()).value();
     const Sizes readable = Readable();
     Sizes records;
     EXPECT_TRUE(Eventually([&] {
-      if (by_tables) compactor().RequestAll();  // An earlier release must find no dead record without it.
+      compactor().RequestAll();
       Resume();
       records.clear();
       const auto cursor = member_.kv().NewCursor(Family::kRevisions, {});
@@ -297,7 +301,6 @@ class RemovalRun {
       const auto cursor = member_.kv().NewCursor(family, {});
       for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
         const schema::VersionRow row = schema::DecodeVersionRow(cursor->value()).value();
-        ASSERT_TRUE(by_tables || !row.until);
         ASSERT_TRUE(shape_.on_disk || !schema::IsExpiredRow(cursor->value(), compacted));
         for (const VersionInfo& version : row.versions)
           ASSERT_TRUE(records.erase(version.id) == 1 || row.until);
@@ -308,7 +311,7 @@ class RemovalRun {
 
   Rng rng_;
   const RemovalShape shape_;
-  const std::uint64_t raises_in_round_;
+  const bool is_upgraded_;  // The first round writes the rows of an earlier release.
   const test::TempDirectory directory_;
   StoreOptions options_ = WithTinySizes({.key_index_bytes = 1 << 20}, shape_.table_kib);
   Member whole_ = Member::InMemory();

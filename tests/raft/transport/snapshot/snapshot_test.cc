@@ -82,17 +82,6 @@ TEST(Snapshot, ArrivesWhole) {
   }
 }
 
-TEST(Snapshot, ArrivesIfOnlyOneSidePaces) {
-  for (const bool sender_paces : {false, true}) {
-    Pair pair(RandomContent({100 * kChunk}));
-    pair.sender.options.paces = sender_paces;
-    pair.receiver.options.paces = !sender_paces;
-    Connect({&pair.sender, &pair.receiver});
-    EXPECT_EQ(pair.Send(), Index{1234}) << pair.sender.recorder.notices();
-    EXPECT_EQ(pair.staging.files(), FilesOf(pair.content));
-  }
-}
-
 TEST(Snapshot, AnEmptyOneArrives) {
   Pair pair(RandomContent({}));
   Connect({&pair.sender, &pair.receiver});
@@ -256,7 +245,7 @@ TEST(Snapshot, TheEndWaitsForTheLastReceipt) {
   ASSERT_TRUE(sender.Start().ok());
   sender.transport->SetPeers({{.id = NodeId{1}, .urls = {receiver.url()}, .incarnation = {}}});
   sender.transport->SendSnapshot(NodeId{1}, Term{5});
-  const SnapshotPart resume = SnapshotResume{.from = {.file = 0, .offset = 0}, .sends_receipts = true};
+  const SnapshotPart resume = SnapshotResume{.from = {.file = 0, .offset = 0}};
   // An attempt may time out early. The last read is the only chunk.
   ASSERT_TRUE(Eventually([&] {
     return receiver.Accept() && receiver.Read() && receiver.Write(EncodeSnapshotPart(resume)) &&

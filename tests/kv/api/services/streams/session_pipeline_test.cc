@@ -17,6 +17,7 @@
 #include "kv/client/pipeline.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
+#include "tests/kv/client/short_timeout.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -278,53 +279,33 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
   EXPECT_EQ(responded, kCommands);
 }
 
-// Otherwise a cluster that takes longer than `silence` for each commit could never respond.
-TEST_F(SessionPipeline, TheClientStopsResendingOnceMostMembersWereSilent) {
-  constexpr std::chrono::milliseconds kSilence(100);
-  const auto pipeline = client::Pipeline::Open(
-      client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
-      {.silence = kSilence, .patience = std::chrono::minutes(1)});
-  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
-  const std::size_t before = group_->proposals();
+TEST_F(SessionPipeline, HeartbeatsComeWhileACommitIsAwaited) {
+  PipelineRequest request = Repeating(PutOf("k", "v"), 1);
+  request.set_heartbeat_ms(1);
   group_->Hold();
-  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
-  auto flushed = std::async(std::launch::async, [&] { return (*pipeline)->Flush(); });
-  EXPECT_EQ(flushed.wait_for(10 * kSilence), std::future_status::timeout);
+  const auto stream = OpenStream();
+  ASSERT_TRUE(stream->rpc->Write(request));
+  for (int i = 0; i < 3; ++i) {
+    PipelineResponse heartbeat;
+    ASSERT_TRUE(stream->rpc->Read(&heartbeat));
+    EXPECT_EQ(heartbeat.answers_size(), 0);
+  }
   group_->Release();
-  EXPECT_EQ(flushed.get(), absl::OkStatus());
-  EXPECT_LE(group_->proposals() - before, 2U);
-  EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
+  EXPECT_EQ(Read(*stream, 1).size(), 1U);
 }
 
-TEST_F(SessionPipeline, TheClientFailsOverSoonAgainOnceTheClusterHasRecovered) {
-  constexpr std::chrono::milliseconds kSilence(200);
-  const auto pipeline = client::Pipeline::Open(
-      client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
-      {.silence = kSilence, .patience = std::chrono::hours(1)});
-  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
-  const auto put = [&] {
-    EXPECT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
-    EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
-  };
-  const auto failovers_of_held_put = [&] {
-    const std::int64_t resumptions = (*pipeline)->resumptions();
-    const std::size_t proposals = group_->proposals();
+TEST_F(SessionPipeline, TheClientAwaitsASlowCommitAtOneMember) {
+  EXPECT_TRUE(client::testing::WithShortTimeout(std::chrono::milliseconds(400), [&](auto silence) {
+    const auto pipeline = client::Pipeline::Open(
+        client_, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
+        {.silence = silence, .patience = std::chrono::minutes(1)});
     group_->Hold();
-    auto done = std::async(std::launch::async, put);
-    // The result does not matter: a starved server may see the first stream end before it proposes.
-    std::ignore = Eventually([&] { return group_->proposals() >= proposals + 2; });
+    EXPECT_EQ(pipeline.value()->Send(PutOf("k", "v")), absl::OkStatus());
+    std::this_thread::sleep_for(3 * silence);
     group_->Release();
-    done.get();
-    return (*pipeline)->resumptions() - resumptions;
-  };
-  ASSERT_GT(failovers_of_held_put(), 0);  // This raises the limit to half an hour.
-  ASSERT_TRUE(Eventually([&] {
-    const auto start = std::chrono::steady_clock::now();
-    put();
-    return std::chrono::steady_clock::now() - start < kSilence / 2;
+    EXPECT_EQ(pipeline.value()->Flush(), absl::OkStatus());
+    return pipeline.value()->resumptions() == 0;
   }));
-  std::this_thread::sleep_for(kSilence);
-  EXPECT_GT(failovers_of_held_put(), 0);
 }
 
 // Accepts calls and never responds, like a member that was stopped after the client connected.
@@ -339,7 +320,7 @@ class HungService : public grpc::CallbackGenericService {
   }
 };
 
-TEST_F(SessionPipeline, TheClientDoesNotAwaitASlowCommitAtAHungMember) {
+TEST_F(SessionPipeline, TheClientLeavesAHungMember) {
   HungService service;
   int port = 0;
   const std::unique_ptr<grpc::Server> hung =
@@ -351,22 +332,15 @@ TEST_F(SessionPipeline, TheClientDoesNotAwaitASlowCommitAtAHungMember) {
   const auto at = [](int number) {
     return client::ParseEndpoint("127.0.0.1:" + std::to_string(number)).value();
   };
-  client::Client three({at(server_->ports().at(0)), at(server_->ports().at(0)), at(port)});
+  client::Client two({at(server_->ports().at(0)), at(port)});
   const auto pipeline = client::Pipeline::Open(
-      three, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
+      two, [](std::uint64_t /*number*/, const PipelineAnswer& answer) { EXPECT_EQ(answer.code(), 0); },
       {.silence = std::chrono::milliseconds(200), .patience = std::chrono::minutes(3)});
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
-  const std::size_t before = group_->proposals();
-  group_->Hold();
-  auto done = std::async(std::launch::async, [&] {
-    const absl::Status sent = (*pipeline)->Send(PutOf("k", "v"));
-    return sent.ok() ? (*pipeline)->Flush() : sent;
-  });
-  // Two silent streams raise the limit to 90 s, and the hung member is next.
-  std::ignore = Eventually([&] { return group_->proposals() >= before + 3; });
-  group_->Release();
-  EXPECT_EQ(done.wait_for(std::chrono::seconds(30)), std::future_status::ready);
-  EXPECT_EQ(done.get(), absl::OkStatus());
+  responses_to_lose_ = 1;  // The hung member is next.
+  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
+  EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
+  EXPECT_GE((*pipeline)->resumptions(), 2);
   EXPECT_EQ(Range("k", "").kvs(0).version(), 1);
 }
 
@@ -380,31 +354,33 @@ TEST_F(SessionPipeline, TheCallersPauseDoesNotCountAsSilence) {
   EXPECT_EQ((*pipeline)->Flush(), absl::OkStatus());
 }
 
-TEST_F(SessionPipeline, TheWaitsForInputCountAsSilence) {
-  constexpr std::chrono::milliseconds kPatience(100);
+TEST_F(SessionPipeline, TheClientGivesUpWithAnUnknownOutcomeIfNothingCommits) {
   const auto pipeline = client::Pipeline::Open(
-      client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {}, {.patience = kPatience});
+      client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {},
+      {.silence = std::chrono::milliseconds(200), .patience = std::chrono::milliseconds(500)});
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
   group_->Hold();
   ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
-  const absl::Status end = (*pipeline)->FlushUnless([&](std::chrono::milliseconds /*wait*/) {
-    std::this_thread::sleep_for(2 * kPatience);
-    return true;
-  });
-  EXPECT_EQ(end.code(), absl::StatusCode::kUnavailable) << end;
+  const absl::Status end = (*pipeline)->Flush();
+  EXPECT_TRUE(absl::IsUnavailable(end)) << end;
+  EXPECT_EQ(client::OutcomeOf(end), client::Outcome::kUnknown);
 }
 
-TEST_F(SessionPipeline, TheClientNamesSilenceWhenItGivesUp) {
-  const auto pipeline =
-      client::Pipeline::Open(client_, [](std::uint64_t /*number*/, const PipelineAnswer& /*answer*/) {},
-                             {.silence = std::chrono::milliseconds(1), .patience = std::chrono::seconds(1)});
-  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
-  group_->Hold();
-  ASSERT_EQ((*pipeline)->Send(PutOf("k", "v")), absl::OkStatus());
-  const std::string error = (*pipeline)->Flush().ToString();
-  EXPECT_TRUE(error.find("the node stopped responding") != std::string::npos ||
-              error.find("no response") != std::string::npos)
-      << error;
+class SessionLimit : public SessionPipeline {
+ protected:
+  SessionLimit() : SessionPipeline({.listen = {}, .listen_probes = {}, .max_sessions = 1}) {}
+};
+
+TEST_F(SessionLimit, RejectsFurtherSessionsButNoWrite) {
+  ASSERT_TRUE(Eventually([&] {
+    cairn::v1::OpenSessionResponse response;
+    grpc::ClientContext context;
+    SetDeadline(context);
+    return client::ErrorOf(session_->Open(&context, {}, &response)) == client::ServerError::kTooManySessions;
+  }));
+  const auto pipeline = client::Pipeline::Open(client_, nullptr);
+  EXPECT_TRUE(client::IsError(pipeline.status(), client::ServerError::kTooManySessions)) << pipeline.status();
+  EXPECT_EQ(client_.kv().Put(PutOf("k", "v").request_put()).status(), absl::OkStatus());
 }
 
 // The client's pipeline, with responses lost midway.

@@ -15,12 +15,4 @@ bool IsUtf8(std::string_view text);
 
 void AppendUtf8(std::string& out, char32_t point);
 
-inline constexpr char kByteOrderMark[] = "\xEF\xBB\xBF";
-
-// Removes every leading mark: concatenating files can leave several.
-std::string_view SkipByteOrderMarks(std::string_view text);
-
-// Whether `bytes` starts with the byte order mark of UTF-16, in either byte order.
-bool HasUtf16ByteOrderMark(std::string_view bytes);
-
 }  // namespace cairn
