@@ -21,8 +21,6 @@ def load() -> list[Stage]:
     """The stages of `./dev test --full`."""
     stages = [Stage(name, **fields) for name, fields in TABLE["first"].items()]
     stages += [Stage(name, f"./dev test -R '^{re.escape(name)}$'", **fields) for name, fields in TABLE["long_tests"].items()]
-    for line in range(1, len((ROOT / ".ci/releases").read_text(encoding="ascii").split()) + 1):
-        stages.append(Stage(f"upgrade-from-release-{line}", needs=[f"release-{line}"], **TABLE["upgrade"]))
     return stages + [Stage(name, **fields) for name, fields in TABLE["last"].items()]
 
 

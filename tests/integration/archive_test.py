@@ -17,7 +17,6 @@ import suite
 from backup_test import ctl, restore_command
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
-from cluster_version_test import wait_for_newest_version
 from wrong_clock import shifted_clock
 
 
@@ -138,7 +137,6 @@ class ArchiveTest(ArchiveCase):
 
     def test_a_revision_has_the_users_from_just_before_the_next(self):
         [old] = self.start(self.members(1)).nodes
-        wait_for_newest_version(old)
         self.archived()
         for command in ("user add gone --no-password", "put k good", "user delete gone", "put k mistake",
                         "user add late --no-password"):
@@ -265,7 +263,6 @@ class ArchiveTest(ArchiveCase):
 
     def test_a_restore_rejects_a_moment_of_an_outage_in_which_users_changed_at_unknown_times(self):
         [node] = self.start(self.members(1)).nodes
-        wait_for_newest_version(node)
         self.archived()
         for command in ("user add stays --no-password", "user add leaves --no-password", "put k 1"):
             self.at(node, command)

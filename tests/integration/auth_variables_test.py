@@ -5,7 +5,6 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from cluster_version_test import wait_for_newest_version
 from self_managed import findings, run, wait_until_ready
 
 PASSWORD = "s3cret pw"
@@ -91,7 +90,6 @@ class AuthVariablesTest(unittest.TestCase):
         with Cluster(cairnd_from_environment(), 1) as cluster:
             (node,) = cluster.nodes
             run(node, "put", "k", "v")
-            wait_for_newest_version(node)
             node.kill()
             with variables(ETCD_ROOT_PASSWORD=PASSWORD):
                 node.start()

@@ -1,13 +1,11 @@
 """What stock clients see while a member has no leader, is a learner, or restarts."""
 
 import signal
-import struct
 import unittest
 
 import suite
 from client import Writers
 from cluster import Cluster, Node, cairnd_from_environment, free_ports, wait_for
-from kubernetes_values import field
 from rpc import Rpc, outcome
 
 HAS_LEADER = [("hasleader", "true")]
@@ -16,23 +14,6 @@ HAS_LEADER = [("hasleader", "true")]
 class Availability(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(cairnd_from_environment()))
-
-    def compact_past_a_quiet_watch(self, rpc):
-        """The watch of the key "quiet", and the revision of its only event."""
-        watch = rpc.stream("Watch").send(create_request={"key": b"quiet"})
-        self.addCleanup(watch.close)
-        self.assertTrue(watch.read().created)
-        event = rpc.Put(key=b"quiet").header.revision
-        self.assertEqual(len(watch.read().events), 1)
-        rpc.Compact(revision=[rpc.Put(key=b"busy").header.revision for _ in range(3)][-1])
-        return watch, event
-
-    def resumed(self, node, start):
-        """The first response after the creation of a watch of the key "quiet"."""
-        stream = Rpc(node.client).stream("Watch").send(create_request={"key": b"quiet", "start_revision": start})
-        self.addCleanup(stream.close)
-        self.assertTrue(stream.read().created)
-        return stream.read()
 
     def test_requests_wait_for_a_leader(self):
         alone, *others = self.cluster.nodes
@@ -90,56 +71,17 @@ class Availability(unittest.TestCase):
         self.assertEqual(watch.read().header.revision, revision)
         self.assertEqual(outcome(watch.read), "UNAVAILABLE etcdserver: server stopped")
 
-    def test_a_quiet_watch_resumes_at_any_member_after_a_crash(self):
-        nodes = self.cluster.nodes
-        rpc = Rpc(nodes[0].client)
-        watch, event = self.compact_past_a_quiet_watch(rpc)
-        wait_for(lambda: all((node.data / "quiet-ranges").exists() for node in nodes), "each member's record")
-        nodes[0].kill()
-        self.assertTrue(outcome(watch.read).startswith("UNAVAILABLE"))  # And no response without events before.
-        wait_for(lambda: outcome(Rpc(nodes[1].client).Put, key=b"quiet", value=b"later") == "OK", "a leader")
-        self.assertEqual(self.resumed(nodes[1], event + 1).events[0].kv.value, b"later")
-        self.assertTrue(self.resumed(nodes[1], event).canceled)
-        for node in nodes[1:]:
-            node.kill()
-        for node in nodes:
-            node.start()
-        self.cluster.wait_ready()
-        for node in nodes:
-            self.assertEqual(self.resumed(node, event + 1).events[0].kv.value, b"later")
-
-    def test_a_member_that_was_down_at_a_compaction_learns_the_quiet_ranges(self):
-        serving, _, absent = self.cluster.nodes
-        absent.kill()
-        rpc = Rpc(serving.client)
-        wait_for(lambda: outcome(rpc.Put, key=b"busy") == "OK", "a leader")
-        _, event = self.compact_past_a_quiet_watch(rpc)
-        wait_for(lambda: (self.cluster.nodes[1].data / "quiet-ranges").exists(), "the first attempt")
-        absent.start()
-        wait_for(lambda: (absent.data / "quiet-ranges").exists(), "a further attempt")
-        Rpc(absent.client).Put(key=b"quiet", value=b"later")
-        self.assertEqual(self.resumed(absent, event + 1).events[0].kv.value, b"later")
-
-    def test_quiet_ranges_are_accepted_only_from_a_member(self):
-        sender, receiver, _ = self.cluster.nodes
-        rpc = Rpc(receiver.client)
-        last = [rpc.Put(key=b"busy").header.revision for _ in range(4)][-1]
-        rpc.Compact(revision=last)
-        lines = dict(line.split() for line in (sender.data / "identity").read_text().splitlines())
-        identity = [int(lines[name], 16) for name in ("cluster", "member", "incarnation")]
-        share = Rpc(receiver.peer).channel.unary_unary("/cairn.kv.v1.Watches/ShareQuietRanges")
-
-        def shared(cluster, member, incarnation):
-            header = struct.pack("<BQBQBQ", 0x09, cluster, 0x11, member, 0x19, incarnation)
-            return outcome(share, request=header + field(4, field(1, b"quiet") + field(5, 1) + field(6, last)), timeout=30)
-
-        for wrong in range(3):
-            ids = [value ^ (place == wrong) for place, value in enumerate(identity)]
-            self.assertEqual(shared(*ids), "FAILED_PRECONDITION the sender is not a member")
-        self.assertTrue(self.resumed(receiver, 2).canceled)
-        wait_for(lambda: shared(*identity) == "OK", "the record of the sender's incarnation")
-        rpc.Put(key=b"quiet", value=b"later")
-        self.assertEqual(self.resumed(receiver, 2).events[0].kv.value, b"later")
+    def test_a_watch_from_a_compacted_revision_is_cancelled_however_quiet_its_range_was(self):
+        rpc = Rpc(self.cluster.nodes[0].client)
+        earlier = rpc.stream("Watch").send(create_request={"key": b"quiet"})
+        self.addCleanup(earlier.close)
+        start = earlier.read().header.revision + 1
+        compacted = [rpc.Put(key=b"busy").header.revision for _ in range(3)][-1]
+        rpc.Compact(revision=compacted)
+        watch = rpc.stream("Watch").send(create_request={"key": b"quiet", "start_revision": start})
+        self.addCleanup(watch.close)
+        self.assertTrue(watch.read().created)
+        self.assertEqual(watch.read().compact_revision, compacted)
 
     def test_a_learner_refuses_with_the_code_that_the_client_retries(self):
         learner = self.cluster.new_node("learner")

@@ -102,10 +102,6 @@ class BrokenResponsesTest(unittest.TestCase):
                 done = run_program(*command, code=1, timeout=120)
                 self.assertEqual(json.loads(done.stdout or "{}").get("operations", 0), 0)
 
-    def test_the_hash_of_an_earlier_release_stays_comparable(self):
-        with Http2Mock([START, message(BODY), OK]) as mock:
-            self.assertEqual(json.loads(ctl(mock.address, "endpoint", "hashkv", "-w", "json"))[0]["HashKV"]["hash"], 0xffffffff)
-
     def check_member_keeps_calling(self, start, prompt=lambda node: None):
         for name in ("only headers", "no message", "malformed"):
             with (self.subTest(name), Http2Mock(BROKEN[name]) as mock,

@@ -13,7 +13,6 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
-from cluster_version_test import wait_for_newest_version
 from ctl import CAIRNCTL
 from programs import environment, run_program, running
 
@@ -34,7 +33,6 @@ class Server(Cluster):
         return result.stdout
 
     def add_root(self, password="top"):
-        wait_for_newest_version(*self.nodes)
         self.out("user", "add", f"root:{password}")
 
 

@@ -172,13 +172,13 @@ class CairnTest(EverydayTest):
 
     def test_edit_stores_no_addition_of_the_editor(self):
         for stored, saved, wanted in ((b"old", b"\xef\xbb\xbfa\r\nb\r\n", b"a\nb"), (b"old\n", b"new\r\n", b"new\n"),
+                                      (b"old", "né\r\n".encode("utf-16"), "né".encode()),
                                       (b"a\r\nb", b"a\r\nc\r\n", b"a\r\nc"), (b"a\r\n", b"b\r\n", b"b\r\n")):
             self.load({b"k": stored})
             self.sh("EDITOR='cat >' cairnctl edit k", stdin=saved)
             self.assertEqual(self.stored(), {b"k": wanted})
         for saved in (b"", b"\n", b"\xef\xbb\xbf\r\n"):
             self.assertIn("the file is empty", self.sh("EDITOR='cat >' cairnctl edit k", code=1, stdin=saved))
-        self.assertIn("UTF-16", self.sh("EDITOR='cat >' cairnctl edit k", code=3, stdin="new".encode("utf-16")))
         self.assertIn("--wait", self.sh("EDITOR=true cairnctl edit k 2>&1"))
         self.assertEqual(self.stored(), {b"k": b"b\r\n"})
 

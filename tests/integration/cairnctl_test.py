@@ -468,7 +468,8 @@ class CairnctlCommandsTest(unittest.TestCase):
 
         for text in (clean, clean[:-1], "\ufeff" + clean, clean.replace("\n", "\r\n"), f"\n{clean}\t\n\n"):
             self.assertEqual(load(text.encode()), (['"é" '.encode(), b""], ""), repr(text))
-        for data, cause in ((clean.encode("utf-16"), "UTF-16"), (clean.encode("latin-1"), "not UTF-8"),
+        self.assertEqual(load(clean.replace("\n", "\r\n").encode("utf-16")), (['"é" '.encode(), b""], ""))
+        for data, cause in ((clean.encode("latin-1"), "not UTF-8"),
                             (clean.replace("\n", "\r").encode(), "carriage return"), (b'k\t"{""a"":1}"', "spreadsheet"),
                             (b"k\tv\tnote", "columns"), (b"k\tv\t\r\n", "columns")):
             stored, error = load(b"saved/first\tv\n" + data, code=128)

@@ -156,6 +156,11 @@ class CairnTest(EverydayTest):
         self.assertEqual(self.sh("jq .key none; wc -l <none"), "0\n")
         self.assertIn("empty", self.sh("cairnctl import", code=3))
 
+    def test_an_export_that_powershell_saved_is_imported(self):
+        saved = '{"key":"k","value":"é\U0001f600"}\r\n'.encode("utf-16")
+        self.assertIn("Imported 1 key", self.sh("cairnctl import", stdin=saved))
+        self.assertEqual(self.stored(), {b"k": "é\U0001f600".encode()})
+
     def test_a_large_export_has_every_key_once(self):
         pairs = {b"%d/%d" % (i % 7, i): b"%d" % i for i in range(40_000)}
         self.load(pairs)
@@ -168,7 +173,7 @@ class CairnTest(EverydayTest):
                             (b'{"key":"","value":""}', "empty"), (b'{"key":"k","value":"', "not closed"),
                             (b'{"key":"k","flags":0,"value":"20"}', "not base64"), (b'{"key":"k","value":[', "must be a string"),
                             (b'{"key":"k","value":"","value":""}', "twice"), (b'{"key":"k","value_base64":"*"}', "not base64"),
-                            (b'{"key":"k","value":"\xe9"}', "UTF-8"), ("{}".encode("utf-16"), "UTF-8"),
+                            (b'{"key":"k","value":"\xe9"}', "UTF-8"),
                             (b'{"key":"aw==","value":"dg==","mod_revision":2}', "-w json"), (b'{"key":"k",}', "not valid JSON"),
                             (b'{"Key":"k","Value":"dg=="}', "unknown field.*base64"), (b"k\tv", "expected an object"),
                             (b'[{"key":"k","value":""}', "inside an array"), (b'{"key":"k","value":"","ttl":-1}', "seconds"),

@@ -16,9 +16,9 @@ HELMS = [helm for variable in ("HELM_BIN", "HELM3_BIN")
          if (helm := pathlib.Path(os.environ.get(variable, "/nonexistent"), "helm")).exists()]
 
 
-def released_chart(directory, index=3):
-    """The chart of an entry in .ci/releases, by default 0.4.0, from the repository's history."""
-    commit = (ROOT / ".ci/releases").read_text().split()[index]
+def released_chart(directory):
+    """The chart of the last release, from the repository's history."""
+    commit = (ROOT / ".ci/releases").read_text().split()[-1]
     run("git", "-C", ROOT, "archive", "-o", directory / "released.tar", commit, "deploy")
     run("tar", "-C", directory, "-xf", directory / "released.tar")
     run("cp", "-rL", directory / "deploy/helm/cairn", directory / "released")

@@ -14,29 +14,13 @@ RELEASED = os.environ.get("RELEASED_CAIRND")
 
 class DoctorSetupTest(DoctorCase):
     @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
-    def test_released_members(self):
-        first, second, third = self.start(Cluster(RELEASED))
-        self.expect(first, ["incomplete"])
-        first.kill()
-        self.expect(second, ["incomplete", "member-unreachable"])
-        self.cluster.binary = cairnd_from_environment()
-        first.start()
-        self.cluster.wait_ready()  # Until it has applied its log, it knows the members only by ID.
-        for node in (first, second):
-            finding, _ = self.expect(node, ["mixed-versions", "incomplete"])
-            self.assertRegex(finding["evidence"], "n[23], n[23]: ")
-        first.kill()
-        third.kill()
-        self.expect(second, ["no-quorum", "incomplete", "member-unreachable"])
-
-    @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
-    def test_upgrade_is_finished(self):
+    def test_the_advice_completes_an_upgrade(self):
         first, *others = self.start(Cluster(RELEASED))
         self.cluster.binary = cairnd_from_environment()
         self.systemctl("restart", first)
         report = wait_for(lambda: "mixed-versions" in (out := self.doctor(first, "-w", "json").stdout) and out, "two versions")
         for finding in json.loads(report)["findings"]:
-            if finding["check"] in ("mixed-versions", "incomplete"):
+            if finding["check"] == "mixed-versions":
                 self.assertIn(others[0].client, self.follow(finding, first))
         for node in others:
             self.systemctl("restart", node)

@@ -13,7 +13,6 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from cluster_version_test import wait_for_newest_version
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
@@ -34,7 +33,6 @@ class DoctorTest(DoctorCase):
 
     def test_healthy_cluster_then_election_churn(self):
         nodes = self.start()
-        wait_for_newest_version(*nodes)
         done = wait_for(lambda: (run := self.doctor(nodes[0])).returncode == 0 and run, "exit code 0", seconds=90)
         self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d  \S+\n){3}\nNo problems found.\n$")
         self.assertEqual(done.stdout.count(f"  {VERSION}\n"), 3)

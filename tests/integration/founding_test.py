@@ -83,7 +83,7 @@ class FoundingTest(ArchiveCase):
 
     def test_wrong_settings_found_no_cluster(self):
         (node,) = self.unstarted(managed(1)).nodes
-        for content in (b"", b"\n", b"s3cret\nmore", b"s3cret" * 13, "s3cret".encode("utf-16")):
+        for content in (b"", b"\n", b"s3cret\nmore", b"s3cret" * 13, "s3cret".encode("utf-16-le")):
             node.extra = [self.password(content)]
             self.assertIn("must hold one line", node.start_refused()[1])
         self.assertNotIn("s3cret", node.log_text())

@@ -7,7 +7,6 @@ import threading
 import unittest
 
 import suite
-from cluster_version_test import wait_for_newest_version
 from kubernetes_test import CONFIG_MAPS, PROGRAMS, ApiServer
 from pki import TlsCluster
 from self_managed import run
@@ -35,7 +34,6 @@ class KubernetesTenantsTest(unittest.TestCase):
         flags = [f"--quota-backend-bytes={64 << 20}", "--election-timeout=2000"]
         cluster = self.enterContext(TlsCluster(3, flags, client_name="root"))
         node, stopped = cluster.nodes[0], threading.Event()
-        wait_for_newest_version(node)
         run(node, "user", "add", "root", "--no-password")
         run(node, "auth", "enable")
         greedy, quiet = (self.tenant(cluster, name) for name in ("greedy", "quiet"))

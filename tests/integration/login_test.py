@@ -14,7 +14,6 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from cluster_version_test import at_first_version
 from ctl import CAIRNCTL
 from pki import Authority, TlsCluster, client_files
 from programs import run_program
@@ -78,20 +77,12 @@ class Login(unittest.TestCase):
         node.signal(signal.SIGTERM)
         self.assertEqual(node.wait(), 0)
 
-    def test_cluster_version_and_a_lagging_member(self):
-        self.cluster = self.enterContext(at_first_version(Cluster(cairnd_from_environment(), extra=FAST)))
+    def test_a_lagging_member(self):
+        self.cluster = self.enterContext(Cluster(cairnd_from_environment(), extra=FAST))
         leader = self.cluster.leader()
         follower = next(node for node in self.cluster.nodes if node is not leader)
-        rpc = Rpc(leader.client)
-        rpc.AuthDisable()
-        self.assertIn("root user does not exist", outcome(rpc.AuthEnable))
-        follower.kill()
-        self.assertRegex(outcome(rpc.RoleAdd, name="r"), "^FAILED_PRECONDITION .* needs cluster version 2.* does not respond")
-        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 6))
-        follower.start()
-        self.cluster.wait_ready()
+        self.assertIn("root user does not exist", outcome(Rpc(leader.client).AuthEnable))
         root = enable(leader)
-        self.assertEqual(rpc.Version().cluster_version, 2)
 
         late = Rpc(follower.client)
         for name in ("Range", "RangeStream", "Put"):

@@ -1,4 +1,4 @@
-"""The chart has every recorded value and renders every recorded field, but for those in surface/corrected.txt."""
+"""The chart has every recorded value and renders every recorded field, but for those in surface/breaks.txt."""
 
 import unittest
 

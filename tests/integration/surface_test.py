@@ -1,4 +1,4 @@
-"""The build has every recorded fact, but for those in surface/corrected.txt. surface_chart_test.py checks the chart."""
+"""The build has every recorded fact, but for those in surface/breaks.txt. surface_chart_test.py checks the chart."""
 
 import os
 import unittest
@@ -12,13 +12,12 @@ from version_test import RELEASES, ROOT, VERSION
 class SurfaceCase(unittest.TestCase):
     def assert_kept(self, kinds, facts):
         if differences := records.differences(kinds, facts):
-            self.fail("\n".join(["restore these, or name the wrong result in surface/corrected.txt:", *differences]))
+            self.fail("\n".join(["restore these, or list them in surface/breaks.txt:", *differences]))
 
 
 class SurfaceTest(SurfaceCase):
-    def test_every_release_is_recorded(self):
-        self.assertEqual([release for release, _ in RELEASES if not records.path_of(release).exists()], [],
-                         "run record_surface.py")
+    def test_the_last_release_is_recorded(self):
+        self.assertIn(f"# Release {RELEASES[-1][0]}.", records.RECORD.read_text(encoding="utf-8"), "run record_surface.py")
 
     def test_flags_of_cairnd(self):
         self.assert_kept(["cairnd-flag"], flags.of_cairnd(flags.page_of(ROOT, "configuration.md")))
@@ -39,7 +38,7 @@ class SurfaceTest(SurfaceCase):
         self.assert_kept(["route", "rpc"], member.route_facts(cairnd_from_environment(), ROOT))
 
     def test_exit_codes_and_json_fields(self):
-        self.assert_kept(["exit-code", "json"], commands.facts(cairnd_from_environment(), os.environ["CAIRNCTL"], VERSION))
+        self.assert_kept(["exit-code", "json"], commands.facts(cairnd_from_environment(), os.environ["CAIRNCTL"]))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,6 @@ import migration
 import suite
 from archive_test import ArchiveCase
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
-from cluster_version_test import at_first_version, wait_for_newest_version
 from ctl import Background, ctl
 from force_test import add_member
 from pki import TlsCluster
@@ -44,7 +43,6 @@ class TenantsTest(ArchiveCase):
     def shared(self, nodes, *flags):
         """The users a and b have the prefixes a/ and b/."""
         cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes, [*FAST, "--election-timeout=1000", *flags]))
-        wait_for_newest_version(*cluster.nodes)
         root = enable(cluster.nodes[0])
         for name in "ab":
             add_user(root, name)
@@ -247,23 +245,10 @@ class TenantsTest(ArchiveCase):
         self.assertNotIn("quota", self.at(node, f"undo a/ --prefix --to={good} --yes {as_user('a')}"))
         a.Put(key=b"a/new", value=LARGE)
 
-    def test_history_counts_in_full_until_the_upgrade_is_finished(self):
-        node = self.enterContext(at_first_version(Cluster(cairnd_from_environment()))).nodes[0]
-        rpc = Rpc(node.client)
-        good = rpc.Put(key=b"other").header.revision
-        run(node, "quota", "set", "a/", "--bytes=150")
-        self.assertEqual([outcome(rpc.Put, key=b"a/k") for _ in range(3)], ["OK", "OK", NO_SPACE])
-        self.assertIn("above its quota", self.at(node, f"undo a/ --prefix --to={good} --yes"))
-        self.assertEqual(outcome(rpc.Put, key=b"a/k"), NO_SPACE)
-        run(node, "cluster", "finish-upgrade")
-        self.assertEqual(quotas(node)["a/"]["live_bytes"], 0)
-        rpc.Put(key=b"a/k")
-
     def test_a_restart_does_not_delay_the_compaction(self):
         """The restarted member's clock is ahead by more than the retention, as if it had been down for that long."""
         cluster = self.enterContext(Cluster(cairnd_from_environment(), 1, ["--auto-compaction-retention=60s"]))
         (node,) = cluster.nodes
-        wait_for_newest_version(node)
         old = [Rpc(node.client).Put(key=b"k") for _ in range(3)][-1].header.revision
         self.stop(node)
         with shifted_clock(cluster.directory, 70):
@@ -275,7 +260,6 @@ class TenantsTest(ArchiveCase):
         source = Cluster(cairnd_from_environment(), 1)
         with shifted_clock(source.directory, -1000):
             (node,) = self.enterContext(source).nodes
-        wait_for_newest_version(node)
         for _ in range(3):
             Rpc(node.client).Put(key=b"k")
         self.at(node, f"snapshot save {source.directory}/old.db")
@@ -364,7 +348,6 @@ class TenantsTest(ArchiveCase):
         self.assertNotIn("quota", self.at(node, f"snapshot restore {etcds} --data-dir {cluster.directory}/2"))
 
         def check(member):
-            wait_for_newest_version(member)
             self.assertEqual([(each["prefix"], each["bytes"], each["limit_keys"]) for each in quotas(member).values()],
                              [("a/", 68, 5)])
             self.assertEqual([outcome(Rpc(member.client).Put, key=key, value=bytes(50)) for key in (b"a/l", b"a/m")],

@@ -1,6 +1,6 @@
 """Clients and Prometheus notice nothing of a rolling upgrade and the way back, with every setting that either release knows.
 
-RELEASED_CAIRND names the released build, 0.5.0 or later. every_setting.py has the values.
+RELEASED_CAIRND names the build of the last release. every_setting.py has the values.
 """
 
 import json
@@ -44,7 +44,7 @@ def scraped(exposition):
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
 class CoverageTest(unittest.TestCase):
     def test_every_setting_has_a_value_or_a_reason(self):
-        recorded = {fact.split()[-1] for fact in records.recorded() if fact.startswith("variable of cairnd ")}
+        recorded = {fact.split()[-1] for fact in records.facts_in(records.RECORD) - records.facts_in(records.BREAKS) if fact.startswith("variable of cairnd ")}
         known = {*map(variable_of, flags_of(RELEASED) | flags_of(cairnd_from_environment())), *recorded,
                  *sources.variables_of_cairnd(ROOT)}
         self.assertEqual({variable_of(name) for table in (*GROUPS, LEFT_OUT) for name in table}, known, "see every_setting.py")
@@ -125,7 +125,6 @@ class UpgradeSettingsTest(unittest.TestCase):
         self.client.call("Put", key=b"tenant/first")
         for node in nodes:
             wait_for(lambda: any('"tenant/"' in name for name in self.scrape(node)), f"the metrics of the quota at {node.name}")
-        # The quota raises a cluster of 0.5.0 to its newest version, and a later one goes there by itself.
         self.version = self.client.call("Version").supported_cluster_version
         wait_for(lambda: all(self.gauge(node, "cairn_cluster_version") == self.version for node in nodes), "the cluster version")
         self.metrics = {node: self.scrape(node) for node in nodes}

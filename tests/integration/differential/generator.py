@@ -348,7 +348,6 @@ class Generator:
                 (1, INT64_MAX)),
             "filters": self._pick((30, []), (6, [NOPUT]), (6, [NODELETE]), (1, [NOPUT, NODELETE]), (1, [NODELETE, NODELETE]), (1, [5])),
             "prev_kv": self._chance(0.5),
-            "progress_notify": True,  # Or cairn would let a later watch of a quiet range start before a compaction.
             "watch_id": self._pick((12, 0), (3, lambda: 1 + self._below(12)), (1, 2 ** 40), (1, -7)),
         }
 

@@ -1,4 +1,4 @@
-"""Releases of earlier charts upgrade with their old values. That of 0.4.0 also has its old programs."""
+"""A release of the last chart, with its programs, upgrades with its old values."""
 
 import os
 import pathlib
@@ -11,6 +11,9 @@ from deploy_tools import CHART, HELMS, released_chart
 from gitops import sync
 from programs import run
 from recorded_load import RecordedLoad
+from version_test import RELEASES
+
+LAST = RELEASES[-1][0]
 
 
 class ReleasedTest(chart_fixture.ChartTest):
@@ -18,16 +21,13 @@ class ReleasedTest(chart_fixture.ChartTest):
     def setUpClass(cls):
         super().setUpClass()
         cls.released = released_chart(cls.directory)
-        cls.runner.images["localhost/cairn:0.4.0"] = pathlib.Path(os.environ["RELEASED_CAIRNCTL"]).parent
+        cls.runner.images[f"localhost/cairn:{LAST}"] = pathlib.Path(os.environ["RELEASED_CAIRNCTL"]).parent
 
     def assert_released(self, expected):
         for ordinal in self.members():
-            self.assertEqual("0.4.0" in self.execute(ordinal, "cairnd", "--version"), expected)
+            self.assertEqual(LAST in self.execute(ordinal, "cairnd", "--version"), expected)
 
     def test_under_load_and_back_and_forth(self):
-        # The default rule of 0.4.0 puts three members on the two nodes without a taint.
-        self.runner.set_nodes("a", "b", "control")
-        self.kubectl("taint", "node", "control", "control:NoSchedule")
         values = "--set=auth.rootPassword=secret,tls.extraNames={store.example},storage.size=1.5Gi,global.storageClass=ignored"
         self.helm("install", "cairn", self.released, values, "--wait")
         self.assert_released(True)
@@ -50,10 +50,8 @@ class ReleasedTest(chart_fixture.ChartTest):
         self.assertEqual([pod.log.read_text() for pod in self.pods() if pod.restarts], [])
 
     def test_the_last_chart_upgrades_in_place_with_its_values(self):
-        directory = self.directory / "last"
-        directory.mkdir()
         self.kubectl("create", "serviceaccount", "members")
-        self.helm("install", "cairn", released_chart(directory, -1), "--set=replicas=1,serviceAccountName=members", "--wait")
+        self.helm("install", "cairn", self.released, "--set=replicas=1,serviceAccountName=members", "--wait")
         self.ctl("put", "k", "v")
         names = self.kubectl("get", "statefulsets,services,pvc", "-o", "name")
         self.upgrade("--wait")
@@ -63,7 +61,7 @@ class ReleasedTest(chart_fixture.ChartTest):
 
     def test_the_new_chart_runs_and_resizes_a_pinned_image(self):
         self.program = HELMS[-1]
-        self.helm("install", "cairn", self.released, "--set=replicas=1,image.tag=0.4.0,auth.rootPassword=secret")
+        self.helm("install", "cairn", self.released, f"--set=replicas=1,image.tag={LAST},auth.rootPassword=secret")
         self.upgrade("--wait")
         self.resize(3)
         self.assert_released(True)
@@ -82,6 +80,6 @@ class ReleasedTest(chart_fixture.ChartTest):
 
 if __name__ == "__main__":
     if "RELEASED_CAIRNCTL" not in os.environ:
-        print("skipped: needs RELEASED_CAIRNCTL, with the cairnd of 0.4.0 beside it")
+        print("skipped: needs RELEASED_CAIRNCTL, with the cairnd of the last release beside it")
         sys.exit(suite.SKIPPED)
     chart_fixture.main()

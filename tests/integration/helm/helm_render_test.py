@@ -74,7 +74,7 @@ class RenderTest(unittest.TestCase):
                              {"", "pre-upgrade,pre-rollback"})
 
     def test_the_defaults_of_the_last_release_give_the_same_objects(self):
-        if not succeeds("git", "-C", CHART, "cat-file", "-e", "32dd3e6"):
+        if not succeeds("git", "-C", CHART, "cat-file", "-e", "5167c7a"):
             self.skipTest("needs the repository's history")
         released, chart = released_chart(self.directory), shutil.copytree(CHART, self.directory / "chart")
         shutil.copy(released / "values.yaml", chart)

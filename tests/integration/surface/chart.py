@@ -8,17 +8,16 @@ from collections.abc import Iterator
 import yaml
 
 from programs import run
-from surface import records
 
 KINDS = ("chart-value", "chart-object")
-# By name: the first release that has the values, and the values. A set must not change once a release is recorded.
+# A set must not change once a release is recorded.
 VALUE_SETS = {
-    "no TLS": ("0.4.0", "tls.mode=none,replicas=5,auth.rootPassword=secret"),
-    "cert-manager": ("0.4.0", "tls.mode=cert-manager,tls.issuerRef.name=ca,monitoring.enabled=true"),
-    "archive": ("0.4.0", "founded=true,archive.url=s3://bucket/prefix,archive.envSecret=aws,archive.keySecret=key"),
-    "account": ("0.4.0", "serviceAccountName=members,priorityClassName=high"),
-    "restore": ("0.5.0", "restore.enabled=true,restore.from=/restore/backup,restore.existingClaim=backups,"
-                         "foundBefore=2999-01-01T00:00:00Z,networkPolicy.enabled=true"),
+    "no TLS": "tls.mode=none,replicas=5,auth.rootPassword=secret",
+    "cert-manager": "tls.mode=cert-manager,tls.issuerRef.name=ca,monitoring.enabled=true",
+    "archive": "founded=true,archive.url=s3://bucket/prefix,archive.envSecret=aws,archive.keySecret=key",
+    "account": "serviceAccountName=members,priorityClassName=high",
+    "restore": "restore.enabled=true,restore.from=/restore/backup,restore.existingClaim=backups,"
+               "foundBefore=2999-01-01T00:00:00Z,networkPolicy.enabled=true",
 }
 ITEM_NAMES = ("name", "alert", "topologyKey", "key")
 # The input of the chart's scripts, and the wording and queries of alerts. The scripts themselves are left out too.
@@ -61,7 +60,6 @@ def facts(helm: pathlib.Path, chart: pathlib.Path) -> set[str]:
     values = yaml.safe_load((chart / "values.yaml").read_text(encoding="utf-8"))
     found = render() | {f"chart-value {path} = {json.dumps(value)}" for path, value in leaves(values, "")}
     allowed = ["--set=allowOpenPorts=true"] if "allowOpenPorts" in values else []  # It changes no object.
-    for name, (since, assignments) in VALUE_SETS.items():
-        if records.number(version) >= records.number(since):
-            found |= {f"{fact} when {name}" for fact in render(f"--set={assignments}", *allowed)}
+    for name, assignments in VALUE_SETS.items():
+        found |= {f"{fact} when {name}" for fact in render(f"--set={assignments}", *allowed)}
     return found

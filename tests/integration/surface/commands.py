@@ -7,13 +7,12 @@ from collections.abc import Iterator
 
 from cluster import free_ports, wait_for
 from programs import run_program
-from surface import member, records
+from surface import member
 
 
 @dataclasses.dataclass(frozen=True)
 class Step:
     command: str  # Part of its facts, so it must not change once a release is recorded.
-    since: str = "0.5.0"  # The first recorded release whose cairnctl has it. A command that is unknown also has an exit code.
     stdin: str = ""
     exit_code_varies: bool = False
 
@@ -28,10 +27,10 @@ STEPS = [
     Step("get a/ --prefix --limit 1 -w json"),
     Step("get a/ --prefix --count-only -w json"),
     Step("get a/ --prefix --stream -w json"),
-    Step("get a/1 -w jsonl", since="0.6.0"),
+    Step("get a/1 -w jsonl"),
     Step("get absent"),
-    Step("ls a/", since="0.6.0"),
-    Step("export a/", since="0.6.0"),
+    Step("ls a/"),
+    Step("export a/"),
     Step("txn -w json", stdin='value("a/2") = "two"\n\nput a/3 three\nget a/2\ndel a/4\n\n\n'),
     Step("del a/2 --prev-kv -w json"),
     Step("history a/ --prefix -w json"),
@@ -85,9 +84,9 @@ STEPS = [
     Step("watch a/1 --rev 2"),
     Step("put a/beyond-the-quota v"),
     Step("put b v --lease 2f"),
-    Step("put a/1 v --if-absent", since="0.6.0"),
+    Step("put a/1 v --if-absent"),
     Step("txn", stdin="no comparison\n\n\n\n"),
-    Step("import", since="0.6.0", stdin="no JSON\n"),
+    Step("import", stdin="no JSON\n"),
     Step("lease grant soon"),
     Step("lease revoke 2f"),
     Step("lease timetolive 2f"),
@@ -124,15 +123,13 @@ def documents(text: str) -> Iterator[object]:
         yield document
 
 
-def facts(cairnd: str, cairnctl: str, release: str) -> set[str]:
+def facts(cairnd: str, cairnctl: str) -> set[str]:
     found = set()
     with member.started(cairnd, [ARCHIVE.replace(" ", "="), "--warning-unary-request-duration=1ms"]) as node:
         directory = node.cluster.directory
         closed = f"127.0.0.1:{free_ports(1)[0]}"
         wait_for(lambda: node.metric("cairn_archive_restorable"), "the archive's base backup")
         for step in STEPS:
-            if records.number(release) < records.number(step.since):
-                continue
             arguments = [word.format(directory=directory, closed=closed) for word in shlex.split(step.command)]
             endpoints = [] if "--endpoints" in arguments else ["--endpoints", node.client]
             done = run_program(cairnctl, *endpoints, "--command-timeout=30s", "--dial-timeout=30s", *arguments, code=None,

@@ -8,9 +8,7 @@ import re
 
 
 def page_of(root: pathlib.Path, name: str) -> str:
-    """Empty for 0.1.0, which has no reference pages."""
-    path = root / "docs/reference" / name
-    return path.read_text(encoding="utf-8") if path.exists() else ""
+    return (root / "docs/reference" / name).read_text(encoding="utf-8")
 
 
 def of_cairnd(page: str) -> set[str]:

@@ -30,11 +30,6 @@ def metrics_of(exposition: str) -> set[str]:
     return facts
 
 
-def metrics_of_page(page: str) -> set[str]:
-    """From docs/reference/metrics.md, which has no labels."""
-    return {f"metric {name} {kind}" for name, kind in re.findall(r"^\| `(\w+)` \| (\w+) \|", page, re.MULTILINE)}
-
-
 @contextlib.contextmanager
 def started(cairnd: str, flags: list[str], data: pathlib.Path | None = None) -> Iterator[Node]:
     """`flags` may refer to the member's {directory}. `data` is a file of released/."""
@@ -49,7 +44,7 @@ def started(cairnd: str, flags: list[str], data: pathlib.Path | None = None) -> 
 
 
 def directories_with_quotas(release: str) -> list[pathlib.Path]:
-    """Those that the release can open. Each keeps the cluster version that it was written at."""
+    """Those that the release can open."""
     files = [RELEASED_DATA / f"{commit}-quotas.tar.xz" for each, commit in RELEASES
              if records.number(each) <= records.number(release)]
     return [file for file in files if file.exists()]

@@ -12,17 +12,9 @@
 #include <vector>
 
 #include "tests/kv/apply/member_under_test.h"
-#include "tests/kv/apply/random_requests.h"
 
 namespace cairn::kv::test {
 namespace {
-
-void ApplyEntries(MemberUnderTest& member, const std::vector<raft::Entry>& entries, std::size_t from,
-                  std::size_t to) {
-  std::vector<raft::ApplyItem> items(to - from);
-  for (std::size_t i = 0; i < items.size(); ++i) items[i].entry = entries[from + i];
-  ASSERT_TRUE(member.machine().Apply(items).ok());
-}
 
 TEST(StateDigest, IsKnownForEachOfTheLastEntriesAndNoOther) {
   MemoryStoreDirectory store_directory;
