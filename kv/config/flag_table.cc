@@ -150,7 +150,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"auto-compaction-mode", kText, "periodic|revision", "periodic",
      "what the retention counts: time, or revisions"},
     {"auto-compaction-retention", kText, "HOURS|DURATION|N", "1h",
-     "history that is kept, at least; 0: all of it"},
+     "history that is kept, at least; 0: all of it. If unset, all is kept until its space is needed"},
 
     // Backups.
     {"backup-dir", kText, "DIR", "none", "write verified backups to this directory on a schedule"},

@@ -1,14 +1,10 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "raft/base/types.h"
 
 namespace cairn::raft {
-
-class Core;
-struct ReplicaOptions;
 
 // Milliseconds on this member's monotonic clock, supplied by the caller. The epoch is arbitrary.
 using MonotonicTime = Strong<struct MonotonicTimeTag>;
@@ -19,7 +15,7 @@ using MonotonicTime = Strong<struct MonotonicTimeTag>;
 // clients had no chance to renew their leases does not count.
 class ClusterClock {
  public:
-  // How long the clock runs while the log makes no progress.
+  // How long the replica calls Run() while its log makes no progress.
   static constexpr std::uint64_t kMaxIdleMs = 6000;
 
   explicit ClusterClock(std::uint64_t max_gap_ms) : max_gap_ms_(max_gap_ms) {}
@@ -42,42 +38,6 @@ class ClusterClock {
   MonotonicTime anchor_now_;
   ClusterTime applied_;
   ClusterTime idle_;  // At the last Run() of this term.
-};
-
-// Decides whether time counts against leases (ADR 8), and runs the clock while it does. Not thread-safe.
-class ClockRules {
- public:
-  // The gap of a replica's ClusterClock.
-  static std::uint64_t MaxGapMs(const ReplicaOptions& options);
-
-  // All arguments must outlive it.
-  ClockRules(const ReplicaOptions& options, const Core& core, ClusterClock& clock)
-      : options_(options), core_(core), clock_(clock) {}
-
-  // An entry was applied, or appended to a log that was all applied.
-  void Progressed(std::uint64_t tick) { progress_tick_ = tick; }
-  // On a leader: a message has arrived.
-  void Heard(NodeId peer);
-  void NewLeader() { heard_.clear(); }
-
-  struct Turn {
-    MonotonicTime now;
-    std::uint64_t tick = 0;
-    bool takes_entries = false;
-    bool is_all_applied = false;
-  };
-  // Call at the end of each turn of a leader.
-  void Run(const Turn& turn);
-
- private:
-  bool TakeQuorumContact();
-
-  const ReplicaOptions& options_;
-  const Core& core_;
-  ClusterClock& clock_;
-  std::uint64_t progress_tick_ = 0;
-  std::uint64_t run_tick_ = 0;  // Of the last Run().
-  std::vector<NodeId> heard_;   // Since a quorum was last found among them.
 };
 
 }  // namespace cairn::raft

@@ -12,7 +12,7 @@
 
 #include "raft/core/core.h"
 #include "raft/replica/apply_backlog.h"
-#include "raft/replica/cluster_clock.h"
+#include "raft/replica/clock_rules.h"
 #include "raft/replica/group.h"
 #include "raft/replica/leadership_transfer.h"
 #include "raft/replica/log_queue.h"

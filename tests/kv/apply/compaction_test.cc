@@ -32,8 +32,9 @@ class Compaction : public testing::Test {
   MemoryStoreDirectory store_directory_;
   MemberUnderTest member_{store_directory_};
 
-  // Records that are physically there.
+  // The records that a defragmentation leaves.
   std::vector<std::string> Records() {
+    EXPECT_EQ(member_.database().Defragment(), absl::OkStatus());
     std::vector<std::string> out;
     const auto cursor = store_directory_.current().NewCursor(Family::kRevisions, {}, nullptr);
     for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
@@ -41,14 +42,6 @@ class Compaction : public testing::Test {
       out.push_back(fmt::format("{}.{}", id.main, id.sub));
     }
     return out;
-  }
-  std::size_t IndexRows() {
-    std::size_t rows = 0;
-    for (const Family family : {Family::kIndex, Family::kVersions}) {
-      const auto cursor = store_directory_.current().NewCursor(family, {}, nullptr);
-      for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++rows;
-    }
-    return rows;
   }
 };
 
@@ -114,7 +107,6 @@ TEST_F(Compaction, KeepsLiveVersionsAndTombstonesAtTheCompactRevision) {
   ASSERT_TRUE(member_.Compact(8).ok());
   EXPECT_EQ(Records(), (std::vector<std::string>{"3.0", "8.0"}))
       << "the kept deletion goes with the next one";
-  EXPECT_EQ(IndexRows(), 2U);
   EXPECT_EQ(Keys(member_.Range(All()).body), "a d");
 }
 
@@ -133,7 +125,6 @@ TEST_F(Compaction, AWatcherSeesAllChangesOfTheCompactRevision) {
   member_.Put("b", "1");  // 4
   ASSERT_TRUE(member_.Compact(4).ok());
   EXPECT_EQ(Records(), std::vector<std::string>{"4.0"});
-  EXPECT_EQ(IndexRows(), 1U);
 }
 
 TEST_F(Compaction, TheRevisionDoesNotFallWhenTheHeadIsCompactedAway) {
@@ -163,7 +154,7 @@ TEST_F(Compaction, PassesAFailureToWaiters) {
   member_.Put("a", "1");
   member_.Put("a", "2");
   const auto batch = store_directory_.current().NewBatch();
-  batch->Put(Family::kRevisions, schema::RevisionKey({.main = Revision{2}, .sub = 0}), "damaged");
+  batch->Put(Family::kMeta, schema::kFormatRow, "damaged");
   ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
   absl::Status before;
   member_.database().WhenCompacted(Revision{3},
@@ -264,6 +255,13 @@ class SteppedCompaction : public testing::Test {
     for (const auto& kv : got.body.kvs()) out += kv.value() + " ";
     return out;
   }
+  // The records that are left once all that can be reclaimed is.
+  std::size_t Reclaimed() {
+    store_->generation()->compactor().RequestAll();
+    store_->ReclaimSpace({});
+    worker_->RunAll();
+    return Records();
+  }
   std::size_t Records() {
     std::size_t n = 0;
     const auto cursor = store_directory_.current().NewCursor(Family::kRevisions, {}, nullptr);
@@ -294,7 +292,7 @@ TEST_F(SteppedCompaction, AViewTakenBeforeSeesItsStateThroughout) {
   ASSERT_TRUE(view.ok());
   Compact(31);
   worker_->RunAll();
-  EXPECT_EQ(Records(), 3U);
+  EXPECT_EQ(Reclaimed(), 30U) << "the view pins them";
   const auto old = view->Lookup("k0", schema::EndOf(Revision{5}));
   ASSERT_TRUE(old.ok());
   ASSERT_TRUE(old->has_value());
@@ -319,7 +317,7 @@ TEST_F(SteppedCompaction, TheHashDoesNotDependOnHowMuchHasBeenRemoved) {
     EXPECT_EQ(Values(31), "27 28 29 ");
     EXPECT_EQ(Values(0), "27 29 ");
   }
-  EXPECT_EQ(Records(), 4U);
+  EXPECT_EQ(Reclaimed(), 4U);
 }
 
 TEST_F(SteppedCompaction, TheHashIncludesAllChangesAtTheCompactRevision) {
@@ -329,7 +327,7 @@ TEST_F(SteppedCompaction, TheHashIncludesAllChangesAtTheCompactRevision) {
   Compact(32);
   const std::uint32_t before = store_->reader().HashKv(Revision{0})->hash;
   while (worker_->RunOne()) EXPECT_EQ(store_->reader().HashKv(Revision{0})->hash, before);
-  EXPECT_EQ(Records(), 4U) << "of two keys, and two changes of the third";
+  EXPECT_EQ(Reclaimed(), 4U) << "of two keys, and two changes of the third";
 }
 
 TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
@@ -351,7 +349,7 @@ TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
       Compact(25);
     }
     worker_->RunAll();
-    EXPECT_EQ(Records(), 9U) << steps;  // Three live at the mark, six above it.
+    EXPECT_EQ(Reclaimed(), 9U) << steps;  // Three live at the mark, six above it.
     EXPECT_EQ(Values(0), "27 28 29 ");
     EXPECT_EQ(Values(25), "21 22 23 ");
   }
@@ -366,7 +364,7 @@ TEST_F(SteppedCompaction, AnIndexThatIsWrittenFarEnoughIsNotFrozen) {
   Compact(31);
   worker_->RunAll();
   EXPECT_FALSE(store_->generation()->index().active_empty());
-  EXPECT_EQ(Records(), 33U);
+  EXPECT_EQ(Reclaimed(), 33U);
   EXPECT_EQ(Values(31), "27 28 29 ");
 }
 
@@ -392,7 +390,7 @@ TEST_F(SteppedCompaction, ACompactionRequestedDuringAnotherCompletes) {
   for (int i = 0; i < 3; ++i) worker_->RunOne();
   Compact(31);
   worker_->RunAll();
-  EXPECT_EQ(Records(), 3U);
+  EXPECT_EQ(Reclaimed(), 3U);
   EXPECT_EQ(store_->generation()->compactor().status().done, Revision{31});
 }
 

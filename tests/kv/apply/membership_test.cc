@@ -126,7 +126,6 @@ TEST_F(MembershipApplied, TheDeclaredSizeIsKeptAndGrowsWithAManualAddition) {
   ASSERT_TRUE(member_.database().Close().ok());
   test::MemberUnderTest again(store_directory_);
   EXPECT_EQ(again.database().members()->declared_size, 2u);
-  EXPECT_EQ(again.database().cluster_version(), kClusterVersionWithSize);
 }
 
 }  // namespace

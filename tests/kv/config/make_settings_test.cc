@@ -55,12 +55,11 @@ TEST(Settings, KeepaliveFlagsHaveEtcdsMeaning) {
   EXPECT_THAT(times("1m", "30s", "3s"), ElementsAre(5000, 30'000, 3000));
   EXPECT_THAT(times("1ns", "30s", "0s"), ElementsAre(1, 7'200'000, 20'000));
   EXPECT_THAT(times("1s", "1ms", "2562047h"), ElementsAre(1000, 1000, 31'536'000'000));
-  EXPECT_THAT(times("-1s", "often", ""), ElementsAre(5000, 7'200'000, 20'000));
 }
 
-TEST(Settings, TheStreamLimitIsNeverRejected) {
+TEST(Settings, AStreamLimitOutOfRangeGivesTheHighest) {
   EXPECT_EQ(Make({"--max-concurrent-streams=7"})->max_concurrent_streams, 7);
-  for (const std::string value : {"0", "4294967295", "-1", "many"})
+  for (const std::string value : {"0", "4294967295", "-1"})
     EXPECT_EQ(Make({"--max-concurrent-streams=" + value})->max_concurrent_streams, 65536) << value;
 }
 
@@ -97,21 +96,19 @@ TEST(Settings, TracingIsCheckedOnlyWhenItIsOn) {
   for (const std::string bad :
        {"--distributed-tracing-sampling-rate=1000001", "--distributed-tracing-sampling-rate=-1",
         "--distributed-tracing-address=https://collector"}) {
-    const Settings off = Make({"--enable-distributed-tracing", bad}).value();
-    EXPECT_EQ(off.trace.collector, "");
-    EXPECT_THAT(off.warnings, testing::Contains(HasSubstr("tracing is off: --distributed-tracing-")));
+    EXPECT_TRUE(Make({bad}).ok()) << bad;
+    EXPECT_THAT(Make({"--enable-distributed-tracing", bad}).status().ToString(),
+                HasSubstr(bad.substr(0, bad.find('='))));
   }
 }
 
-TEST(Settings, MalformedNumbersThatAReleaseIgnoredOnlyWarn) {
+TEST(Settings, MalformedNumbersAreRejectedByName) {
   for (const std::string bad :
        {"--distributed-tracing-sampling-rate=0.01",
         "--warning-unary-request-duration=", "--experimental-warning-apply-duration=7",
         "--warning-apply-duration=-1s", "--auth-token-ttl=5m", "--bcrypt-cost="}) {
-    const Settings settings = Make({"--enable-distributed-tracing", bad}).value();
-    EXPECT_THAT(ParseFlags(std::vector{bad}, {}).value().warnings(),
-                testing::Contains(HasSubstr(bad.substr(0, bad.find('=')) + " is '")));
-    EXPECT_EQ(settings.trace.slow_execution.count(), 100);
+    EXPECT_THAT(ParseFlags(std::vector{bad}, {}).status().ToString(),
+                HasSubstr(bad.substr(0, bad.find('=')) + " is '"));
   }
   EXPECT_EQ(Make({"--warning-apply-duration=+1s5000\u03bcs"}).value().trace.slow_execution.count(), 1005);
 }

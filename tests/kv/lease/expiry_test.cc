@@ -146,7 +146,7 @@ TEST_F(Expiry, AdvancesClusterTimeWhileLeasesExist) {
   Step(0);
   Step(5000);
   EXPECT_EQ(Proposed(), "none") << "there is no lease";
-  Add(7, 1'000'000);
+  Add(7, 13'000);  // So near that the least interval applies.
   Step(5001);
   EXPECT_EQ(Proposed(), "none") << "nobody knows yet how long the time has stood still";
   Step(5101);

@@ -115,6 +115,7 @@ TEST_F(PublisherTest, RaisesTheVersionOfAnEarlierReleaseBeforeItIsDone) {
   EXPECT_EQ(as_root_.commands.size(), 2U) << "the first was lost";
 
   version_ = kSupportedClusterVersion;
+  group_.Respond(Result(absl::OkStatus()));
   ASSERT_TRUE(publisher_->Step(now_ + milliseconds(2001)).ok());
   EXPECT_TRUE(publisher_->done());
 }

@@ -50,7 +50,7 @@ TEST(Moments, ErrorsNameTheCause) {
                                                        {"2026-03-01 14:05 CET", "such as"},
                                                        {"2026-03-01 14:05 UTC+1", "such as"},
                                                        {"1d-1h", "not a moment"},
-                                                       {"99999999999999999999w", "too long"},
+                                                       {"999999999999999999w", "too long"},
                                                        {"0", "the first is 1"},
                                                        {"99999999999999999999", "too large"},
                                                        {"2026-03-01T14:05:00", "no time zone"},

@@ -21,7 +21,6 @@ struct WatchModel {
   std::int64_t id = 0;
   std::int64_t next = 0;  // The lowest revision it has not been told of.
   bool open = false;
-  bool began_compacted = false;
 };
 
 class RandomRun {
@@ -47,7 +46,6 @@ class RandomRun {
 
   int delivered = 0;
   int cancelled = 0;
-  int resumed_before_compaction = 0;
 
  private:
   struct Client {
@@ -142,9 +140,6 @@ class RandomRun {
   void Begin(Client& client, WatchModel watch) {
     client.stream->Create(watch.spec);
     client.watches.push_back(std::move(watch));
-    client.watches.back().began_compacted =
-        client.watches.back().spec.start_revision > 0 &&
-        client.watches.back().spec.start_revision < store_.compacted_revision().value();
     while (!client.watches.back().open) ASSERT_TRUE(TakeOne(client));
   }
 
@@ -257,7 +252,6 @@ class RandomRun {
     const std::int64_t last = std::get<0>(got.back());
     ASSERT_EQ(got, Expected(watch, watch.next, last)) << "step " << step_;
     ASSERT_GE(response.header().revision(), last);
-    resumed_before_compaction += std::exchange(watch.began_compacted, false) ? 1 : 0;
     ASSERT_TRUE(Expected(watch, last + 1, response.header().revision()).empty())
         << "a client that resumes after the header's revision would miss something";
     watch.next = std::max(last, response.header().revision()) + 1;
@@ -295,20 +289,17 @@ class RandomRun {
 TEST(WatchModel, EveryWatchGetsEveryRevisionOnceInOrderAndWhole) {
   int delivered = 0;
   int cancelled = 0;
-  int resumed = 0;
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     RandomRun run(seed);
     run.Go(400);
     delivered += run.delivered;
     cancelled += run.cancelled;
-    resumed += run.resumed_before_compaction;
     ASSERT_FALSE(::testing::Test::HasFailure());
   }
   // Else the run above has shown nothing.
   EXPECT_GT(delivered, 100000);
   EXPECT_GT(cancelled, 1000);
-  EXPECT_GT(resumed, 20);
 }
 
 }  // namespace

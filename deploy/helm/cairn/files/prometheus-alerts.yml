@@ -155,7 +155,7 @@ groups:
           description: The members' logs name the prefix. Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
-      # Needs --quota-metrics. Members of 0.5.0 do not report the ratio.
+      # Needs --quota-metrics.
       - alert: CairnPrefixNearlyFull
         expr: |
           max by (job, prefix) (cairn_quota_used_ratio{job=~"cairn.*"} or cairn_quota_used_bytes{job=~"cairn.*"} / cairn_quota_limit_bytes) >= 0.8

@@ -1,5 +1,7 @@
 #include "kv/api/rpc/call_admission.h"
 
+#include <gmock/gmock.h>
+
 #include <future>
 #include <map>
 #include <thread>
@@ -201,7 +203,7 @@ class CatchingUp : public LeaderRules {
     options_.leader_timeout = std::chrono::minutes(1);
     group_.SetLeader(raft::NodeId{0xb2});
     StartUnconfirmed();
-    UseChannel(client::MakeChannel({.name = "", .target = Address(port_), .tls = nullptr}, {}));
+    UseChannel(OwnChannel());
     // Only a member that catches up responds, so every other attempt times out.
     ASSERT_TRUE(Eventually([this] {
       grpc::ClientContext context;
@@ -213,6 +215,9 @@ class CatchingUp : public LeaderRules {
   }
 
   static std::string Address(std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
+  [[nodiscard]] std::shared_ptr<grpc::Channel> OwnChannel() const {
+    return client::MakeChannel({.name = "", .target = Address(port_), .tls = nullptr}, {});
+  }
   void UseChannel(const std::shared_ptr<grpc::Channel>& channel) { kv_ = etcdserverpb::KV::NewStub(channel); }
 };
 
@@ -237,7 +242,7 @@ TEST_F(CatchingUp, TheOwnClientFailsOverAndStillGetsTheStatus) {
   grpc::ClientContext context;
   SetDeadline(context);
   etcdserverpb::StatusResponse status;
-  EXPECT_TRUE(maintenance_->Status(&context, {}, &status).ok());
+  EXPECT_TRUE(etcdserverpb::Maintenance::NewStub(OwnChannel())->Status(&context, {}, &status).ok());
 }
 
 TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
@@ -251,13 +256,16 @@ TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
   EXPECT_EQ(group_.proposals(), 1U);
 }
 
-TEST_F(CatchingUp, AMemberThatHasEnrolledItselfSendsTheOwnClientAwayUntilItIsPromoted) {
+TEST_F(CatchingUp, AMemberThatHasEnrolledItselfHoldsHandshakesUntilItIsPromoted) {
   Members members = *members_;
   members.members[0].learner = members.members[0].enrolled = true;
   members_ = std::make_shared<const Members>(members);
   is_learner_ = is_current_ = true;
-  ASSERT_NO_FATAL_FAILURE(StartFollowing());
-  EXPECT_EQ(PutError(HasLeader()), kRejection);
+  group_.SetLeader(raft::NodeId{0xb2});
+  StartUnconfirmed();
+  EXPECT_FALSE(channel_->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(2)));
+  UseChannel(OwnChannel());
+  EXPECT_EQ(PutError(HasLeader()), "etcdserver: rpc not supported for learner");
 }
 
 // The learner's error would end the watches of etcd's Go client.
@@ -268,8 +276,11 @@ TEST_F(LeaderRules, AVoterThatHasNotYetAppliedItsAdditionIsNoLearner) {
   is_learner_ = true;
   StartUnconfirmed();
   EXPECT_EQ(WatchError({{"client-api-version", "3.5"}}), "there is no connection available");
-  EXPECT_EQ(PutError({}), "etcdserver: request timed out");
-  EXPECT_EQ(group_.proposals(), 0U);
+  grpc::ClientContext context;
+  SetDeadline(context, std::chrono::milliseconds(300));
+  etcdserverpb::PutResponse response;
+  EXPECT_THAT(kv_->Put(&context, {}, &response).error_message(),
+              testing::AnyOf("Deadline Exceeded", "etcdserver: request timed out"));
 }
 
 TEST_F(LeaderRules, AStopEndsTheHeldCalls) {

@@ -14,6 +14,7 @@
 #include "kv/etcd/format/export_backup.h"
 #include "kv/etcd/format/export_store.h"
 #include "kv/store/directory/disk_store_directory.h"
+#include "kv/store/schema/auth_rows.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
@@ -132,6 +133,10 @@ TEST_F(Migration, AnUnfinishedCompactionCountsAsDone) {
   EXPECT_EQ(Export("store")["key"].size(), 3U);
   const auto store = Open("store");
   EXPECT_EQ(store->compacted(), Revision{7});
+  const std::unique_ptr<WriteBatch> first_start = store->kv().NewBatch();
+  schema::PutClusterVersion(kSupportedClusterVersion, *first_start);
+  ASSERT_TRUE(store->kv().Write(*first_start).ok());
+  store->compactor().RequestAll();
   while (store->compactor().Step().value() != Compactor::NextStep::kNone) {
   }
   EXPECT_EQ(Rows(*store, Family::kRevisions).size(), 3U);

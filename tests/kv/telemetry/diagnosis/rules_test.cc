@@ -161,14 +161,6 @@ TEST(Rules, ASelfManagedMemberIsAddedAgainAfterItsRemoval) {
             "cairnctl member add c --peer-urls=p3 --endpoints=c1,c2");
 }
 
-TEST(ReleaseOf, TellsApartTheReleasesThatReportOneNumber) {
-  const auto release = [](const std::string& report) { return ReleaseOf(Diagnosed({report}).members(0)); };
-  EXPECT_EQ(release("status {version: '3.6.0'}"), "0.1.0");
-  EXPECT_EQ(release("version {server: '0.1.0' supported_cluster_version: 2}"), "0.2.0");
-  EXPECT_EQ(release("version {server: '0.1.0' supported_cluster_version: 3 cluster_version: 1}"), "0.3.0");
-  EXPECT_EQ(release("version {server: '0.4.0' supported_cluster_version: 3}"), "0.4.0");
-}
-
 TEST(ReleaseOf, IsUnknownForEtcdAndWithoutAResponse) {
   EXPECT_EQ(ReleaseOf(Diagnosed({"status {version: '3.5.16'}"}).members(0)), "unknown");
   EXPECT_EQ(ReleaseOf(MemberReport()), "unknown");

@@ -506,6 +506,7 @@ TEST_F(RawSnapshot, AnIdleSenderTimesOut) {
       call.Write(EncodeSnapshotPart(Chunk(0, kChunk)));
     ASSERT_TRUE(
         receiver.recorder.WaitFor([&](const Seen& seen) { return seen.NoticesWith("went idle") == calls; }));
+    call.Read();  // The chunk's receipt, if it came in time.
     EXPECT_FALSE(call.Read());
     ASSERT_TRUE(staging.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
   }
