@@ -11,7 +11,7 @@ class Maintenance {
   explicit Maintenance(Caller& caller) : caller_(caller) {}  // `caller` must outlive it.
 
   absl::StatusOr<pb::StatusResponse> Status(std::size_t endpoint, const CallOptions& options = {});
-  // Unimplemented on etcd, and on releases of cairn without a cluster version.
+  // Unimplemented on etcd.
   absl::StatusOr<v1::VersionResponse> Version(std::size_t endpoint, const CallOptions& options = {});
   // Hashes the history up to `revision`; 0 means all of it.
   absl::StatusOr<pb::HashKVResponse> HashKv(std::size_t endpoint, std::int64_t revision,

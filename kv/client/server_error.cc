@@ -52,6 +52,7 @@ constexpr auto kErrorsOfMembers = std::to_array<ErrorText>({
     {"too many operations in txn request", ServerError::kTooManyOperations},
     {"request is too large", ServerError::kTooLarge},
     {"can only promote a learner member which is in sync", ServerError::kLearnerNotReady},
+    {"Peer URLs already exists", ServerError::kPeerUrlExists},
 });
 
 constexpr auto kErrorsWithoutPackage = std::to_array<ErrorText>({

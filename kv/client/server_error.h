@@ -55,6 +55,7 @@ enum class ServerError : std::uint8_t {
   kTooManyOperations,
   kTooLarge,
   kLearnerNotReady,
+  kPeerUrlExists,
   kPeerPort,
 };
 

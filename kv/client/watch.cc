@@ -1,7 +1,6 @@
 #include "kv/client/watch.h"
 
 #include "kv/client/failure.h"
-#include "kv/client/retry.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client {
@@ -102,7 +101,7 @@ void Watcher::Create() {
   create.set_range_end(options_.range_end);
   create.set_start_revision(cursor_.resume_revision());
   create.set_prev_kv(options_.prev_kv);
-  // Notifications keep the cursor of a quiet watch ahead of compactions, so it also survives a crash.
+  // Notifications keep the cursor of a quiet watch ahead of any retention above their interval.
   create.set_progress_notify(true);
   create.set_fragment(true);  // Large responses come in pieces; the cursor joins them.
   stream_.Write(request);

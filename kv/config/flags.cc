@@ -47,6 +47,12 @@ constexpr auto kFeatureGates = std::to_array<FeatureGate>({
     {"TxnModeWriteWithSharedBuffer", "it tunes etcd's internals"},
 });
 
+// etcd accepts negative durations, and mostly takes them as 0.
+std::optional<std::int64_t> SignedMilliseconds(std::string_view text) {
+  if (!text.starts_with('-')) return ParseMilliseconds(text);
+  return ParseMilliseconds(text.substr(1)) ? std::optional<std::int64_t>(0) : std::nullopt;
+}
+
 }  // namespace
 
 void ExplainFeatureGates(std::string_view list, std::vector<std::string>& notices,
@@ -172,7 +178,7 @@ std::int64_t FlagValues::Number(std::string_view flag, std::int64_t fallback) co
 
 std::int64_t FlagValues::Milliseconds(std::string_view flag, std::int64_t fallback) const {
   if (!Has(flag)) return fallback;
-  const std::optional<std::int64_t> milliseconds = ParseMilliseconds(Text(flag, ""));
+  const std::optional<std::int64_t> milliseconds = SignedMilliseconds(Text(flag, ""));
   CAIRN_ASSERT(milliseconds.has_value(), "--{} was checked when it was parsed", flag);
   return *milliseconds;
 }
@@ -345,7 +351,7 @@ class FlagParser {
         }
         break;
       case FlagKind::kDuration:
-        if (!ParseMilliseconds(value)) return invalid("a duration such as 10m or 1.5s");
+        if (!SignedMilliseconds(value)) return invalid("a duration such as 10m or 1.5s");
         break;
       case FlagKind::kIgnored:
       case FlagKind::kIgnoredSwitch:

@@ -126,8 +126,9 @@ absl::Status ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
   }
   trace.collector = flags.Text("distributed-tracing-address", "localhost:4317");
   if (trace.collector.starts_with("http://") || trace.collector.starts_with("https://")) {
-    return absl::InvalidArgumentError(
-        "--distributed-tracing-address takes HOST:PORT, not a URL; spans are sent by OTLP/gRPC without TLS");
+    trace.collector.clear();  // etcd starts too.
+    settings.warnings.emplace_back(
+        "tracing is off: --distributed-tracing-address takes HOST:PORT, for OTLP/gRPC without TLS");
   }
   trace.samples_per_million = static_cast<std::uint32_t>(rate);
   trace.service_name = flags.Text("distributed-tracing-service-name", "etcd");

@@ -1,7 +1,6 @@
 #include "kv/membership/peer_caller.h"
 
 #include <absl/strings/cord.h>
-#include <fmt/format.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
@@ -12,7 +11,6 @@
 
 #include "cairn/members.pb.h"
 #include "kv/client/checked_channel.h"
-#include "kv/model/text.h"
 #include "raft/base/status.h"
 #include "raft/transport/channel.h"
 #include "raft/transport/peer_url.h"

@@ -38,9 +38,6 @@ absl::Status TimeoutLeaderFailure() {
 absl::Status TimeoutConnectionLost() {
   return absl::UnavailableError("etcdserver: request timed out, possibly due to connection lost");
 }
-absl::Status TimeoutWaitAppliedIndex() {
-  return absl::UnavailableError("etcdserver: request timed out, waiting for the applied index took too long");
-}
 absl::Status TooManyRequests() { return absl::UnknownError("etcdserver: too many requests"); }
 absl::Status Unhealthy() { return absl::UnavailableError("etcdserver: unhealthy cluster"); }
 absl::Status Corrupt() { return absl::DataLossError("etcdserver: corrupt cluster"); }

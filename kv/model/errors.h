@@ -28,8 +28,7 @@ absl::Status Stopped();
 absl::Status Timeout();
 absl::Status TimeoutLeaderFailure();   // The proposal predates the current leader's election.
 absl::Status TimeoutConnectionLost();  // Leader or quorum was unreachable.
-absl::Status TimeoutWaitAppliedIndex();
-absl::Status TooManyRequests();  // UNKNOWN on the wire, as etcd sends it.
+absl::Status TooManyRequests();        // UNKNOWN on the wire, as etcd sends it.
 absl::Status Unhealthy();
 absl::Status Corrupt();
 absl::Status Quarantined();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.

@@ -53,10 +53,6 @@ api::AuthDependencies NodeAuth::Dependencies(KvDatabase& database) const {
 }
 
 void NodeAuth::Step(const KvDatabase& database) {
-  if (const ClusterVersion version = database.cluster_version();
-      std::exchange(version_, version) != version) {
-    LogInfo("cluster version in force", {{"version", std::to_string(version)}});
-  }
   const bool enabled = database.auth()->enabled;
   if (std::exchange(enabled_, enabled) == enabled) return;
   LogInfo(enabled ? "authentication is enabled" : "authentication is disabled");

@@ -42,7 +42,6 @@ class NodeAuth {
   raft::EntryId replayed_;
   bool enabled_ = false;
   std::chrono::steady_clock::time_point next_empty_key_check_;
-  ClusterVersion version_ = kFirstClusterVersion;
 };
 
 absl::Status RequireRoot(const KvDatabase& database, const Principal& principal);

@@ -2,14 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 #include <string_view>
 
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
-#include "raft/base/status.h"
 
 namespace cairn::kv {
 

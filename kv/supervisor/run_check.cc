@@ -59,8 +59,7 @@ std::optional<std::vector<raft::EntryId>> LastEntriesOfVoters(const Situation& s
     const v1::PeerReport* const report =
         peer != nullptr && peer->time >= since ? &peer->report : situation.view.ResponseOf(*voter, since);
     if (report == nullptr) return std::nullopt;
-    entries.push_back(raft::FromWire(report->has_last_entry() ? report->last_entry()
-                                                              : report->survey().lineage().committed()));
+    entries.push_back(raft::FromWire(report->last_entry()));
   }
   return entries;
 }

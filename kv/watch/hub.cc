@@ -3,7 +3,6 @@
 #include <absl/synchronization/mutex.h>
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <optional>
 #include <utility>

@@ -45,7 +45,6 @@ struct AppendRequest {
   EntryId previous;
   std::vector<Entry> entries;
   Index commit;
-  ClusterTime time;                  // Of the leader's last entry. Only earlier releases read it.
   std::uint64_t previous_nonce = 0;  // Of the term of `previous` (raft/lineage), or 0. The core ignores it.
 };
 struct AppendReply {
@@ -62,7 +61,6 @@ struct AppendReply {
 struct HeartbeatRequest {
   Index commit;  // Capped at the receiver's match index.
   ReadRound round;
-  ClusterTime time;
 };
 struct HeartbeatReply {
   ReadRound round;  // Echoes the request.

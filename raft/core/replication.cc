@@ -30,8 +30,7 @@ void SendAppendsTo(CoreState& state, NodeId to, Progress& peer) {
     state.outbox.SendNow(to, state.term,
                          AppendRequest{.previous = {.term = *previous_term, .index = previous},
                                        .entries = {entries.begin(), entries.end()},
-                                       .commit = log.commit(),
-                                       .time = state.log.last_time()});
+                                       .commit = log.commit()});
     peer.OnSent(entries.size(), bytes, log.commit());
   }
 }
@@ -103,8 +102,7 @@ void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
     state.outbox.SendNow(id, state.term,
                          HeartbeatRequest{// Beyond its match index, the peer's log may differ.
                                           .commit = std::min(state.log.commit(), peer.match()),
-                                          .round = leader.reads.round(),
-                                          .time = state.log.last_time()});
+                                          .round = leader.reads.round()});
   }
 }
 

@@ -136,7 +136,6 @@ class FrameWriter {
     wire::AppendRequest& body = *out.mutable_append_request();
     ToWire(in.previous, *body.mutable_previous());
     body.set_commit(in.commit.value());
-    body.set_time(in.time.value());
     body.set_previous_nonce(in.previous_nonce);
     if (!in.entries.empty()) WriteEntries(in, *body.mutable_entries());
   }
@@ -152,7 +151,7 @@ class FrameWriter {
     out.mutable_payloads()->mutable_checksums()->Reserve(count);
     ProposalColumns ids(*out.mutable_proposals());
     EntryId last = in.previous;
-    ClusterTime time = in.time;
+    ClusterTime time;
     for (const Entry& entry : in.entries) {
       CAIRN_ASSERT(entry.id.index == Next(last.index), "a gap: index={} after={}", entry.id.index,
                    last.index);
@@ -178,7 +177,6 @@ class FrameWriter {
     wire::HeartbeatRequest& body = *out.mutable_heartbeat_request();
     body.set_commit(in.commit.value());
     body.set_round(in.round.value());
-    body.set_time(in.time.value());
   }
 
   void WriteBody(const HeartbeatReply& in, wire::PeerMessage& out) {
@@ -274,7 +272,7 @@ class PeerMessageReader {
   }
 
   static HeartbeatRequest Body(const wire::HeartbeatRequest& in) {
-    return {.commit = Index{in.commit()}, .round = ReadRound{in.round()}, .time = ClusterTime{in.time()}};
+    return {.commit = Index{in.commit()}, .round = ReadRound{in.round()}};
   }
 
   static ReadIndexReply Body(const wire::ReadIndexReply& in) {
@@ -285,13 +283,12 @@ class PeerMessageReader {
     AppendRequest out{.previous = FromWire(in.previous()),
                       .entries = {},
                       .commit = Index{in.commit()},
-                      .time = ClusterTime{in.time()},
                       .previous_nonce = in.previous_nonce()};
-    CAIRN_RETURN_IF_ERROR(ReadEntries(in.entries(), out));
+    CAIRN_RETURN_IF_ERROR(ReadEntries(in.entries(), ClusterTime{in.time()}, out));
     return Core(std::move(out));
   }
 
-  absl::Status ReadEntries(const wire::Entries& in, AppendRequest& out) {
+  absl::Status ReadEntries(const wire::Entries& in, ClusterTime time, AppendRequest& out) {
     const int count = in.kinds_size();
     if (in.term_steps_size() != count || in.time_steps_size() != count ||
         in.proposals().origin_of_size() != count) {
@@ -305,7 +302,6 @@ class PeerMessageReader {
     CAIRN_ASSIGN_OR_RETURN(std::vector<Payload> payloads, ReadPayloads(in.payloads(), count));
     out.entries.reserve(ids.size());
     EntryId id = out.previous;
-    ClusterTime time = out.time;
     for (int i = 0; i < count; ++i) {
       if (in.kinds(i) > static_cast<std::uint32_t>(EntryKind::kMembership)) {
         return Malformed("an entry of an unknown kind");

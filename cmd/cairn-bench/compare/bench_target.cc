@@ -7,7 +7,6 @@
 #include <chrono>
 #include <fstream>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "cmd/cairn-bench/load/process_usage.h"
@@ -15,25 +14,16 @@
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/ports.h"
 #include "jepsen/cluster/process.h"
-#include "kv/client/server_error.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
-namespace {
 
-absl::Status IgnoreAlreadyExists(const absl::Status& status) {
-  return IsError(status, kv::client::ServerError::kUserExists) ||
-                 IsError(status, kv::client::ServerError::kRoleExists)
-             ? absl::OkStatus()
-             : status;
-}
-
-// Idempotent.
-absl::Status SetUpAuth(kv::client::Auth& auth) {
-  CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.UserAdd("root", std::nullopt).status()));
-  CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.UserAdd(kLoadUser, kLoadPassword).status()));
+absl::Status EnableAuthForLoads(kv::client::Client& root) {
+  kv::client::Auth& auth = root.auth();
+  CAIRN_RETURN_IF_ERROR(auth.UserAdd("root", std::nullopt).status());
+  CAIRN_RETURN_IF_ERROR(auth.UserAdd(kLoadUser, kLoadPassword).status());
   for (const char* name : {"root", kLoadUser}) {
-    CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.RoleAdd(name).status()));
+    CAIRN_RETURN_IF_ERROR(auth.RoleAdd(name).status());
     CAIRN_RETURN_IF_ERROR(auth.UserGrantRole(name, name).status());
   }
   authpb::Permission all_keys;
@@ -42,19 +32,6 @@ absl::Status SetUpAuth(kv::client::Auth& auth) {
   all_keys.set_range_end(std::string(1, '\0'));
   CAIRN_RETURN_IF_ERROR(auth.RoleGrantPermission(kLoadUser, all_keys).status());
   return auth.Enable().status();
-}
-
-}  // namespace
-
-absl::Status EnableAuthForLoads(kv::client::Client& root, std::chrono::seconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  // A new cluster rejects auth changes until it has agreed on its cluster version.
-  while (true) {
-    absl::Status status = SetUpAuth(root.auth());
-    if (status.ok() || absl::IsUnimplemented(status) || std::chrono::steady_clock::now() >= deadline)
-      return status;
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  }
 }
 
 namespace {
@@ -215,7 +192,7 @@ absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
   CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kServerTimeout));
   if (options.secure) {
-    CAIRN_RETURN_IF_ERROR(EnableAuthForLoads(cluster->client(), kServerTimeout));
+    CAIRN_RETURN_IF_ERROR(EnableAuthForLoads(cluster->client()));
     CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kServerTimeout));  // Until every member has applied that.
   }
   return cluster;

@@ -53,6 +53,6 @@ inline constexpr char kLoadUser[] = "bench";
 inline constexpr char kLoadPassword[] = "bench";
 
 // Creates that user with access to all keys, and enables authentication. `root` has root's certificate.
-absl::Status EnableAuthForLoads(kv::client::Client& root, std::chrono::seconds timeout);
+absl::Status EnableAuthForLoads(kv::client::Client& root);
 
 }  // namespace cairn::bench

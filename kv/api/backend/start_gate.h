@@ -44,6 +44,7 @@ class StartGate : public std::enable_shared_from_this<StartGate> {
 
   // Whether other members serve while this one does not.
   void SetCatchingUp(bool catches_up) { catches_up_ = catches_up; }
+  [[nodiscard]] bool catches_up() const { return catches_up_; }
 
   // `leaderless` is how long the member has lacked a leader.
   void Hold(Call call, Clock::duration leaderless) ABSL_LOCKS_EXCLUDED(mu_);

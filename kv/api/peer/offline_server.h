@@ -22,7 +22,7 @@ class OfflinePeerServer {
   OfflinePeerServer();
   ~OfflinePeerServer();
 
-  // Without this, peers get UNIMPLEMENTED, and take the member for a running one of an earlier release.
+  // Without this, peers get UNIMPLEMENTED, and take the member for a running one without --self-managed.
   void RejectOtherCallsWith(absl::Status status) { other_calls_ = std::move(status); }  // Before Start().
 
   // `serve` takes a Request and returns a StatusOr of the response. It runs on many threads, and may block.

@@ -133,7 +133,7 @@ class PeerServicesImpl final : public PeerServices {
           "member in its place ('cairnctl member replace {:x} NEW-URL')",
           member->id, JoinText(urls, ","), member->id));
     }
-    const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
+    const ClusterVersion supported = request.supported_cluster_version();
     if (const ClusterVersion needed = backend_.deps.cluster.version(); supported < needed) {
       return absl::FailedPreconditionError(
           fmt::format("the cluster has version {}, and the joining binary supports only {}: upgrade it",

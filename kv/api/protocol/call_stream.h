@@ -60,7 +60,8 @@ struct ClientConnection {
   }
 
   std::string address;
-  bool is_own_client = false;              // cairn's, without a proxy between.
+  bool is_own_client = false;              // cairn's, without an HTTP/2 proxy between.
+  bool should_reconnect = false;           // Behind a TCP balancer, that leads to another member.
   std::optional<std::string> common_name;  // Of a certificate that may identify the user.
   std::string last_user;                   // For calls that are rejected before they are authenticated.
   raft::Flow last_flow;                    // For calls that wait before they are authenticated.

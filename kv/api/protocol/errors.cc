@@ -44,7 +44,6 @@ absl::Status ToEtcdError(const absl::Status& status) {
 }
 
 absl::Status DeadlinePassed() { return absl::DeadlineExceededError("context deadline exceeded"); }
-absl::Status WatchCanceled() { return absl::CancelledError("etcdserver: watch canceled"); }
 absl::Status RequestCanceled() { return absl::CancelledError("etcdserver: request canceled"); }
 absl::Status InvalidClientApiVersion() {
   return absl::InvalidArgumentError("etcdserver: invalid client api version");

@@ -13,7 +13,6 @@ namespace cairn::kv::api {
 absl::Status ToEtcdError(const absl::Status& status);
 
 absl::Status DeadlinePassed();
-absl::Status WatchCanceled();
 absl::Status RequestCanceled();
 absl::Status InvalidClientApiVersion();
 absl::Status TransferTookTooLong();

@@ -87,6 +87,7 @@ void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_vie
                        .fails_over = call.metadata.require_leader && call.connection->is_own_client,
                        .cancelled = &cancelled,
                        .resume = std::move(resume)};
+  if (held.fails_over && backend.start_gate->catches_up()) call.connection->should_reconnect = true;
   if (!call.metadata.require_leader) {
     if (!is_unlisted && !NeedsQuorum(backend, method, request))
       held.leaderless_limit = backend.options.min_stream_grace;

@@ -29,8 +29,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPeerProbeTimeout{1000};
 constexpr std::chrono::milliseconds kPeerReportTimeout{2000};  // The peer probes too, and counts watchers.
-constexpr std::chrono::milliseconds kPeerStatusTimeout{500};
-constexpr std::chrono::milliseconds kSizeScanTimeout{2000};  // From the start of the diagnosis.
+constexpr std::chrono::milliseconds kSizeScanTimeout{2000};    // From the start of the diagnosis.
 
 // REQUIRES: `reports` has the member.
 cairn::v1::MemberReport& ReportFor(diagnosis::Reports& reports, std::uint64_t member) {
@@ -118,29 +117,18 @@ std::vector<PeerTarget> ProbePeers(const Backend& backend, PeerCaller& caller, d
   return reached;
 }
 
-void FetchPeerReports(const Backend& backend, PeerCaller& caller, const std::vector<PeerTarget>& peers,
-                      const Principal& client, diagnosis::Reports& reports) {
+void FetchPeerReports(PeerCaller& caller, const std::vector<PeerTarget>& peers, const Principal& client,
+                      diagnosis::Reports& reports) {
   cairn::v1::DiagnoseRequest request;
   request.set_user(client.user);
   request.set_login_revision(client.login_revision);
-  std::vector<PeerTarget> older;
   for (const auto& [target, result] : CallMembers<cairn::v1::DiagnoseResponse>(
            caller, peers, {.path = kDiagnosePath, .message = request, .timeout = kPeerReportTimeout})) {
     if (result.ok()) {
       diagnosis::FillGaps(result->members(), reports);
-    } else if (absl::IsUnimplemented(result.status())) {
-      older.push_back(target);
     } else {
       ReportFor(reports, target.member).set_error(PeerCallError(target, result.status()));
     }
-  }
-  if (backend.access.state()->enabled) return;  // Status cannot name a user on the peer port.
-  for (const auto& [target, result] :
-       CallMembers<etcdserverpb::StatusResponse>(caller, older,
-                                                 {.path = "/etcdserverpb.Maintenance/Status",
-                                                  .message = etcdserverpb::StatusRequest(),
-                                                  .timeout = kPeerStatusTimeout})) {
-    if (result.ok()) *ReportFor(reports, target.member).mutable_status() = *result;
   }
 }
 
@@ -248,7 +236,7 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   *details.mutable_quotas() = DescribeQuotas(backend_);
   if (IsRoot(client) && details.corruption().empty()) FindNearMisses(backend_, *details.mutable_quotas());
   if (ask_peers) {
-    FetchPeerReports(backend_, caller, peers, client, reports);
+    FetchPeerReports(caller, peers, client, reports);
     if (IsRoot(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);
   }
   if (!IsRoot(client)) WithholdOrigins(reports);

@@ -11,7 +11,6 @@
 
 #include "kv/client/server_error.h"
 #include "kv/etcd/compare/rows.h"
-#include "kv/model/errors.h"
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"

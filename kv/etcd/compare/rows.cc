@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "kv/auth/errors.h"
 #include "kv/client/server_error.h"
 #include "kv/model/text.h"
 #include "raft/base/checksum.h"

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "kv/model/errors.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::etcd::takeover {

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "kv/api/services/migration_service.h"
-#include "kv/auth/errors.h"
 #include "kv/etcd/takeover/cutover.h"
 #include "kv/etcd/takeover/fence.h"
 #include "kv/model/errors.h"

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "kv/api/access/phase_table.h"
-#include "kv/auth/errors.h"
 #include "kv/etcd/takeover/change_feed.h"
 #include "kv/etcd/takeover/cutover.h"
 #include "kv/etcd/takeover/fence.h"

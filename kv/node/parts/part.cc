@@ -5,7 +5,6 @@
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/apply/kv_result.h"
 #include "kv/integrity/repair/source_search.h"
-#include "raft/base/status.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::node {

@@ -60,8 +60,12 @@ absl::StatusOr<std::vector<Reclaimer::FamilySize>> Reclaimer::MeasureIndex(Order
 }
 
 Reclaimer::Reclaimer(OrderedKv& kv, const StoreOptions& options, Survivors survivors,
-                     std::vector<FamilySize> index, Mode mode)
-    : kv_(kv), options_(options), survivors_(std::move(survivors)), index_(std::move(index)), mode_(mode) {}
+                     std::vector<FamilySize> index, bool everything)
+    : kv_(kv),
+      options_(options),
+      survivors_(std::move(survivors)),
+      index_(std::move(index)),
+      everything_(everything) {}
 
 bool Reclaimer::IsPinned() const { return files_.HasSnapshotUpTo(last_write_); }
 
@@ -105,7 +109,7 @@ absl::StatusOr<Outcome> Reclaimer::Step(Room room, std::uint64_t tick) {
                      });
   }
   const bool may_write = tick >= retry_tick_;
-  const Goal goal{.room = room.bytes, .everything = mode_.everything || room.disk_is_low};
+  const Goal goal{.room = room.bytes, .everything = everything_ || room.disk_is_low};
   CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, ChooseAndWork(goal, pinned, may_write));
   waits_for_snapshot_ = pinned && outcome == Outcome::kPinned;
   if (outcome == Outcome::kLacksSpace && may_write) retry_tick_ = tick + kTicksBeforeRetry;
@@ -131,7 +135,7 @@ absl::StatusOr<Outcome> Reclaimer::ChooseAndWork(const Goal& goal, bool pinned, 
     return Outcome::kWorked;
   }
   if (std::ranges::any_of(tables, IsBusy)) return Outcome::kEngineIsBusy;
-  if (!mode_.everything || pinned) return Outcome::kEnded;
+  if (!everything_ || pinned) return Outcome::kEnded;
   return MergeSmallTables(kv_, options_);
 }
 

@@ -22,10 +22,6 @@ namespace cairn::kv {
 // records that are gone.
 class Reclaimer {
  public:
-  struct Mode {
-    bool everything = false;  // For a defragmentation.
-  };
-
   // The size of `index`, `versions` or `lease` when the scan began.
   struct FamilySize {
     Family family;
@@ -37,7 +33,7 @@ class Reclaimer {
   static absl::StatusOr<std::vector<FamilySize>> MeasureIndex(OrderedKv& kv);
 
   Reclaimer(OrderedKv& kv, const StoreOptions& options, Survivors survivors, std::vector<FamilySize> index,
-            Mode mode);
+            bool everything);
 
   // Reads one table that has dead records beside live ones of unknown size. Returns false if there is none.
   absl::StatusOr<bool> MeasureOneTable(Room room);
@@ -48,7 +44,7 @@ class Reclaimer {
   [[nodiscard]] bool IsPinned() const;
   // Of the records, in the tables as they are now.
   [[nodiscard]] absl::StatusOr<std::uint64_t> DeadBytes() const;
-  [[nodiscard]] bool takes_everything() const { return mode_.everything; }
+  [[nodiscard]] bool takes_everything() const { return everything_; }
 
  private:
   struct Weighed : TableFile {
@@ -76,7 +72,7 @@ class Reclaimer {
   const StoreOptions& options_;
   const Survivors survivors_;
   std::vector<FamilySize> index_;  // The families that are not yet rewritten.
-  const Mode mode_;
+  const bool everything_;          // For a defragmentation.
   const std::uint64_t last_write_ = files_.last_write();
   // By first and last key, because each step weighs all tables.
   mutable std::map<std::pair<std::string, std::string>, LiveRecords::Totals> live_;

@@ -109,7 +109,7 @@ absl::StatusOr<Steps::Result> Steps::ContinueScan(bool requested, const Facts& f
       const bool everything = requested || std::ranges::any_of(reclaimers_, &Reclaimer::takes_everything);
       if (reclaimers_.size() == 2) reclaimers_.pop_back();
       reclaimers_.emplace_back(kv_, options_, std::move(scan_->walk).TakeSurvivors(), scan_->index,
-                               Reclaimer::Mode{.everything = everything});
+                               everything);
       // This write separates later snapshots from those that pin the reclaimer.
       CAIRN_RETURN_IF_ERROR(StoreProgress());
     }

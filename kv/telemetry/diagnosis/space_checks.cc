@@ -202,13 +202,8 @@ void CheckPrefixUsage(const cairn::v1::QuotaUsage& quota, const Commands& comman
            fmt::format("It has {} and {}{} keys. {} of its {} requests failed for lack of space.", bytes,
                        quota.keys(), quota.limit_keys() > 0 ? fmt::format(" of {}", quota.limit_keys()) : "",
                        quota.rejections(), quota.requests()),
-       .advice =
-           quota.has_live_bytes()
-               ? "Raise the quota, or delete keys. Deleted and overwritten values count as history until a "
-                 "compaction, which `cairnctl compaction` starts at once."
-               : "Raise the quota, or have root run `cairnctl compaction --latest` after any deletion. Until "
-                 "the upgrade is "
-                 "finished, deleted and overwritten values count in full.",
+       .advice = "Raise the quota, or delete keys. Deleted and overwritten values count as history until a "
+                 "compaction, which `cairnctl compaction` starts at once.",
        .command = commands.Ctl("quota list")});
 }
 

@@ -10,8 +10,7 @@ namespace cairn::raft {
 namespace {
 
 Frame Append32Puts() {
-  AppendRequest append{
-      .previous = {.term = Term{3}, .index = Index{1000}}, .entries = {}, .commit = {}, .time = {}};
+  AppendRequest append{.previous = {.term = Term{3}, .index = Index{1000}}, .entries = {}, .commit = {}};
   for (std::uint64_t i = 0; i < 32; ++i) {
     append.entries.push_back({.id = {.term = Term{3}, .index = Index{1001 + i}},
                               .kind = EntryKind::kCommand,

@@ -150,22 +150,6 @@ TEST_F(Compaction, NotifiesWaitersWhenDone) {
   EXPECT_TRUE(told);
 }
 
-TEST_F(Compaction, PassesAFailureToWaiters) {
-  member_.Put("a", "1");
-  member_.Put("a", "2");
-  const auto batch = store_directory_.current().NewBatch();
-  batch->Put(Family::kMeta, schema::kFormatRow, "damaged");
-  ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
-  absl::Status before;
-  member_.database().WhenCompacted(Revision{3},
-                                   [&before](absl::Status status) { before = std::move(status); });
-  ASSERT_TRUE(member_.Compact(3).ok());
-  EXPECT_EQ(before.code(), absl::StatusCode::kDataLoss) << before;
-  absl::Status after;
-  member_.database().WhenCompacted(Revision{3}, [&after](absl::Status status) { after = std::move(status); });
-  EXPECT_EQ(after, before);
-}
-
 TEST_F(Compaction, CancellingFailsCurrentAndFutureWaiters) {
   member_.Put("a", "1");
   ASSERT_TRUE(member_.Compact(2).ok());
@@ -283,6 +267,22 @@ TEST_F(SteppedCompaction, OldReadsFailAtOnceThoughNothingHasBeenRemoved) {
   EXPECT_EQ(Records(), 30U);
   EXPECT_NE(Values(19).find("compacted"), std::string::npos);
   EXPECT_EQ(Values(20), "18 16 17 ");
+}
+
+TEST_F(SteppedCompaction, PassesAFailureToWaiters) {
+  Open();
+  Fill();
+  Compact(20);
+  const auto batch = store_directory_.current().NewBatch();
+  batch->Put(Family::kMeta, schema::kFormatRow, "damaged");
+  ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
+  absl::Status before;
+  store_->WhenCompacted(Revision{20}, [&before](absl::Status status) { before = std::move(status); });
+  worker_->RunAll();
+  EXPECT_EQ(before.code(), absl::StatusCode::kDataLoss) << before;
+  absl::Status after;
+  store_->WhenCompacted(Revision{20}, [&after](absl::Status status) { after = std::move(status); });
+  EXPECT_EQ(after, before);
 }
 
 TEST_F(SteppedCompaction, AViewTakenBeforeSeesItsStateThroughout) {

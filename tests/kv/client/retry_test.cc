@@ -142,6 +142,7 @@ TEST(ServerErrors, AreThoseOfTheMember) {
       {errors::TooManyOps(), kTooManyOperations},
       {errors::RequestTooLarge(), kTooLarge},
       {errors::LearnerNotReady(), kLearnerNotReady},
+      {errors::PeerUrlExists(), kPeerUrlExists},
       {errors::EmptyKey(), kOther},
       {absl::UnavailableError("a proxy says: etcdserver: no leader"), kNone}};
   for (const auto& [status, error] : named) EXPECT_EQ(ErrorOf(status), error) << status;

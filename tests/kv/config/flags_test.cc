@@ -230,7 +230,7 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   EXPECT_EQ(milliseconds("250ms"), 250);
   EXPECT_EQ(milliseconds("0"), 0);
   EXPECT_EQ(milliseconds("5us"), 1);
-  for (const char* text : {"5", "-1s", "m", "1y", "", "inf", "nans", "1e99h"}) {
+  for (const char* text : {"5", "--1s", "m", "1y", "", "inf", "nans", "1e99h"}) {
     EXPECT_THAT(FlagError({std::string("--watch-progress-notify-interval=") + text}),
                 HasSubstr("not a duration"));
   }

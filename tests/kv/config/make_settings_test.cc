@@ -55,6 +55,7 @@ TEST(Settings, KeepaliveFlagsHaveEtcdsMeaning) {
   EXPECT_THAT(times("1m", "30s", "3s"), ElementsAre(5000, 30'000, 3000));
   EXPECT_THAT(times("1ns", "30s", "0s"), ElementsAre(1, 7'200'000, 20'000));
   EXPECT_THAT(times("1s", "1ms", "2562047h"), ElementsAre(1000, 1000, 31'536'000'000));
+  EXPECT_THAT(times("-1s", "-1s", "-1s"), ElementsAre(5000, 7'200'000, 20'000));
 }
 
 TEST(Settings, AStreamLimitOutOfRangeGivesTheHighest) {
@@ -94,19 +95,21 @@ TEST(Settings, FeatureGatesAreExplainedAndNeverRejected) {
 
 TEST(Settings, TracingIsCheckedOnlyWhenItIsOn) {
   for (const std::string bad :
-       {"--distributed-tracing-sampling-rate=1000001", "--distributed-tracing-sampling-rate=-1",
-        "--distributed-tracing-address=https://collector"}) {
+       {"--distributed-tracing-sampling-rate=1000001", "--distributed-tracing-sampling-rate=-1"}) {
     EXPECT_TRUE(Make({bad}).ok()) << bad;
     EXPECT_THAT(Make({"--enable-distributed-tracing", bad}).status().ToString(),
                 HasSubstr(bad.substr(0, bad.find('='))));
   }
+  const Settings off =
+      Make({"--enable-distributed-tracing", "--distributed-tracing-address=https://collector"}).value();
+  EXPECT_EQ(off.trace.collector, "");
+  EXPECT_THAT(off.warnings, testing::Contains(HasSubstr("tracing is off")));
 }
 
 TEST(Settings, MalformedNumbersAreRejectedByName) {
   for (const std::string bad :
-       {"--distributed-tracing-sampling-rate=0.01",
-        "--warning-unary-request-duration=", "--experimental-warning-apply-duration=7",
-        "--warning-apply-duration=-1s", "--auth-token-ttl=5m", "--bcrypt-cost="}) {
+       {"--distributed-tracing-sampling-rate=0.01", "--warning-unary-request-duration=",
+        "--experimental-warning-apply-duration=7", "--auth-token-ttl=5m", "--bcrypt-cost="}) {
     EXPECT_THAT(ParseFlags(std::vector{bad}, {}).status().ToString(),
                 HasSubstr(bad.substr(0, bad.find('=')) + " is '"));
   }

@@ -81,7 +81,6 @@ TEST(Core, ClusterTimeNeverFallsInTheLog) {
   EXPECT_EQ(output.entries[0].time, ClusterTime{50});
   EXPECT_EQ(output.entries[1].time, ClusterTime{50});
   EXPECT_EQ(output.entries[2].time, ClusterTime{70});
-  EXPECT_EQ(AppendsTo(NodeId{2}, output).front()->time, ClusterTime{70});
 }
 
 // Leases of term 2 count from 100, and a jump to 5000 would end them early.
@@ -95,8 +94,7 @@ TEST(Core, ANewLeaderDoesNotKeepTheTimeOfADiscardedEntry) {
                       .proposal = {},
                       .payload = {}};
     core.Step(NodeId{2},
-              {.term = term,
-               .body = AppendRequest{.previous = {}, .entries = {entry}, .commit = {}, .time = time}});
+              {.term = term, .body = AppendRequest{.previous = {}, .entries = {entry}, .commit = {}}});
   }
   static_cast<void>(core.TakeOutput());
   for (int i = 0; i < 60; ++i) core.Tick();
@@ -150,16 +148,15 @@ TEST(Core, AFollowerRejectsAnAppendInWhichTimeFalls) {
               .time = ClusterTime{90},
               .proposal = {},
               .payload = {}};
-  core.Step(NodeId{2}, {.term = Term{1},
-                        .body = AppendRequest{.previous = {}, .entries = {first}, .commit = {}, .time = {}}});
+  core.Step(NodeId{2},
+            {.term = Term{1}, .body = AppendRequest{.previous = {}, .entries = {first}, .commit = {}}});
   Entry second{.id = {.term = Term{1}, .index = Index{2}},
                .kind = EntryKind::kEmpty,
                .time = ClusterTime{80},
                .proposal = {},
                .payload = {}};
-  core.Step(NodeId{2},
-            {.term = Term{1},
-             .body = AppendRequest{.previous = first.id, .entries = {second}, .commit = {}, .time = {}}});
+  core.Step(NodeId{2}, {.term = Term{1},
+                        .body = AppendRequest{.previous = first.id, .entries = {second}, .commit = {}}});
   EXPECT_EQ(core.status().last.index, Index{1});
 }
 
@@ -330,10 +327,9 @@ TEST(Core, CommitIsCappedByTheLastVerifiedEntry) {
                              .entries = {entry(1, 1), entry(2, 1), entry(3, 2)},
                              .applied = {}});
   // When the leader of term 4, which committed three other entries, sends the one before the tail once more,
-  core.Step(NodeId{2},
-            {.term = Term{4},
-             .body = AppendRequest{
-                 .previous = entry(1, 1).id, .entries = {entry(2, 1)}, .commit = Index{3}, .time = {}}});
+  core.Step(NodeId{2}, {.term = Term{4},
+                        .body = AppendRequest{
+                            .previous = entry(1, 1).id, .entries = {entry(2, 1)}, .commit = Index{3}}});
   // then the tail stays, uncommitted.
   EXPECT_EQ(core.status().commit, Index{2});
   EXPECT_EQ(core.status().last.index, Index{3});
@@ -353,8 +349,7 @@ RaftMessage Garbage(Rng& rng) {
       message.body = VoteReply{rng.Chance(1, 2), rng.Chance(1, 2)};
       break;
     case 2: {
-      AppendRequest append{
-          .previous = id(), .entries = {}, .commit = index(), .time = ClusterTime{rng.Below(100)}};
+      AppendRequest append{.previous = id(), .entries = {}, .commit = index()};
       Index next = Next(append.previous.index);
       for (std::uint64_t i = 0; i < rng.Below(4); ++i) {
         Entry entry{.id = {.term = term(), .index = rng.Chance(1, 10) ? index() : next},
@@ -372,7 +367,7 @@ RaftMessage Garbage(Rng& rng) {
       message.body = AppendReply{rng.Chance(1, 2), index(), index(), id()};
       break;
     case 4:
-      message.body = HeartbeatRequest{index(), ReadRound{rng.Below(5)}, ClusterTime{rng.Below(100)}};
+      message.body = HeartbeatRequest{index(), ReadRound{rng.Below(5)}};
       break;
     case 5:
       message.body = HeartbeatReply{ReadRound{rng.Below(5)}};

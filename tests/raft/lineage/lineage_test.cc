@@ -138,14 +138,14 @@ TEST(Lineage, TheOwnLogOutranksTheRecord) {
 TEST(Lineage, AnAppendContradictsOnlyCommittedEntries) {
   Log leader = OneTerm(3, 7);
   AddTerm(leader, 2, 1, 8);
-  const AppendRequest append{.previous = leader[2].id, .entries = {leader[3]}, .commit = {}, .time = {}};
+  const AppendRequest append{.previous = leader[2].id, .entries = {leader[3]}, .commit = {}};
   EXPECT_FALSE(TrackerOf(OneTerm(5, 7), 3).Contradicts(append));
   EXPECT_TRUE(TrackerOf(OneTerm(5, 7), 4).Contradicts(append));
 }
 
 TEST(Lineage, AnAppendAfterTheSameTermAndIndexOfAnotherLeaderContradicts) {
   const Log log = OneTerm(3, 7);
-  AppendRequest append{.previous = log.back().id, .entries = {}, .commit = {}, .time = {}};
+  AppendRequest append{.previous = log.back().id, .entries = {}, .commit = {}};
   append.previous_nonce = TrackerOf(log, 3).NonceOf(Term{1});
   EXPECT_FALSE(TrackerOf(log, 3).Contradicts(append));
   EXPECT_TRUE(TrackerOf(OneTerm(3, 8), 3).Contradicts(append));

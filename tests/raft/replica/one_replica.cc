@@ -148,8 +148,7 @@ void OneReplica::Follow(Term term, std::vector<Entry> entries, Index commit, Nod
                                               ? (entries.empty() ? status.last : EntryId{})
                                               : status.last,
                               .entries = std::move(entries),
-                              .commit = commit,
-                              .time = {}});
+                              .commit = commit});
   Settle();
 }
 

@@ -36,11 +36,10 @@ TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextFrame) {
   const auto append = [&](std::vector<Entry> entries, Index commit) {
     node.peers.flushes = 0;
     node.peers.sent.clear();
-    node.DeliverInTerm(kPeer, Term{1},
-                       AppendRequest{.previous = node.replica.core().status().last,
-                                     .entries = std::move(entries),
-                                     .commit = commit,
-                                     .time = {}});
+    node.DeliverInTerm(
+        kPeer, Term{1},
+        AppendRequest{
+            .previous = node.replica.core().status().last, .entries = std::move(entries), .commit = commit});
     node.Settle();
     EXPECT_THAT(node.Sent<AppendReply>(kPeer), SizeIs(1));
   };
@@ -58,7 +57,7 @@ TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextFrame) {
   EXPECT_EQ(node.peers.flushes, 1);
   node.DeliverInTerm(
       kPeer, Term{1},
-      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}, .time = {}});
+      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}});
   node.Settle();
   EXPECT_EQ(node.peers.flushes, 2);
 }
@@ -71,8 +70,7 @@ TEST(Replica, AFollowerWithALaggingDiskDropsEntriesButNotHeartbeats) {
         kPeer, Term{1},
         AppendRequest{.previous = node.replica.core().status().last,
                       .entries = {CommandEntry(Term{1}, Index{index}, {}, std::string(150, 'x'))},
-                      .commit = {},
-                      .time = {}});
+                      .commit = {}});
   };
   append(1);
   node.peers.sent.clear();
@@ -217,14 +215,13 @@ TEST(Replica, AFollowerWhoseDiskHangsDoesNotCampaignAndItsResponsesDoNotPileUp) 
   node.Follow(Term{1});
   node.DeliverInTerm(
       kPeer, Term{1},
-      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}, .time = {}});
+      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}});
   node.peers.sent.clear();
   for (int i = 0; i < 200; ++i) {
     node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});
     node.DeliverInTerm(
         kPeer, Term{1},
-        AppendRequest{
-            .previous = {.term = Term{1}, .index = Index{1}}, .entries = {}, .commit = {}, .time = {}});
+        AppendRequest{.previous = {.term = Term{1}, .index = Index{1}}, .entries = {}, .commit = {}});
     node.Tick();
   }
   node.Tick(60);
@@ -243,8 +240,7 @@ TEST(Replica, AFollowerWhoseDiskHangsStillLearnsWhatTheOthersCommit) {
         kPeer, Term{1},
         AppendRequest{.previous = {.term = Term{previous == 0 ? 0u : 1u}, .index = Index{previous}},
                       .entries = std::move(entries),
-                      .commit = Index{commit},
-                      .time = {}});
+                      .commit = Index{commit}});
   };
   append(0, {CommandEntry(Term{1}, Index{1})}, 0);
   node.Tick(100);
@@ -260,7 +256,7 @@ TEST(Replica, AFollowerWhoseDiskHangsGivesNoPreVote) {
   node.Follow(Term{1});
   node.DeliverInTerm(
       kPeer, Term{1},
-      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}, .time = {}});
+      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}});
   node.Tick(100);
   const auto ask = [&node] {
     node.peers.sent.clear();

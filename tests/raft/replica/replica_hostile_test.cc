@@ -40,12 +40,11 @@ TEST(Replica, AContradictingEntryIsCountedAndFailsItsProposalAsUnknown) {
                           .body = AppendRequest{.previous = {},
                                                 .entries = {CommandEntry(Term{1}, Index{1}, not_yet),
                                                             CommandEntry(Term{1}, Index{2}, ours)},
-                                                .commit = {},
-                                                .time = {}}}});
+                                                .commit = {}}}});
   node.Turn();  // Hears of the leader, and forwards.
   ASSERT_THAT(node.Sent<ForwardedProposals>(kPeer), SizeIs(1));
   node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {ours}, .overloaded = false});
-  node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{.commit = Index{2}, .round = {}, .time = {}});
+  node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{.commit = Index{2}, .round = {}});
 
   EXPECT_EQ(queued->calls, 1);
   EXPECT_EQ(queued->error(), RaftError::kUnknown);
@@ -124,7 +123,7 @@ class HostileRun {
       case 2:
         return AppendReply{rng_.Chance(2, 3), SomeIndex(), SomeIndex(), SomeId()};
       case 3:
-        return HeartbeatRequest{SomeIndex(), ReadRound{rng_.Below(5)}, ClusterTime{rng_.Below(100)}};
+        return HeartbeatRequest{SomeIndex(), ReadRound{rng_.Below(5)}};
       case 4:
         return HeartbeatReply{ReadRound{rng_.Below(5)}};
       case 5:
@@ -142,14 +141,12 @@ class HostileRun {
 
   AppendRequest SomeAppend() {
     const CoreStatus status = node_.replica.core().status();
-    AppendRequest append{.previous = rng_.Chance(2, 3) ? status.last : SomeId(),
-                         .entries = {},
-                         .commit = SomeIndex(),
-                         .time = status.time};
+    AppendRequest append{
+        .previous = rng_.Chance(2, 3) ? status.last : SomeId(), .entries = {}, .commit = SomeIndex()};
     EntryId next{.term = node_.term(), .index = Next(append.previous.index)};
     for (std::uint64_t i = 0; i < rng_.Below(4); ++i) {
       append.entries.push_back(CommandEntry(next.term, next.index, SomeProposal()));
-      append.entries.back().time = append.time;
+      append.entries.back().time = status.time;
       if (rng_.Chance(1, 10)) append.entries.back().kind = static_cast<EntryKind>(rng_.Below(3));
       next.index = Next(next.index);
     }

@@ -70,11 +70,10 @@ TEST(Replica, AMemberOfAnOverwrittenChangeIsDropped) {
   };
   const Entry first = CommandEntry(Term{1}, Index{1});
   node.Follow(Term{1}, {first, CommandEntry(Term{1}, Index{2}), change(Term{1}, Index{3}, NodeId{4})});
-  node.DeliverInTerm(kOther, Term{2},
-                     AppendRequest{.previous = first.id,
-                                   .entries = {change(Term{2}, Index{2}, NodeId{5})},
-                                   .commit = Index{2},
-                                   .time = {}});
+  node.DeliverInTerm(
+      kOther, Term{2},
+      AppendRequest{
+          .previous = first.id, .entries = {change(Term{2}, Index{2}, NodeId{5})}, .commit = Index{2}});
   node.Settle();
   std::vector<std::uint64_t> ids;
   for (const PeerPort::Peer& peer : node.peers.peers) ids.push_back(peer.id.value());

@@ -124,7 +124,7 @@ TEST(Replica, AForwardOfAnEarlierTermIsSentAgainOnceALaterTermCommits) {
   node.Follow(Term{2}, {CommandEntry(Term{2}, Index{1})}, Index{0}, kOther);
   node.Turn();
   EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(0));
-  node.DeliverInTerm(kOther, Term{2}, HeartbeatRequest{.commit = Index{1}, .round = {}, .time = {}});
+  node.DeliverInTerm(kOther, Term{2}, HeartbeatRequest{.commit = Index{1}, .round = {}});
   node.Turn();
   EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
 
@@ -139,8 +139,7 @@ TEST(Replica, AForwardOfAnEarlierTermIsSentAgainOnceALaterTermCommits) {
   node.DeliverInTerm(kOther, Term{2},
                      AppendRequest{.previous = {.term = Term{2}, .index = Index{1}},
                                    .entries = {CommandEntry(Term{2}, Index{2}, id)},
-                                   .commit = Index{2},
-                                   .time = {}});
+                                   .commit = Index{2}});
   node.Settle();
   EXPECT_EQ(outcome->calls, 1);
   EXPECT_TRUE(outcome->status.ok()) << outcome->status;
@@ -169,8 +168,7 @@ TEST(Replica, TheOldLeadersOwnProposalsAreLostWhenTheNewTermCommits) {
   node.DeliverInTerm(kOther, Term{9},
                      AppendRequest{.previous = {.term = Term{1}, .index = Index{1}},
                                    .entries = {CommandEntry(Term{9}, Index{2})},
-                                   .commit = Index{2},
-                                   .time = {}});
+                                   .commit = Index{2}});
   EXPECT_EQ(outcome->calls, 1);
   EXPECT_EQ(outcome->error(), RaftError::kLost);
 }
@@ -205,7 +203,7 @@ TEST(Replica, ALostConnectionMakesForwardsUnknownAfterAWhileAndNotBefore) {
   node.Follow(Term{1}, {CommandEntry(Term{1}, Index{1}, id)}, Index{1});
   EXPECT_TRUE(arrived->status.ok()) << arrived->status;
   for (int i = 0; i < 41; ++i) {
-    node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{.commit = Index{1}, .round = {}, .time = {}});
+    node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{.commit = Index{1}, .round = {}});
     node.Tick();
   }
   EXPECT_EQ(lost->calls, 1);
@@ -383,14 +381,12 @@ TEST(Replica, AFollowerWithALaggingApplierDropsEntriesButNotHeartbeats) {
   node.DeliverInTerm(kPeer, Term{1},
                      AppendRequest{.previous = {},
                                    .entries = {CommandEntry(Term{1}, Index{1}, {}, "0123456789abcdef")},
-                                   .commit = Index{1},
-                                   .time = {}});
+                                   .commit = Index{1}});
   node.Persist();
   node.DeliverInTerm(kPeer, Term{1},
                      AppendRequest{.previous = {.term = Term{1}, .index = Index{1}},
                                    .entries = {CommandEntry(Term{1}, Index{2})},
-                                   .commit = Index{1},
-                                   .time = {}});
+                                   .commit = Index{1}});
   EXPECT_EQ(node.last(), Index{1});
   node.peers.sent.clear();
   node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});

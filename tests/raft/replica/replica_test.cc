@@ -74,7 +74,7 @@ TEST(Replica, AFollowersAcknowledgementWaitsForItsDisk) {
 
   node.DeliverInTerm(
       kPeer, Term{1},
-      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}, .time = {}});
+      AppendRequest{.previous = {}, .entries = {CommandEntry(Term{1}, Index{1})}, .commit = {}});
   EXPECT_THAT(node.Sent<AppendReply>(kPeer), IsEmpty());
 
   node.Persist();

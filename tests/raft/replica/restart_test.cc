@@ -234,8 +234,7 @@ TEST_F(ReplayTest, AHeartbeatDoesNotCommitTheStaleTailOfAnOlderCopy) {
   Write(1, 1, 5);
   Restart();
   Core core({.self = NodeId{1}}, restored_);
-  core.Step(NodeId{2},
-            {.term = Term{2}, .body = HeartbeatRequest{.commit = Index{4}, .round = {}, .time = {}}});
+  core.Step(NodeId{2}, {.term = Term{2}, .body = HeartbeatRequest{.commit = Index{4}, .round = {}}});
   EXPECT_EQ(core.status().commit, Index{0});
 }
 

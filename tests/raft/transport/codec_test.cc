@@ -25,10 +25,7 @@ absl::StatusOr<Frame> DecodeCopy(std::string_view bytes) {
 }
 
 PeerMessage AppendOf(std::vector<Payload> payloads) {
-  AppendRequest append{.previous = {.term = Term{3}, .index = Index{7}},
-                       .entries = {},
-                       .commit = Index{6},
-                       .time = ClusterTime{90}};
+  AppendRequest append{.previous = {.term = Term{3}, .index = Index{7}}, .entries = {}, .commit = Index{6}};
   Index index = append.previous.index;
   for (Payload& payload : payloads) {
     index = Next(index);

@@ -39,8 +39,7 @@ ProposalId Proposal(Rng& rng) {
 AppendRequest Append(Rng& rng) {
   AppendRequest append{.previous = {.term = Term{Number(rng)}, .index = Index{rng.Below(1 << 30)}},
                        .entries = {},
-                       .commit = Index{Number(rng)},
-                       .time = ClusterTime{Number(rng)}};
+                       .commit = Index{Number(rng)}};
   Index index = append.previous.index;
   for (std::uint64_t i = rng.Below(5); i > 0; --i) {
     index = Next(index);
@@ -93,8 +92,7 @@ struct BodyText {
     return fmt::format("VoteReply pre={} granted={}", b.pre_vote, b.granted);
   }
   std::string operator()(const AppendRequest& b) const {
-    std::string text =
-        fmt::format("AppendRequest prev={} commit={} time={}", Text(b.previous), b.commit, b.time);
+    std::string text = fmt::format("AppendRequest prev={} commit={}", Text(b.previous), b.commit);
     for (const Entry& e : b.entries) {
       text += fmt::format(" ({} kind={} time={} {} {})", Text(e.id), static_cast<int>(e.kind), e.time,
                           Text(e.proposal), Text(e.payload));
@@ -106,7 +104,7 @@ struct BodyText {
                        b.rejected, Text(b.hint));
   }
   std::string operator()(const HeartbeatRequest& b) const {
-    return fmt::format("HeartbeatRequest commit={} round={} time={}", b.commit, b.round, b.time);
+    return fmt::format("HeartbeatRequest commit={} round={}", b.commit, b.round);
   }
   std::string operator()(const HeartbeatReply& b) const { return fmt::format("HeartbeatReply {}", b.round); }
   std::string operator()(const ReadIndexRequest& b) const {
@@ -162,8 +160,7 @@ std::vector<PeerMessage> OneOfEachKind(Rng& rng) {
   all.push_back(core(Append(rng)));
   all.push_back(core(AppendReply{
       .accepted = flag(), .match = Index{Number(rng)}, .rejected = Index{Number(rng)}, .hint = Id(rng)}));
-  all.push_back(core(HeartbeatRequest{
-      .commit = Index{Number(rng)}, .round = ReadRound{Number(rng)}, .time = ClusterTime{Number(rng)}}));
+  all.push_back(core(HeartbeatRequest{.commit = Index{Number(rng)}, .round = ReadRound{Number(rng)}}));
   all.push_back(core(HeartbeatReply{.round = ReadRound{Number(rng)}}));
   all.push_back(core(ReadIndexRequest{.token = ReadToken{Number(rng)}}));
   all.push_back(core(

@@ -165,8 +165,7 @@ bool WaitUntilConnected(TestMember& a, TestMember& b) {
 }
 
 PeerMessage Numbered(std::uint64_t number, std::size_t bytes) {
-  AppendRequest append{
-      .previous = {.term = Term{1}, .index = Index{number}}, .entries = {}, .commit = {}, .time = {}};
+  AppendRequest append{.previous = {.term = Term{1}, .index = Index{number}}, .entries = {}, .commit = {}};
   if (bytes > 0) {
     append.entries.push_back({.id = {.term = Term{1}, .index = Index{number + 1}},
                               .kind = EntryKind::kCommand,
@@ -182,8 +181,7 @@ std::uint64_t NumberOf(const PeerMessage& message) {
 }
 
 PeerMessage Heartbeat(std::uint64_t round) {
-  return RaftMessage{.term = Term{1},
-                     .body = HeartbeatRequest{.commit = {}, .round = ReadRound{round}, .time = {}}};
+  return RaftMessage{.term = Term{1}, .body = HeartbeatRequest{.commit = {}, .round = ReadRound{round}}};
 }
 
 }  // namespace cairn::raft::testing

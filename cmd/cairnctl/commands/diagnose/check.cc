@@ -12,7 +12,6 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/server_error.h"
 #include "kv/datadir/directory_check.h"
-#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -48,7 +48,7 @@ class ReportSource {
         [&](v1::Members::Stub&, grpc::ClientContext& context) {
           return kv::client::RejectEmpty(stub->Diagnose(&context, request, &response), response);
         });
-    if (absl::IsUnimplemented(status)) return FetchFromOlderServer();
+    if (absl::IsUnimplemented(status)) return FetchFromEtcd();
     CAIRN_RETURN_IF_ERROR(status);
     return response;
   }
@@ -60,16 +60,14 @@ class ReportSource {
     return {.timeout = std::max(left, std::chrono::milliseconds(1)), .dial_timeout = dial_timeout_};
   }
 
-  ClusterView FetchFromOlderServer() {
+  ClusterView FetchFromEtcd() {
     CAIRN_ASSIGN_OR_RETURN(const auto status, client_.maintenance().Status(endpoint_, Remaining()));
-    const auto version = client_.maintenance().Version(endpoint_, Remaining());
     v1::DiagnoseResponse response;
     *response.mutable_header() = status.header();
     auto& own = *response.add_members();
     own.mutable_member()->set_id(status.header().member_id());
     *own.mutable_status() = status;
-    if (version.ok() || absl::IsUnimplemented(version.status()))
-      *own.mutable_version() = version.value_or(v1::VersionResponse());
+    own.mutable_version();
     // Not linearizable, so that it needs no quorum. A learner or a quarantined member rejects it.
     const auto list = client_.caller().Call(kv::client::CallKind::kRead, Remaining(), endpoint_,
                                             pb::MemberListRequest(), &pb::Cluster::Stub::MemberList);

@@ -10,7 +10,6 @@
 #include "cmd/cairnctl/cli/signals.h"
 #include "kv/client/response_check.h"
 #include "kv/client/server_error.h"
-#include "kv/model/errors.h"
 #include "kv/store/stamps/stamp_clock.h"
 #include "raft/base/status.h"
 

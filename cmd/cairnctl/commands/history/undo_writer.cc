@@ -7,7 +7,6 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/server_error.h"
-#include "kv/model/errors.h"
 #include "kv/model/prefix_quota.h"
 #include "raft/base/status.h"
 

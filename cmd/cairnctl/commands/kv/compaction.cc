@@ -3,7 +3,6 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/server_error.h"
-#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

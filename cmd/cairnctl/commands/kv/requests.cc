@@ -9,7 +9,6 @@
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/kv.h"
 #include "kv/client/server_error.h"
-#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

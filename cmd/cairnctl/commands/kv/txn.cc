@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/commands/kv/txn.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <charconv>
@@ -15,8 +16,6 @@
 
 namespace cairn::ctl {
 namespace {
-
-bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // Takes a quoted string off the front of `text`.
 bool TakeQuoted(std::string_view& text, std::string& value) {
@@ -176,7 +175,7 @@ absl::Status RunTxn(CommandContext& context, const Arguments& arguments, const T
 absl::StatusOr<std::vector<std::string>> SplitArguments(std::string_view line) {
   std::vector<std::string> words;
   while (!line.empty()) {
-    if (IsSpace(line[0])) {
+    if (absl::ascii_isspace(line[0])) {
       line.remove_prefix(1);
     } else if (line[0] == '"') {
       std::string word;
@@ -189,7 +188,7 @@ absl::StatusOr<std::vector<std::string>> SplitArguments(std::string_view line) {
       line.remove_prefix(end + 1);
     } else {
       std::size_t end = 0;
-      while (end < line.size() && !IsSpace(line[end])) ++end;
+      while (end < line.size() && !absl::ascii_isspace(line[end])) ++end;
       words.emplace_back(line.substr(0, end));
       line.remove_prefix(end);
     }

@@ -123,15 +123,9 @@ bool ReplacePlanner::IsRetryable(const absl::Status& status) {
     case absl::StatusCode::kCancelled:
     case absl::StatusCode::kNotFound:  // One of the two members was removed since the last poll.
       return true;
-    default: {
-      const std::string_view message = MessageOf(status);
-      constexpr std::string_view kRetryableMessages[] = {"too many requests",
-                                                         // The response to an earlier attempt was lost.
-                                                         "Peer URLs already exists"};
-      return std::any_of(
-          std::begin(kRetryableMessages), std::end(kRetryableMessages),
-          [message](std::string_view part) { return message.find(part) != std::string_view::npos; });
-    }
+    default:  // The URL exists if the response to an earlier attempt was lost.
+      return IsError(status, kv::client::ServerError::kTooManyRequests) ||
+             IsError(status, kv::client::ServerError::kPeerUrlExists);
   }
 }
 

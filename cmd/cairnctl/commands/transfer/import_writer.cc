@@ -11,7 +11,6 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/server_error.h"
-#include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"

@@ -1,5 +1,7 @@
 #include "kv/api/port/http/http_parser.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
@@ -30,13 +32,6 @@ bool MayBeginChunkHeader(std::string_view bytes) {
   return bytes.size() < kMaxChunkHeaderBytes;
 }
 
-std::string LowerCaseName(std::string name) {
-  for (char& c : name) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return name;
-}
-
 std::ptrdiff_t CountHeaders(const HttpRequest& request, std::string_view name) {
   return std::count_if(request.headers.begin(), request.headers.end(),
                        [&](const auto& header) { return header.first == name; });
@@ -64,7 +59,8 @@ class HttpParser::Beast final : public boost::beast::http::basic_parser<true> {
     ParseHttpTarget(target, request);
   }
   void on_field_impl(boost::beast::http::field, Text name, Text value, ErrorCode&) override {
-    if (!is_header_done()) request.headers.emplace_back(LowerCaseName(std::string(name)), std::string(value));
+    if (!is_header_done())
+      request.headers.emplace_back(absl::AsciiStrToLower(std::string(name)), std::string(value));
   }
   // Overrides only in recent versions of Beast; earlier ones pass trailers to on_field_impl().
   // NOLINTNEXTLINE(readability-identifier-naming)

@@ -233,6 +233,7 @@ void Http2Connection::OnSettings(const nghttp2_settings& settings) {
 
 // A member without a leader completes handshakes. If it then has to catch up, those clients reconnect once.
 void Http2Connection::HoldOrEnd() {
+  if (std::exchange(client_->should_reconnect, false)) return BeginGoaway();
   if (!has_settings_ || (!is_held_ && !may_send_away_)) return;
   if (!loop_.port.holds_handshakes()) {
     may_send_away_ = true;

@@ -3,7 +3,6 @@
 #include <array>
 #include <deque>
 #include <memory>
-#include <optional>
 #include <unordered_map>
 
 #include "kv/api/port/http2/flow_control.h"

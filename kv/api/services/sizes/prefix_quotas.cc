@@ -11,7 +11,6 @@
 #include "cairn/quota_state.pb.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/results.h"
-#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {

@@ -245,6 +245,15 @@ TEST_F(CatchingUp, TheOwnClientFailsOverAndStillGetsTheStatus) {
   EXPECT_TRUE(etcdserverpb::Maintenance::NewStub(OwnChannel())->Status(&context, {}, &status).ok());
 }
 
+// Behind a TCP balancer, only a new connection reaches another member.
+TEST_F(CatchingUp, TheOwnClientIsToldToReconnect) {
+  ASSERT_NO_FATAL_FAILURE(StartFollowing());
+  const std::shared_ptr<grpc::Channel> channel = OwnChannel();
+  UseChannel(channel);
+  ASSERT_EQ(PutError(HasLeader()), kRejection);
+  EXPECT_TRUE(Eventually([&] { return channel->GetState(false) == GRPC_CHANNEL_IDLE; }));
+}
+
 TEST_F(CatchingUp, AClientWithOneEndpointWaitsAndIsServedOnce) {
   ASSERT_NO_FATAL_FAILURE(StartFollowing());
   UseChannel(channel_);

@@ -25,8 +25,8 @@ std::vector<PeerMessage> Append(std::size_t bytes) {
   Entry entry{.id = {}, .kind = EntryKind::kCommand, .time = {}, .proposal = {}, .payload = {}};
   entry.payload = Payload::FromString(std::string(bytes, 'x'));
   std::vector<PeerMessage> messages;
-  messages.emplace_back(RaftMessage{
-      .term = {}, .body = AppendRequest{.previous = {}, .entries = {entry}, .commit = {}, .time = {}}});
+  messages.emplace_back(
+      RaftMessage{.term = {}, .body = AppendRequest{.previous = {}, .entries = {entry}, .commit = {}}});
   return messages;
 }
 
