@@ -75,6 +75,11 @@ absl::Status Pipeline::Flush() {
   return AwaitAnswers(lock, [](const Pipeline& self) { return self.unanswered_.empty(); });
 }
 
+absl::Status Pipeline::Poll() {
+  std::unique_lock lock(mu_);
+  return AwaitAnswers(lock, [](const Pipeline& /*self*/) { return true; });
+}
+
 // Only the caller's waits count against the patience, so an outage passes unnoticed while it has nothing to
 // send.
 absl::Status Pipeline::AwaitAnswers(std::unique_lock<std::mutex>& lock, bool (*is_done)(const Pipeline&)) {

@@ -34,8 +34,8 @@ struct PipelineOptions {
 // Pipelined puts, deletes and transactions. Commands are applied exactly once and in Send() order, even
 // across failovers, and responses arrive in that order.
 //
-// A thread of the pipeline does the I/O, and Send() and Flush() call `on_answer`. Not thread-safe. The client
-// must outlive it. On etcd, Open() returns Unimplemented.
+// A thread of the pipeline does the I/O, and Send(), Flush() and Poll() call `on_answer`. Not thread-safe.
+// The client must outlive it. On etcd, Open() returns Unimplemented.
 class Pipeline {
  public:
   // `number` counts commands from 1. A non-zero code means that the command was rejected without effect;
@@ -55,6 +55,8 @@ class Pipeline {
   absl::Status Send(pb::RequestOp command);
   // Waits for all responses.
   absl::Status Flush();
+  // Passes on the responses that have arrived, without waiting.
+  absl::Status Poll();
 
   // The number of failovers.
   [[nodiscard]] std::int64_t resumptions() const { return stream_.failovers(); }

@@ -39,7 +39,6 @@ constexpr auto kErrorsOfMembers = std::to_array<ErrorText>({
     {"authentication failed", ServerError::kLoginFailed},
     {"authentication is not enabled", ServerError::kAuthNotEnabled},
     {"root user does not have root role", ServerError::kRootLacksRole},
-    {"user name already exists", ServerError::kUserExists},
     {"user name not found", ServerError::kUserNotFound},
     {"role name already exists", ServerError::kRoleExists},
     {"role name not found", ServerError::kRoleNotFound},

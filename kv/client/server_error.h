@@ -40,7 +40,6 @@ enum class ServerError : std::uint8_t {
   kLoginFailed,
   kAuthNotEnabled,
   kRootLacksRole,
-  kUserExists,
   kUserNotFound,
   kRoleExists,
   kRoleNotFound,

@@ -21,7 +21,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/model/member.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv {

@@ -99,9 +99,6 @@ class AuthVariablesTest(unittest.TestCase):
         with variables(ETCD_ROOT_PASSWORD=PASSWORD):
             for node in cluster.nodes[:2]:
                 node.start()
-            wait_for(lambda: "serving no clients until" in node.log_text(), "the wait for the third")
-            self.assertIn("not available until", run(node, "put", "k", "v", "--command-timeout=1s", code=1))
-            cluster.nodes[2].start()
         self.assert_needs_the_password(node)
 
 

@@ -68,7 +68,7 @@ class DamageTest(unittest.TestCase):
                 return False
             return status == 503 and named in body
         wait_for(out, lambda: f"{node.name} to take itself out: {node.log_text()[-2000:]}")
-        self.assertIn(named, node.log_text())
+        wait_for(lambda: named in node.log_text(), "the log line, which follows the health check's result")
         if node.process.poll() is None:
             self.assertEqual(node.metric("cairn_data_damaged"), 1)
             with Client(node) as client:

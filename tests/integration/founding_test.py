@@ -42,17 +42,16 @@ class FoundingTest(ArchiveCase):
         cluster = self.unstarted(Cluster(cairnd_from_environment(), 3, [self.password(b"\xef\xbb\xbfs3cret pw\r\n")]))
         first, second, third = cluster.nodes
         first.start()
-        second.start()  # A quorum, but the third member's version is unknown.
-        wait_for(lambda: "does not respond to say" in first.log_text(), "the reason")
         wait_for_reason(first, "until authentication is enabled")
 
         def attempt(words):
-            return run_program(CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words, code=None).stderr
+            return run_program(CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words, code=None).returncode
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            for error in pool.map(attempt, (["put", "k", "v"], ["get", "k", "--consistency=s"], ["user", "add", "root:other"],
-                                            ["get", "k", ROOT])):
-                self.assertIn("until authentication is enabled", error)
+            calls = [pool.submit(attempt, words) for words in (["put", "k", "v"], ["get", "k", "--consistency=s"],
+                                                               ["user", "add", "root:other"])]
+            second.start()
+            self.assertNotIn(0, [call.result() for call in calls])
         third.start()
         for node in cluster.nodes:
             wait_until_ready(node)

@@ -233,10 +233,10 @@ class MembershipTest(ClusterTest):
         first.signal(signal.SIGSTOP)
         with Client(new) as client:
             try:
-                members = client.cluster.MemberList(etcdrpc.MemberListRequest(), timeout=20, wait_for_ready=True).members
+                members = client.cluster.MemberList(etcdrpc.MemberListRequest(), timeout=6, wait_for_ready=True).members
                 self.assertIn(new.peer_url, [url for member in members for url in member.peerURLs])  # Then it was quick.
             except grpc.RpcError as error:
-                self.assertEqual((error.code().name, error.details()), ("FAILED_PRECONDITION", NOT_FOR_LEARNERS))
+                self.assertRegex(error.details(), "Deadline Exceeded|request timed out", "it holds the call, and is no learner")
             first.signal(signal.SIGCONT)
             self.ctl.wait_until_it_serves(new)
             wait_for(lambda: client.member_names() == {"n1", "n2"}, "both to be listed")

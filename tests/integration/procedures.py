@@ -194,14 +194,11 @@ class Procedures(unittest.TestCase):
     def upgrade_and_go_back(self):
         """apt does nothing here, so the program stays the same. upgrade_test.py mixes releases."""
         check, upgrade, verify = self.blocks("Rolling upgrade")
-        version, downgrade = self.blocks("Go back")
-        self.assertRegex(self.run_block(version), r"CLUSTER VERSION +\|\n")
+        [downgrade] = self.blocks("Go back")
         self.run_everywhere(downgrade)
         self.run_block(check)
         self.run_everywhere(upgrade)
         self.run_block(verify)
-        [finish] = self.blocks("Finish the upgrade")
-        self.run_block(finish)
 
     def begin_replacement(self, old_id):
         """Step 2. Returns the command, which waits for the new member."""

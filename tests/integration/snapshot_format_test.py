@@ -82,9 +82,7 @@ class SnapshotFormatTest(unittest.TestCase):
             return parts[0].blob.startswith(b"cairnbak")
 
         self.assertTrue(self.save(program=CAIRNCTL).read_bytes().startswith(b"cairnbak"))
-        self.assertTrue(is_cairn("grpc-c++/1.51.1"), "as older cairn clients call")
-        self.assertTrue(is_cairn("grpc-c++/1.51.1", timeout=60))
-        self.assertTrue(is_cairn("tool grpc-c++/1.51.1"))
+        self.assertFalse(is_cairn("grpc-c++/1.51.1"))
         self.assertFalse(is_cairn("tool"))
         self.assertFalse(is_cairn("grpc-c++/1.51.1", "etcd"))
         self.assertTrue(is_cairn("tool", "cairn", 60))

@@ -44,7 +44,7 @@ def scraped(exposition):
 @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
 class CoverageTest(unittest.TestCase):
     def test_every_setting_has_a_value_or_a_reason(self):
-        recorded = {fact.split()[-1] for fact in records.facts_in(records.RECORD) - records.facts_in(records.BREAKS) if fact.startswith("variable of cairnd ")}
+        recorded = {fact.split()[-1] for fact in records.facts_in(records.RECORD) if fact.startswith("variable of cairnd ")}
         known = {*map(variable_of, flags_of(RELEASED) | flags_of(cairnd_from_environment())), *recorded,
                  *sources.variables_of_cairnd(ROOT)}
         self.assertEqual({variable_of(name) for table in (*GROUPS, LEFT_OUT) for name in table}, known, "see every_setting.py")

@@ -17,7 +17,9 @@
 #include "raft/base/status.h"
 
 namespace cairn::bench {
+namespace {
 
+// Creates the loads' user with access to all keys. `root` has root's certificate.
 absl::Status EnableAuthForLoads(kv::client::Client& root) {
   kv::client::Auth& auth = root.auth();
   CAIRN_RETURN_IF_ERROR(auth.UserAdd("root", std::nullopt).status());
@@ -33,8 +35,6 @@ absl::Status EnableAuthForLoads(kv::client::Client& root) {
   CAIRN_RETURN_IF_ERROR(auth.RoleGrantPermission(kLoadUser, all_keys).status());
   return auth.Enable().status();
 }
-
-namespace {
 
 constexpr std::chrono::seconds kServerTimeout{30};
 

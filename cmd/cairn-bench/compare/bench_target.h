@@ -11,7 +11,6 @@
 #include "cmd/cairn-bench/compare/compare_options.h"
 #include "cmd/cairn-bench/operation/operation.h"
 #include "jepsen/cluster/cluster.h"
-#include "kv/client/client.h"
 #include "kv/client/endpoint.h"
 
 namespace cairn::bench {
@@ -51,8 +50,5 @@ absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::
 // is no secret: the cluster is temporary, and also requires a client certificate.
 inline constexpr char kLoadUser[] = "bench";
 inline constexpr char kLoadPassword[] = "bench";
-
-// Creates that user with access to all keys, and enables authentication. `root` has root's certificate.
-absl::Status EnableAuthForLoads(kv::client::Client& root);
 
 }  // namespace cairn::bench

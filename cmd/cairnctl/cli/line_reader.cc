@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/cli/line_reader.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 
 #include <cerrno>
 
@@ -9,6 +10,12 @@
 #include "raft/base/saved_text.h"
 
 namespace cairn::ctl {
+
+bool InputLineReader::HasInput(int wait_ms) const {
+  pollfd input{.fd = fileno(file_), .events = POLLIN, .revents = 0};
+  // glibc has no function for buffered input.
+  return file_->_IO_read_ptr < file_->_IO_read_end || ::poll(&input, 1, wait_ms) != 0;
+}
 
 std::optional<std::string> InputLineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.

@@ -24,6 +24,7 @@ class InputLineReader {
   // Like Next(), but drops an unterminated last line as truncated.
   std::optional<std::string> NextComplete();
 
+  [[nodiscard]] bool HasInput(int wait_ms) const;  // Or its end.
   const absl::Status& status() const { return status_; }
   std::uint64_t number() const { return number_; }  // The last line's number, counted from 1.
 

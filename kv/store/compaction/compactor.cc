@@ -7,7 +7,6 @@
 
 #include "kv/store/compaction/steps.h"
 #include "kv/store/schema/version_rows.h"
-#include "raft/base/probe.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -33,11 +32,8 @@ absl::Status Compactor::Load(const schema::StateRow& state) {
   const absl::MutexLock lock(&mu_);
   status_.removed = status_.done = progress.done;
   status_.damaged = options_.background_jobs == 0;
-  if (progress.done < progress.target) {
-    CAIRN_PROBE("compaction_resumed");
-    state_ = compaction::Removing{.target = progress.target};
-  } else if (last.applied == state.applied.index && last.scanned != kNeverCompacted &&
-             last.scanned <= std::min(progress.done, state.revision)) {
+  if (last.applied == state.applied.index && last.scanned != kNeverCompacted &&
+      last.scanned <= std::min(progress.done, state.revision)) {
     status_.scanned = status_.reclaimed = last.scanned;
     status_.dead_bytes = last.dead_bytes;
     replaced_.Add(Previous(last.scanned), 0);

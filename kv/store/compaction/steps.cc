@@ -27,6 +27,7 @@ absl::StatusOr<Steps::Result> ResultOf(const absl::StatusOr<Outcome>& outcome) {
 absl::StatusOr<schema::Compaction> Steps::Load() {
   CAIRN_ASSIGN_OR_RETURN(progress_, schema::ReadMeta(kv_, schema::kCompactionRow, schema::DecodeCompaction,
                                                      schema::Compaction{}));
+  progress_.target = progress_.done;  // An unfinished removal begins again.
   return progress_;
 }
 

@@ -333,8 +333,9 @@ class RocksKv final : public OrderedKv {
   absl::Status FlushAll() override {
     const std::uint64_t covered = written_.load(std::memory_order_relaxed);
     const auto admitted = hooks_.gate->AdmitFlush();
-    CAIRN_RETURN_IF_ERROR(
-        ToStatus(FlushAtomically(*db_, families_, hooks_.space->lacks_space()), "flushing"));
+    // A wait for overdue merges would never end if they then lack space.
+    const bool may_be_stuck = hooks_.space->lacks_space() || has_compaction_backlog();
+    CAIRN_RETURN_IF_ERROR(ToStatus(FlushAtomically(*db_, families_, may_be_stuck), "flushing"));
     flushes_.fetch_add(1, std::memory_order_relaxed);
     if (!marked_.load() && bytes_on_disk() > 0)
       marked_.store(MarkInitialized(*db_->GetEnv(), db_->GetName()));

@@ -191,10 +191,9 @@ namespace {
 
 void CheckPrefixUsage(const cairn::v1::QuotaUsage& quota, const Commands& commands, Findings& out) {
   if (UsageOf(quota).UsedRatio() < PrefixUsage::kNearlyFull) return;
-  const std::string bytes = quota.has_live_bytes()
-                                ? fmt::format("{} of {} bytes, {} bytes of history", quota.live_bytes(),
-                                              quota.limit_bytes(), quota.bytes() - quota.live_bytes())
-                                : fmt::format("{} of {} bytes", quota.bytes(), quota.limit_bytes());
+  const std::int64_t live = UsageOf(quota).live_bytes.value_or(quota.bytes());
+  const std::string bytes =
+      fmt::format("{} of {} bytes, {} bytes of history", live, quota.limit_bytes(), quota.bytes() - live);
   out.push_back(
       {.check = "prefix-quota",
        .cause = fmt::format("The prefix {} has used 80 % of its quota or more", PrefixText(quota.prefix())),

@@ -88,15 +88,17 @@ absl::Status PutFile(CommandContext& context, const std::string& path, const Put
   };
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Pipeline> pipeline,
                          Pipeline::Open(context.client(), on_response, {.call = context.call_options()}));
+  InputLineReader reader(file.get(), mode);
   const auto send = [&](std::uint64_t number, const PutLine& put) -> absl::Status {
     pb::RequestOp command;
     CAIRN_ASSIGN_OR_RETURN(*command.mutable_request_put(),
                            flags.Request({std::string(put.key), std::string(put.value)}));
     progress.in_flight.push_back(number);
     CAIRN_RETURN_IF_ERROR(pipeline->Send(std::move(command)));
+    while (!progress.in_flight.empty() && progress.rejected.ok() && !reader.HasInput(/*wait_ms=*/50))
+      CAIRN_RETURN_IF_ERROR(pipeline->Poll());  // So that a rejection is reported while the input pauses.
     return progress.rejected;
   };
-  InputLineReader reader(file.get(), mode);
   absl::Status status = ForEachPut(reader, mode, send);
   // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = pipeline->Flush();
@@ -116,8 +118,7 @@ constexpr Usage kPutUsage = {
         "If the condition of an --if flag does not hold, nothing is written and the exit code is 1.\n"
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
         "each once, also when members fail meanwhile; etcd and its gRPC proxy do not support this.\n"
-        "The file is UTF-8 or UTF-16 text, validated before the first write. Byte order marks, the CR of "
-        "CRLF\n"
+        "The file is UTF-8 or UTF-16, validated before the first write. Byte order marks, the CR of CRLF\n"
         "and blank lines are dropped. A third column or a title row is an error. Use --raw for any other "
         "bytes.",
     .examples =
