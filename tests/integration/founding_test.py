@@ -42,7 +42,7 @@ class FoundingTest(ArchiveCase):
         cluster = self.unstarted(Cluster(cairnd_from_environment(), 3, [self.password(b"\xef\xbb\xbfs3cret pw\r\n")]))
         first, second, third = cluster.nodes
         first.start()
-        wait_for_reason(first, "until authentication is enabled")
+        wait_for_reason(first, "no leader")
 
         def attempt(words):
             return run_program(CAIRNCTL, "--endpoints", first.client, "--command-timeout=3s", *words, code=None).returncode

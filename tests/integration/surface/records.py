@@ -29,7 +29,7 @@ def write(release: str, facts: set[str]) -> None:
 
 
 def differences(kinds: Collection[str], facts: set[str]) -> list[str]:
-    """The recorded facts of these kinds that `facts` lacks without an entry in breaks.txt, and the entries that are not needed."""
+    """The recorded facts of these kinds that `facts` lacks without an entry in breaks.txt, and the needless entries."""
     gone = {fact for fact in facts_in(RECORD) if kind_of(fact) in kinds} - facts
     excused = {fact for fact in facts_in(BREAKS) if kind_of(fact) in kinds}
     return ([f"the last release had: {fact}" for fact in sorted(gone - excused)] +
