@@ -14,13 +14,13 @@ function(cairnctl_fuzzer source)
   list(APPEND ARG_PARTS cli/exit_code.cc output/go_text.cc)
   list(TRANSFORM ARG_PARTS PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
   cmake_path(GET source STEM name)
-  cairn_fuzzer(${name} SOURCES ${source} ${ARG_PARTS} DEPS cairn_base absl::strings ${ARG_DEPS} PCH grpc)
+  cairn_fuzzer(${name} SOURCES ${source} ${ARG_PARTS} DEPS cairn_base cairn_kv_model cairn_utf8 absl::strings ${ARG_DEPS} PCH grpc)
 endfunction()
 cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands/kv/put_line.cc)
-cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config cairn_kv_model)
+cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config)
 cairnctl_fuzzer(commands/record_reader_fuzzer.cc
   PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
-  DEPS cairn_kv_model cairn_proto_etcd cairn_json)
+  DEPS cairn_proto_etcd cairn_json)
 cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc output/pretty_value.cc
   DEPS cairn_proto_etcd cairn_json)
 
