@@ -175,7 +175,7 @@ class Permissions(unittest.TestCase):
         self.assertEqual(outcome(peer.Make, add=add, user=b"nonroot"), DENIED)
         self.assertIn("UNIMPLEMENTED", outcome(peer.Range, **SECRET))
         self.root.MemberAdd(**add)
-        self.assertEqual(outcome(peer.Join, peer_urls=add["peerURLs"]), "OK", "a member that joins has no login")
+        self.assertIn("supports only 1: upgrade it", outcome(peer.Join, peer_urls=add["peerURLs"]))
         wait_for(lambda: "can bypass authentication" in self.node.log_text(), "the warning about the plain peer port")
 
 

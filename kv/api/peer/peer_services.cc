@@ -133,6 +133,12 @@ class PeerServicesImpl final : public PeerServices {
           "member in its place ('cairnctl member replace {:x} NEW-URL')",
           member->id, JoinText(urls, ","), member->id));
     }
+    const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
+    if (const ClusterVersion needed = backend_.deps.cluster.version(); supported < needed) {
+      return absl::FailedPreconditionError(
+          fmt::format("the cluster has version {}, and the joining binary supports only {}: upgrade it",
+                      needed, supported));
+    }
     reply.set_cluster(backend_.deps.identity.cluster_id);
     reply.set_member(member->id.value());
     reply.set_genesis(backend_.deps.cluster.genesis());

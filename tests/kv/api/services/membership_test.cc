@@ -248,6 +248,7 @@ class PeerMembership : public Membership {
   grpc::Status Join(const std::string& url, v1::JoinReply& reply) {
     v1::JoinRequest request;
     request.add_peer_urls(url);
+    request.set_supported_cluster_version(kSupportedClusterVersion);
     grpc::ClientContext context;
     SetDeadline(context);
     return stub_->Join(&context, request, &reply);
