@@ -144,7 +144,7 @@ TEST(Transport, OneStreamForEachPairDialledByTheLowerId) {
   EXPECT_EQ(b.StatsOf(a.id()).streams_opened, 1u);
 }
 
-TEST(Transport, ALargeBacklogArrivesInOrderInSeveralFrames) {
+TEST(Transport, LargeBacklogIsSplitIntoFramesOfBoundedSize) {
   TestMember a(1);
   TestMember b(2);
   Connect({&a, &b});
@@ -152,7 +152,7 @@ TEST(Transport, ALargeBacklogArrivesInOrderInSeveralFrames) {
   a.transport->Flush();
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 100; }));
   EXPECT_EQ(b.recorder.With([&](const Seen& seen) { return NumbersFrom(seen, a.id()); }), UpTo(100));
-  EXPECT_GE(a.StatsOf(b.id()).frames_sent, 2U);
+  EXPECT_GE(a.StatsOf(b.id()).frames_sent, 100u * 10000 / (64 << 10));
 }
 
 TEST(Transport, AHeartbeatOvertakesALargeAppendInBothDirections) {
