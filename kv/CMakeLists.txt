@@ -25,7 +25,8 @@ cairn_library(cairn_kv_model
 cairn_library(cairn_store
   SOURCES auth/change.cc auth/errors.cc auth/jwt_signer.cc auth/password.cc auth/password_queue.cc auth/rights.cc auth/state.cc
           auth/tokens.cc
-          lease/expiry.cc lease/lease_table.cc lease/lease_tail.cc lease/lessor.cc lease/promises.cc lease/session_table.cc
+          lease/expiry.cc lease/lease_clock.cc lease/lease_table.cc lease/lease_tail.cc lease/lessor.cc lease/promises.cc
+          lease/renewals.cc lease/session_table.cc
           store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
           store/range/scratch_file.cc store/range/sorted_runs.cc
           store/response/response_memory.cc store/response/spill_files.cc
@@ -58,7 +59,7 @@ cairn_library(cairn_apply
           apply/compact.cc apply/database.cc apply/delete_range.cc apply/divergence_detector.cc apply/follow.cc apply/lease.cc
           apply/membership.cc apply/prefix_quota.cc apply/put.cc apply/request.cc apply/session.cc apply/space_cost.cc
           apply/state_machine.cc apply/txn.cc apply/validate.cc
-          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc space/space_account.cc space/store_size.cc
+          space/auto_compaction.cc space/backend_quota.cc space/disk_monitor.cc space/expiry_claims.cc space/space_account.cc space/store_size.cc
   DEPS cairn_base cairn_kv_model cairn_proto_etcd cairn_proto_server cairn_replica cairn_store absl::any_invocable
        absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::synchronization Boost::headers
   PCH grpc)

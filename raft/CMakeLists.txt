@@ -11,7 +11,7 @@ cairn_library(cairn_utf8 SOURCES utf8/utf8.cc DEPS Boost::headers PCH none)
 
 cairn_library(cairn_replica
   SOURCES lineage/lineage.cc
-          replica/clock_rules.cc replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc
+          replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc
           replica/metrics.cc replica/peer_table.cc replica/replica.cc replica/restart.cc replica/snapshot_transfers.cc
           replica/fairness/delay_window.cc replica/fairness/fair_queue.cc replica/fairness/flow.cc
           replica/requests/admission.cc replica/requests/client_requests.cc replica/requests/leader_calls.cc

@@ -90,5 +90,6 @@ std::unique_ptr<Nemesis> MakeHungStore();
 std::unique_ptr<Nemesis> MakeLastingSyncs();
 std::unique_ptr<Nemesis> MakeLastingBacklog();
 std::unique_ptr<Nemesis> MakeLastingMix();
+std::unique_ptr<Nemesis> MakeUnloggedRenewal();
 
 }  // namespace cairn::jepsen

@@ -334,6 +334,12 @@ const std::vector<NemesisKind>& NemesisKinds() {
        {kThreeNodes},
        MakeLastingMix,
        /*in_all=*/false},
+      {"unlogged-renewal",
+       "a renewal reaches no disk before all nodes are killed; then leaders keep changing",
+       kExclusive,
+       {kThreeNodes},
+       MakeUnloggedRenewal,
+       /*in_all=*/false},
   };
   return kinds;
 }

@@ -151,7 +151,6 @@ class OnePortServer final : public ApiServer {
 
   void Tick(steady_clock::time_point now) {
     backend_.deps.hub.Tick(now);
-    backend_.lease_promises.Tick();
     backend_.lease_renewals.Tick(now);
     backend_.leader_wait.Tick(now);
     if (!Serves()) start_mode_ = start_timeline_.Step(now, Follows());

@@ -54,30 +54,26 @@ std::size_t LeaseTable::CountOf(std::string_view user) const {
   return found == count_by_user_.end() ? 0 : found->second;
 }
 
-std::vector<LeaseId> LeaseTable::DueBy(ClusterTime time, std::size_t max) const {
-  std::vector<LeaseId> due;
+std::vector<LeaseTable::Position> LeaseTable::DueBy(ClusterTime time, std::size_t max,
+                                                    const std::optional<Position>& after) const {
+  std::vector<Position> due;
   absl::MutexLock lock(&mu_);
-  for (const auto& [deadline, id] : by_deadline_) {
-    if (deadline > time || due.size() == max) break;
-    due.push_back(id);
-  }
+  auto it = after ? by_deadline_.upper_bound(*after) : by_deadline_.begin();
+  for (; it != by_deadline_.end() && it->first <= time && due.size() < max; ++it) due.push_back(*it);
   return due;
 }
 
 std::vector<LeaseId> LeaseTable::ListByDeadline() const {
   constexpr std::size_t kSlice = 4096;  // Bounds how long the lock blocks the applier.
+  constexpr ClusterTime kNever{UINT64_MAX};
   std::vector<LeaseId> ids;
   absl::flat_hash_set<LeaseId> seen;  // A lease renewed between slices appears again.
-  std::optional<std::pair<ClusterTime, LeaseId>> last;
-  while (true) {
-    absl::MutexLock lock(&mu_);
-    auto it = last ? by_deadline_.upper_bound(*last) : by_deadline_.begin();
-    for (std::size_t n = 0; n < kSlice && it != by_deadline_.end(); ++n, ++it) {
-      last = *it;
-      if (seen.insert(it->second).second) ids.push_back(it->second);
+  for (auto slice = DueBy(kNever, kSlice); !slice.empty(); slice = DueBy(kNever, kSlice, slice.back())) {
+    for (const auto& [deadline, id] : slice) {
+      if (seen.insert(id).second) ids.push_back(id);
     }
-    if (it == by_deadline_.end()) return ids;
   }
+  return ids;
 }
 
 }  // namespace cairn::kv

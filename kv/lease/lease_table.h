@@ -31,6 +31,8 @@ struct GrantedLease {
 // any thread may read.
 class LeaseTable {
  public:
+  using Position = std::pair<ClusterTime, LeaseId>;  // In the order of deadlines.
+
   // REQUIRES: there is no lease `id`. `user` is for CountOf() alone, and is not stored.
   void Add(LeaseId id, const GrantedLease& lease, std::string_view user = {});
   // REQUIRES: there is a lease `id`.
@@ -40,8 +42,9 @@ class LeaseTable {
   [[nodiscard]] std::optional<GrantedLease> Find(LeaseId id) const;
   [[nodiscard]] std::size_t size() const;
   [[nodiscard]] std::size_t CountOf(std::string_view user) const;
-  // Returns up to `max` leases with a deadline at or before `time`, earliest first.
-  [[nodiscard]] std::vector<LeaseId> DueBy(ClusterTime time, std::size_t max) const;
+  // Returns up to `max` leases after `after` with a deadline at or before `time`, earliest first.
+  [[nodiscard]] std::vector<Position> DueBy(ClusterTime time, std::size_t max,
+                                            const std::optional<Position>& after = {}) const;
   // Returns all leases, earliest deadline first. Not atomic: a concurrent renewal may not affect the order.
   [[nodiscard]] std::vector<LeaseId> ListByDeadline() const;
 
@@ -51,7 +54,7 @@ class LeaseTable {
   mutable absl::Mutex mu_;
   absl::flat_hash_map<LeaseId, GrantedLease> leases_ ABSL_GUARDED_BY(mu_);
   // Invariant: one element per lease.
-  absl::btree_set<std::pair<ClusterTime, LeaseId>> by_deadline_ ABSL_GUARDED_BY(mu_);
+  absl::btree_set<Position> by_deadline_ ABSL_GUARDED_BY(mu_);
   CountByUser count_by_user_ ABSL_GUARDED_BY(mu_);  // Invariant: no count is 0.
   absl::flat_hash_map<LeaseId, CountByUser::iterator> users_ ABSL_GUARDED_BY(mu_);
 };

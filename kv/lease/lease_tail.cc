@@ -1,12 +1,13 @@
 #include "kv/lease/lease_tail.h"
 
 #include <algorithm>
-#include <limits>
+#include <array>
+#include <optional>
 #include <string_view>
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
-#include "kv/model/command.h"
+#include "kv/lease/slack.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv {
@@ -24,25 +25,10 @@ std::optional<Command> WithoutEnvelopes(Command command) {
 }
 
 template <typename Request>
-std::optional<Request> ParseLeaseRequest(std::string_view body) {
+Request Parsed(const Command& command) {
   Request request;
-  if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) return std::nullopt;
-  return request;
-}
-
-std::optional<LeaseId> GrantedOrRevokedBy(const Command& command) {
-  if (command.kind == CommandKind::kLeaseGrant) {
-    if (const auto grant = ParseLeaseRequest<etcdserverpb::LeaseGrantRequest>(command.body))
-      return LeaseId{grant->id()};
-  } else if (command.kind == CommandKind::kLeaseRevoke) {
-    if (const auto revoke = ParseLeaseRequest<etcdserverpb::LeaseRevokeRequest>(command.body))
-      return LeaseId{revoke->id()};
-  }
-  return std::nullopt;
-}
-
-std::uint64_t MsUntil(ClusterTime deadline, ClusterTime from) {
-  return deadline > from ? deadline.value() - from.value() : 0;
+  return request.ParseFromArray(command.body.data(), static_cast<int>(command.body.size())) ? request
+                                                                                            : Request();
 }
 
 }  // namespace
@@ -67,21 +53,21 @@ void LeaseTail::Read(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommand) return;
   const absl::StatusOr<Command> command = DecodeCommand(entry.payload.bytes());
   if (!command.ok()) return;
-  if (command->kind == CommandKind::kLeaseRenew) {
-    const auto renewals = ParseLeaseRequest<v1::RenewLeases>(command->body);
-    if (!renewals) return;
-    for (const std::int64_t id : renewals->ids())
-      Add(LeaseId{id}, {.index = read_, .time = entry.time, .renews = true});
-    return;
-  }
+  const auto add = [&](CommandKind kind, const auto& ids) {
+    for (const std::int64_t id : ids) {
+      events_[LeaseId{id}].push_back({.index = read_, .time = entry.time, .kind = kind});
+      order_.emplace_back(read_, LeaseId{id});
+    }
+  };
+  if (command->kind == CommandKind::kLeaseRenew)
+    return add(command->kind, Parsed<v1::RenewLeases>(*command).ids());
   const std::optional<Command> inner = WithoutEnvelopes(*command);
-  if (const std::optional<LeaseId> id = inner ? GrantedOrRevokedBy(*inner) : std::nullopt)
-    Add(*id, {.index = read_, .time = entry.time, .renews = false});
-}
-
-void LeaseTail::Add(LeaseId id, const Event& event) {
-  events_[id].push_back(event);
-  order_.emplace_back(event.index, id);
+  if (!inner) return;
+  if (inner->kind == CommandKind::kLeaseExpire) add(inner->kind, Parsed<v1::ExpireLeases>(*inner).ids());
+  if (inner->kind == CommandKind::kLeaseGrant)
+    add(inner->kind, std::array{Parsed<etcdserverpb::LeaseGrantRequest>(*inner).id()});
+  if (inner->kind == CommandKind::kLeaseRevoke)
+    add(inner->kind, std::array{Parsed<etcdserverpb::LeaseRevokeRequest>(*inner).id()});
 }
 
 std::span<const LeaseTail::Event> LeaseTail::EventsOf(LeaseId id) const {
@@ -90,38 +76,39 @@ std::span<const LeaseTail::Event> LeaseTail::EventsOf(LeaseId id) const {
 }
 
 bool LeaseTail::IsChanging(LeaseId id, raft::Index commit) const {
-  return std::ranges::any_of(EventsOf(id),
-                             [&](const Event& event) { return !event.renews && event.index <= commit; });
+  return std::ranges::any_of(EventsOf(id), [&](const Event& event) {
+    return event.kind == CommandKind::kLeaseExpire ||
+           (event.kind != CommandKind::kLeaseRenew && event.index <= commit);
+  });
 }
 
-// Decides how much time a client may be promised. Cluster time never runs faster than real time, and only an
-// entry at or after the deadline can expire a lease. The log has one of these futures:
+// Decides how much time a client may be promised. Cluster time never runs faster than real time, and a later
+// leader keeps the lease until its deadline plus the slack, or for a TTL (EndOf()). That leader's log ends:
 //
-// - It keeps all its entries. Then the last renewal's deadline counts, from the present cluster time.
-// - A new leader lacks an uncommitted renewal, and with it all later entries. It continues from a cluster
-// time
-//   no later than that renewal's, so the lease has what it had left then. That does not shrink while the
-//   renewal waits for a slow disk, because the old leader's time is discarded with its entries.
+// - Before an uncommitted renewal. It then continues from a cluster time no later than that renewal's, so the
+//   lease has what it had left then. That does not shrink while the renewal waits for a slow disk, because
+//   this leader's time is discarded with its entries.
+// - After all logged renewals. Then the last deadline counts, from `at`.
 //
-// The least of these is certain. A renewal that came after the deadline may follow the lease's expiry, so
-// nothing is certain until it is applied.
-std::uint64_t LeaseTail::CertainMs(LeaseId id, const GrantedLease& lease, raft::Index commit,
-                                   ClusterTime at) const {
-  const auto ttl_ms = static_cast<std::uint64_t>(lease.ttl_seconds) * 1000;
-  std::uint64_t certain = std::numeric_limits<std::uint64_t>::max();
-  ClusterTime deadline = lease.deadline;
+// The least of these is certain.
+LeaseTail::Renewed LeaseTail::Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at,
+                                   std::uint64_t slack_ms) const {
+  std::uint64_t honoured = TtlMs(lease);
+  const auto continue_from = [&](ClusterTime time) {
+    honoured = std::min(honoured, MsUntil(ClusterTime{lease.deadline.value() + slack_ms}, time));
+  };
   for (const Event& event : EventsOf(id)) {
-    if (!event.renews) continue;
-    if (deadline <= event.time) return 0;
-    if (event.index > commit) certain = std::min(certain, MsUntil(deadline, event.time));
-    deadline = std::max(deadline, ClusterTime{event.time.value() + ttl_ms});
+    if (event.kind != CommandKind::kLeaseRenew) continue;
+    if (event.index > commit) continue_from(std::min(event.time, at));
+    lease.deadline = std::max(lease.deadline, ClusterTime{event.time.value() + TtlMs(lease)});
   }
-  return std::min(certain, MsUntil(deadline, at));
+  continue_from(at);
+  return {.lease = lease, .honoured_ms = honoured};
 }
 
 bool LeaseTail::IsRenewedAt(LeaseId id, ClusterTime time) const {
   const std::span<const Event> events = EventsOf(id);
-  return !events.empty() && events.back().renews && events.back().time >= time;
+  return !events.empty() && events.back().kind == CommandKind::kLeaseRenew && events.back().time >= time;
 }
 
 }  // namespace cairn::kv

@@ -4,12 +4,12 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "kv/lease/lease_table.h"
+#include "kv/model/command.h"
 #include "kv/model/revision.h"
 #include "raft/core/entry.h"
 
@@ -23,13 +23,20 @@ class LeaseTail {
   // the last call.
   void Update(raft::Index applied, std::span<const raft::Entry> unapplied);
 
-  // Whether a grant or revocation of the lease is committed, so that the table may be outdated.
+  [[nodiscard]] bool Names(LeaseId id) const { return events_.contains(id); }
+
+  // Whether the table may be outdated: a grant or revocation of the lease is committed, or its expiry
+  // appended.
   [[nodiscard]] bool IsChanging(LeaseId id, raft::Index commit) const;
 
-  // The milliseconds from cluster time `at` in which no leader reaches the deadline of `lease`, which is from
-  // the table. REQUIRES: !IsChanging().
-  [[nodiscard]] std::uint64_t CertainMs(LeaseId id, const GrantedLease& lease, raft::Index commit,
-                                        ClusterTime at) const;
+  struct Renewed {
+    GrantedLease lease;  // After all renewals.
+    // The time that any later leader honours from `at` on, also if it lacks uncommitted or unlogged renewals.
+    std::uint64_t honoured_ms = 0;
+  };
+  // `lease` is from the table. REQUIRES: !IsChanging().
+  [[nodiscard]] Renewed Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at,
+                             std::uint64_t slack_ms) const;
 
   // Whether a renewal at `time` would move no deadline.
   [[nodiscard]] bool IsRenewedAt(LeaseId id, ClusterTime time) const;
@@ -38,11 +45,10 @@ class LeaseTail {
   struct Event {
     raft::Index index;
     ClusterTime time;
-    bool renews = false;  // Otherwise it may grant or revoke the lease.
+    CommandKind kind;
   };
 
   void Read(const raft::Entry& entry);
-  void Add(LeaseId id, const Event& event);
   [[nodiscard]] std::span<const Event> EventsOf(LeaseId id) const;
 
   raft::Index read_;                                         // The last entry that was read.

@@ -1,78 +1,61 @@
 #pragma once
 
-#include <absl/container/btree_set.h>
-
 #include <cstddef>
-#include <cstdint>
-#include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
-#include "kv/lease/lease_state.h"
-#include "kv/lease/lease_tail.h"
+#include "kv/lease/expiry.h"
+#include "kv/lease/lease_clock.h"
+#include "kv/lease/renewals.h"
+#include "kv/model/stamp.h"
 #include "raft/replica/ports.h"
 
 namespace cairn::kv {
 
-namespace v1 {
-class LeaseCallResponse;
-}
+// None of the functions may block.
+struct LessorOptions {
+  std::function<LeaseState()> state;
+  std::function<bool()> is_intact = [] { return true; };  // A corrupt member expires nothing.
+  // The maximum number of leases, and of sessions, per expiry entry. Other requests run between entries.
+  std::size_t leases_per_entry = 256;
+  WallClock wall_clock = NoWallClock;  // For the times of revisions.
+  // Claims the disk space for deleting a lease's keys, until the pointer is released. With nullopt the lease
+  // has to wait.
+  using SpaceClaim = std::optional<std::shared_ptr<void>>;
+  std::function<SpaceClaim(LeaseId)> claim_space = [](LeaseId /*id*/) { return nullptr; };
+};
 
-// Renews leases on the leader, for the LeasePromises of all members (ADR 8).
-//
-// Every renewal goes into the log, in an entry that it shares with others. Its response waits for the commit
-// only while that is quick, and otherwise states the time that is certain without it (LeaseTail). The replica
-// calls it within its turns, so it has no lock.
+// Keeps the leases and sessions on the leader (ADR 8). It alone renews and expires, within the replica's
+// turns, so no expiry can contradict a promise or reach the log of another leader.
 class Lessor final : public raft::LeaderService {
  public:
-  // `state` must not block.
-  explicit Lessor(std::function<LeaseState()> state) : state_(std::move(state)) {}
+  explicit Lessor(LessorOptions options) : options_(std::move(options)) {}
 
-  std::vector<Call> Serve(Turn turn) override;
+  Outcome Serve(Turn turn) override;
   [[nodiscard]] bool idle() const override {
-    return waiting_.empty() && batch_.ids.empty() && uncommitted_.empty();
+    return !term_ || (term_->renewals.idle() && !term_->has_overdue);
   }
-  void Reset() override { *this = Lessor(std::move(state_)); }
+  void Reset() override { term_.reset(); }
 
  private:
-  struct Waiting {
-    Call call;
-    LeaseId id;
-    bool renews = false;
-    raft::MonotonicTime arrived;
-    ClusterTime time;  // At its arrival.
-    bool in_batch = false;
-  };
-  // The renewals for the next entry.
-  struct Batch {
-    absl::btree_set<LeaseId> ids;
-    raft::MonotonicTime began;
-    bool urgent = false;
-  };
-  struct Appended {
-    raft::Index index;
-    raft::MonotonicTime began;  // Of its batch.
+  struct Term {
+    explicit Term(const Turn& first) : clock(first), renewals(clock.elected()) {}
+
+    LeaseClock clock;
+    Renewals renewals;
+    ExpiryQueue queue;
+    std::weak_ptr<const LeaseTable> queued_from;
+    bool has_overdue = false;
+    raft::Index expiry;  // The last such entry.
   };
 
-  void Accept(Call call, const Turn& turn, const LeaseTable& leases, std::vector<Call>& responses);
-  void RespondToWaiting(const Turn& turn, const LeaseTable& leases, std::vector<Call>& responses);
-  [[nodiscard]] v1::LeaseCallResponse Decide(const Waiting& waiting, raft::Index commit,
-                                             const LeaseTable& leases) const;
-  [[nodiscard]] bool IsLogSlow(raft::MonotonicTime now) const;
-  [[nodiscard]] bool IsBatchDue(raft::MonotonicTime now) const;
-  void AppendBatch(const Turn& turn);
+  // Appends an entry if anything is due by `time`, or if `records_time`.
+  void Expire(const Turn& turn, const LeaseState& state, ClusterTime time, bool records_time);
 
-  std::function<LeaseState()> state_;
-  LeaseTail tail_;
-  std::vector<Waiting> waiting_;                    // The replica bounds the calls.
-  std::pair<raft::Index, raft::Index> decided_at_;  // The commit and applied index of the last turn.
-  Batch batch_;                                     // Bounded by the number of leases.
-  std::deque<Appended> uncommitted_;
-  std::uint64_t last_delay_ms_ = 0;  // Of the last renewal that committed.
-  raft::MonotonicTime appended_at_;
-  std::size_t appended_size_ = 0;  // The leases in the last entry.
+  const LessorOptions options_;
+  std::optional<Term> term_;
 };
 
 }  // namespace cairn::kv

@@ -1,9 +1,7 @@
 #pragma once
 
-#include <absl/base/thread_annotations.h>
 #include <absl/functional/any_invocable.h>
 #include <absl/status/statusor.h>
-#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <chrono>
@@ -11,7 +9,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "kv/model/revision.h"
 #include "raft/replica/group.h"
@@ -22,12 +19,12 @@ namespace cairn::kv {
 struct LeasePromise {
   using Time = std::chrono::steady_clock::time_point;
 
-  // The grace period of releases up to 0.6.0, with their default election timeout.
-  static constexpr std::chrono::milliseconds kEarlierGrace{300};
+  // A promise that is not the leader's may be this much older than its TTL allows. It is within kLeaseGrace,
+  // but etcd, while it is followed, has no grace period.
+  static constexpr std::chrono::milliseconds kAllowance{300};
 
   // For a lease whose TTL began at `start` or later.
-  static LeasePromise From(Time start, std::int64_t ttl_seconds,
-                           std::chrono::milliseconds grace = kEarlierGrace);
+  static LeasePromise From(Time start, std::int64_t ttl_seconds);
 
   // The TTL for a response that is sent at `now`: the whole seconds left, and at most the granted TTL.
   [[nodiscard]] std::int64_t SecondsAt(Time now) const;
@@ -67,26 +64,19 @@ class LeasePromises {
 
   // Yields a promise of at least a second, or one for a missing lease. Errors are those of raft::Group.
   void Renew(LeaseId id, Done done);
-  void RenewAtOnce(LeaseId id, Done done);  // Does not wait for other renewals to share its entry.
-  // Yields the time until the lease's deadline, without the grace period. Unimplemented without a Lessor.
+  // Yields the time until the lease's end, without the grace period. Unimplemented without a Lessor.
   void Inspect(LeaseId id, Done done);
-
-  // The grace period of the leader that responded last.
-  [[nodiscard]] std::chrono::milliseconds grace() const { return grace_; }
 
   // The renewals that no entry of this member's carried.
   [[nodiscard]] std::uint64_t renewed_by_calls() const { return renewed_by_calls_; }
 
-  // Call ten times a second: repeats the requests that had no usable result.
-  void Tick();
-  // Fails those requests instead, now and later.
-  void Stop();
+  // From now on, no request is repeated.
+  void Stop() { stopped_ = true; }
 
  private:
   struct Request {
     LeaseId id;
     bool renews = false;
-    bool at_once = false;
     Done done;
     Time began;
   };
@@ -94,20 +84,13 @@ class LeasePromises {
   void Send(Request request);
   void OnResponse(Request request, Time sent, const absl::StatusOr<std::string>& body);
   void SendThroughLog(Request request);
-  void OnPromise(Request request, const LeasePromise& promise);
-  [[nodiscard]] bool IsUsable(const Request& request, const LeasePromise& promise);
   void Repeat(Request request);
 
   raft::Group& group_;
   const RenewInLog renew_in_log_;
   const std::function<Time()> now_;
   std::atomic<std::uint64_t> renewed_by_calls_{0};
-  std::atomic<std::chrono::milliseconds> grace_{LeasePromise::kEarlierGrace};
-
-  absl::Mutex mu_;
-  std::vector<Request> repeated_ ABSL_GUARDED_BY(mu_);     // The callers bound their requests.
-  std::optional<Time> shortened_at_ ABSL_GUARDED_BY(mu_);  // The last promise of less than the granted TTL.
-  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+  std::atomic<bool> stopped_{false};
 };
 
 }  // namespace cairn::kv

@@ -137,7 +137,10 @@ class RunningNode final : public Node {
   std::optional<StorageGuard> storage_guard_;
   std::optional<MembershipMonitor> membership_;
   std::optional<LoneFounder> lone_founder_;
-  Lessor lessor_{[this] { return database().leases(); }};
+  Lessor lessor_{{.state = [this] { return database().leases(); },
+                  .is_intact = [this] { return !storage_.corruption_state().is_corrupt(); },
+                  .wall_clock = RevisionClock::Read,
+                  .claim_space = [this](LeaseId id) { return storage_.expiry_claims().TryClaim(id); }}};
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<MemberChanges> member_changes_;
   std::unique_ptr<Hub> hub_;
@@ -447,8 +450,7 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
     for (const auto& part : std::views::reverse(parts_)) part->Stop(stage, graceful);
   };
   stop_parts(Part::Stage::kServing);
-  if (replica_ != nullptr && graceful)
-    TransferLeadership(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
+  if (replica_ != nullptr && graceful) TransferLeadership(deadline - timeout / 2);
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
   if (storage_.has_database()) database().CancelWaiters(errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);

@@ -59,6 +59,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
                                                        .low_bytes = settings_.disk_low_bytes,
                                                        .reserve_bytes = settings_.disk_reserve_bytes});
   space_account_ = std::make_unique<SpaceAccount>(directory_->identity().member);
+  expiry_claims_ = std::make_unique<ExpiryClaims>(*space_account_);
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);

@@ -16,6 +16,7 @@
 #include "kv/integrity/scrub.h"
 #include "kv/model/member_health.h"
 #include "kv/space/disk_monitor.h"
+#include "kv/space/expiry_claims.h"
 #include "kv/store/response/response_memory.h"
 #include "raft/lineage/lineage.h"
 #include "raft/log/posix_disk.h"
@@ -59,6 +60,7 @@ class NodeStorage {
   [[nodiscard]] const DirectoryOwner& identity() const { return directory_->identity(); }
   [[nodiscard]] DiskMonitor& disk_monitor() const { return *disk_monitor_; }
   [[nodiscard]] SpaceAccount& space_account() const { return *space_account_; }
+  [[nodiscard]] ExpiryClaims& expiry_claims() const { return *expiry_claims_; }
   [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
   [[nodiscard]] raft::LineageTracker& lineage() const { return *lineage_; }  // After Replay().
   [[nodiscard]] DivergenceDetector& divergence_detector() const { return *divergence_detector_; }
@@ -73,6 +75,7 @@ class NodeStorage {
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<DiskMonitor> disk_monitor_;
   std::unique_ptr<SpaceAccount> space_account_;
+  std::unique_ptr<ExpiryClaims> expiry_claims_;
   std::uint64_t table_bytes_ = 0;  // The size of a large table of the store.
   std::uint64_t kept_for_rewrites_ = 0;
   std::unique_ptr<SeenPeers> seen_peers_;

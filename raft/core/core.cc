@@ -48,6 +48,7 @@ void Handle(CoreState& state, NodeId, ReadIndexReply&& reply) { HandleReadIndexR
 // current term (Raft §5.1). Otherwise a member whose term ran ahead during a partition could never rejoin.
 template <typename Body>
 void RejectStaleMessage(CoreState& state, NodeId from, const Body& body) {
+  if (HidesTerm(state)) return;
   if constexpr (kOnlyFromLeader<Body>) {
     RejectStaleLeader(state, from);
   } else if constexpr (std::is_same_v<Body, ReadIndexRequest>) {
@@ -161,7 +162,9 @@ absl::Status Core::ChangeMembership(ProposalId id, const MembershipChange& chang
   return absl::OkStatus();
 }
 
-absl::Status Core::TransferLeadership(NodeId to) { return StartTransfer(*state_, to); }
+absl::Status Core::TransferLeadership(NodeId to, int extra_ticks) {
+  return StartTransfer(*state_, to, extra_ticks);
+}
 
 void Core::LogPersisted(WriteNumber write) {
   state_->writes.Persisted(write);

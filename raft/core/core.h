@@ -77,8 +77,8 @@ class Core {
   absl::Status ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now);
 
   // Leader only (thesis 3.10). InvalidArgument: `to` is unknown or a learner. A transfer to itself is a
-  // no-op.
-  absl::Status TransferLeadership(NodeId to);
+  // no-op. The target has an election timeout plus `extra_ticks` to catch up and campaign.
+  absl::Status TransferLeadership(NodeId to, int extra_ticks = 0);
 
   // Reports that all writes up to `write` are durable. Repeated and late calls are harmless.
   void LogPersisted(WriteNumber write);

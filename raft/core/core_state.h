@@ -45,7 +45,7 @@ struct Candidate {
 
 struct Transfer {
   NodeId to;
-  int ticks = 0;  // Since the request. The transfer is aborted after an election timeout.
+  int ticks = 0;  // Until the transfer is aborted.
 };
 
 struct Leader {

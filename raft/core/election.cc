@@ -149,6 +149,7 @@ void TallyVotes(CoreState& state) {
 }
 
 void RejectVote(CoreState& state, NodeId to, bool pre_vote) {
+  if (pre_vote && HidesTerm(state)) return;
   state.outbox.SendNow(to, state.term, VoteReply{.pre_vote = pre_vote, .granted = false});
 }
 
@@ -162,6 +163,11 @@ void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) 
 }
 
 }  // namespace
+
+bool HidesTerm(const CoreState& state) {
+  const auto* candidate = std::get_if<Candidate>(&state.role);
+  return candidate != nullptr && !candidate->votes.contains(state.self());
+}
 
 void Campaign(CoreState& state, CampaignReason reason) {
   CAIRN_ASSERT(state.as_leader() == nullptr, "term={}", state.term);

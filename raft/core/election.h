@@ -18,7 +18,8 @@
 // - Leadership transfer (thesis 3.10). The leader sends TimeoutNow, and the receiver starts an election.
 // - Slow disks. An election waits for the candidate's sync and then for a voter's, which may take many
 //   timeouts. A member's timer stands still while its term or vote is being written, and it grants no
-//   pre-vote then. A candidate counts votes until it enters another term. Each failed election doubles its
+//   pre-vote then. A candidate tells nobody its term before that, so the old leader serves on and each voter
+//   needs one sync. A candidate counts votes until it enters another term. Each failed election doubles its
 //   timeout.
 //
 // Disk writes are asynchronous. Where the paper persists state before responding, this code calls
@@ -36,6 +37,9 @@ void Campaign(CoreState& state, CampaignReason reason);
 
 void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteRequest& request);
 void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& reply);
+
+// Whether this member is a candidate whose term is not yet durable.
+bool HidesTerm(const CoreState& state);
 
 // Counts a candidate's own vote if it is among the writes up to `write`, which are now durable.
 void CountDurableSelfVote(CoreState& state, WriteNumber write);

@@ -108,7 +108,7 @@ void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& r
 
 void TickLeader(CoreState& state) {
   Leader& leader = *state.as_leader();
-  if (leader.transfer && ++leader.transfer->ticks >= state.options.election_ticks) {
+  if (leader.transfer && --leader.transfer->ticks <= 0) {
     CAIRN_PROBE("transfer_timed_out");
     leader.transfer.reset();
   }

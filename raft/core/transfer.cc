@@ -6,7 +6,7 @@
 
 namespace cairn::raft {
 
-absl::Status StartTransfer(CoreState& state, NodeId to) {
+absl::Status StartTransfer(CoreState& state, NodeId to, int extra_ticks) {
   Leader* leader = state.as_leader();
   if (leader == nullptr) return absl::FailedPreconditionError("this member does not lead");
   if (to == state.self()) return absl::OkStatus();
@@ -15,7 +15,7 @@ absl::Status StartTransfer(CoreState& state, NodeId to) {
     return absl::InvalidArgumentError(fmt::format("member {} is not a voter that stays; it cannot lead", to));
   }
   if (leader->transfer && leader->transfer->to == to) return absl::OkStatus();
-  leader->transfer = Transfer{.to = to};
+  leader->transfer = Transfer{.to = to, .ticks = state.options.election_ticks + extra_ticks};
   ContinueTransfer(state, to);
   return absl::OkStatus();
 }

@@ -9,7 +9,7 @@
 namespace cairn::raft {
 
 // As Core::TransferLeadership().
-absl::Status StartTransfer(CoreState& state, NodeId to);
+absl::Status StartTransfer(CoreState& state, NodeId to, int extra_ticks);
 
 // Sends TimeoutNow if `peer` is the transfer's target and has caught up. Called on each reply, since an
 // earlier TimeoutNow may have been lost.

@@ -27,6 +27,11 @@ class File {
 
   // fdatasync: the file's bytes, and as much metadata as reading them back needs.
   virtual absl::Status Sync() = 0;
+  // Syncs both files, at the same time if possible.
+  virtual absl::Status SyncWith(File& other) {
+    absl::Status status = Sync();
+    return status.ok() ? other.Sync() : status;
+  }
 
   // Waits for the previous write-back, and starts one of everything written since. Makes nothing durable, but
   // leaves little for the next Sync().

@@ -97,16 +97,20 @@ absl::StatusOr<LogMetadataWriter> LogMetadataWriter::Open(Disk& disk, const LogM
 }
 
 absl::Status LogMetadataWriter::Update(const LogMetadata& metadata) {
+  CAIRN_ASSIGN_OR_RETURN(File* const unsynced, Prepare(metadata));
+  return unsynced != nullptr ? unsynced->Sync() : absl::OkStatus();
+}
+
+absl::StatusOr<File*> LogMetadataWriter::Prepare(const LogMetadata& metadata) {
   const MetadataRecord record = EncodeMetadata(metadata);
   const std::string_view bytes = BytesOf(record);
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(kLatestRecordAt, {&bytes, 1}));
   if (synced_ && synced_->generation == metadata.generation && synced_->hard_state == metadata.hard_state) {
-    return absl::OkStatus();
+    return nullptr;
   }
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(kSyncedRecordAt, {&bytes, 1}));
-  CAIRN_RETURN_IF_ERROR(file_->Sync());
   synced_ = metadata;
-  return absl::OkStatus();
+  return file_.get();
 }
 
 absl::Status LogMetadataWriter::WriteCommitRecord(const EntryId& committed) {

@@ -34,6 +34,10 @@ class LogMetadataWriter {
   // Syncs only if term, vote or generation changed. REQUIRES: what `metadata` describes is durable.
   absl::Status Update(const LogMetadata& metadata);
 
+  // As Update(), for a term or vote whose batch is yet to be synced. The caller must sync the file, if any.
+  // An election waits for two such batches in a row, so they do not get a second sync each.
+  absl::StatusOr<File*> Prepare(const LogMetadata& metadata);
+
   // Durable after SyncCommitRecord(), which does nothing unless there is a new record.
   absl::Status WriteCommitRecord(const EntryId& committed);
   absl::Status SyncCommitRecord();

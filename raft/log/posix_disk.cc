@@ -13,6 +13,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <future>
 #include <system_error>
 #include <utility>
 
@@ -56,6 +57,7 @@ class PosixFile final : public File {
   absl::Status WriteAt(std::uint64_t offset, std::span<const std::string_view> pieces) override;
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const override;
   absl::Status Sync() override;
+  absl::Status SyncWith(File& other) override;
   absl::Status StartWriteBack() override;
   absl::Status Allocate(std::uint64_t size) override;
   absl::Status Truncate(std::uint64_t size) override;
@@ -128,6 +130,13 @@ absl::Status PosixFile::ReadAt(std::uint64_t offset, std::size_t length, std::st
 absl::Status PosixFile::Sync() {
   if (Retrying([&] { return ::fdatasync(fd_.get()); }) < 0) return SystemError(errno, "fdatasync", path_);
   return absl::OkStatus();
+}
+
+absl::Status PosixFile::SyncWith(File& other) {
+  std::future<absl::Status> second = std::async([&other] { return other.Sync(); });
+  absl::Status status = Sync();
+  status.Update(second.get());
+  return status;
 }
 
 absl::Status PosixFile::StartWriteBack() {

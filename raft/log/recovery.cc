@@ -354,11 +354,20 @@ absl::Status CheckWhileWritten(Disk& disk, const std::string& name, Generation g
 }
 
 // From the segments alone, a missing last file or a zeroed tail looks like a shorter log.
-absl::Status CheckAgainstMetadata(Disk& disk, const RecoveredLog& found) {
+//
+// A term or vote is synced to both files at once. If only the metadata has it, its batch is either torn or
+// was damaged after a response. Keeping the vote is safe in both cases.
+absl::Status CheckAgainstMetadata(Disk& disk, RecoveredLog& found) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
   if (!metadata) return absl::OkStatus();
   if (found.segments.empty() || found.segments.back().generation < metadata->generation) {
     return Corruption(SegmentName(metadata->generation), 0, "the segment is missing");
+  }
+  HardState& recovered = found.contents.hard_state;
+  if (std::pair(metadata->hard_state.term, metadata->hard_state.vote.has_value()) >
+      std::pair(recovered.term, recovered.vote.has_value())) {
+    recovered = metadata->hard_state;
+    found.segments_lack_vote = true;
   }
   if (found.next_batch >= metadata->next_batch) return absl::OkStatus();
   return Corruption(SegmentName(found.segments.back().generation), found.end,

@@ -47,7 +47,8 @@ struct RecoveredLog {
   std::uint64_t end = 0;
   BatchNumber next_batch;
   Salt salt;
-  bool clear_tail = false;  // A torn tail follows `end` and must be zeroed.
+  bool clear_tail = false;          // A torn tail follows `end` and must be zeroed.
+  bool segments_lack_vote = false;  // The term or vote in `contents` is from the metadata file.
   // The last accepted batch with its terminating zeroes, for Segment::Continue() to rewrite. Empty if the
   // last segment has no batch or ends in a sync marker.
   struct LastBatch {

@@ -66,13 +66,13 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
 // this: it cuts a damaged last batch as never acknowledged unless a sync marker covers it, and reports damage
 // before a later batch as corruption. The zeros after the batch keep the old contents of a recycled file from
 // looking like a torn batch.
-absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
+absl::Status Segment::Append(RecordWriter& batch, BatchNumber number, File* companion) {
   const std::uint64_t frame_bytes = batch.frame_bytes();
   CAIRN_ASSERT(frame_bytes <= free_bytes(), "frame={} free={}", frame_bytes, free_bytes());
   const std::uint64_t end_bytes =
       std::min(TrailingZeroBytes(end_, end_ + frame_bytes), free_bytes() - frame_bytes);
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, batch.Finish(generation_, salt_, number, end_bytes)));
-  CAIRN_RETURN_IF_ERROR(file_->Sync());
+  CAIRN_RETURN_IF_ERROR(companion != nullptr ? file_->SyncWith(*companion) : file_->Sync());
   end_ += frame_bytes;
   has_sync_marker_ = false;
   return absl::OkStatus();

@@ -35,8 +35,8 @@ class Segment {
   };
   static absl::StatusOr<std::unique_ptr<Segment>> Continue(Disk& disk, const Recovered& recovered);
 
-  // One write and one sync. REQUIRES: batch.frame_bytes() <= free_bytes().
-  absl::Status Append(RecordWriter& batch, BatchNumber number);
+  // One write and one sync, which `companion` shares. REQUIRES: batch.frame_bytes() <= free_bytes().
+  absl::Status Append(RecordWriter& batch, BatchNumber number, File* companion = nullptr);
 
   // Records that the last batch was synced. The marker itself is not synced: it is cheap, and survives a
   // killed process. Batch `next` overwrites it.

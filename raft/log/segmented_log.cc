@@ -157,6 +157,10 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
       CAIRN_RETURN_IF_ERROR(state->pool.Recycle(SegmentName(segment.generation), segment.bytes));
     }
     if (!found.obsolete_segments.empty()) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+    if (found.segments_lack_vote) {
+      const LogWrite vote{.number = {}, .hard_state = found.contents.hard_state, .entries = {}};
+      CAIRN_RETURN_IF_ERROR(state->Write({&vote, 1}));
+    }
   }
   if (options.keep_metadata) {
     CAIRN_ASSIGN_OR_RETURN(state->metadata_writer, LogMetadataWriter::Open(disk, state->metadata()));
@@ -249,7 +253,11 @@ absl::Status SegmentedLog::State::Write(std::span<const LogWrite> writes) {
   if (batch.frame_bytes() > current->free_bytes() || current->salt() == kNoSalt) {
     CAIRN_RETURN_IF_ERROR(BeginSegment(/*resets_log=*/false, before, hard_state_before, batch.frame_bytes()));
   }
-  CAIRN_RETURN_IF_ERROR(current->Append(batch, next_batch));
+  File* companion = nullptr;
+  if (metadata_writer && hard_state != hard_state_before) {
+    CAIRN_ASSIGN_OR_RETURN(companion, metadata_writer->Prepare(metadata()));
+  }
+  CAIRN_RETURN_IF_ERROR(current->Append(batch, next_batch, companion));
   next_batch = Next(next_batch);
   for (SegmentInfo& segment : segments) segment.last = std::min(segment.last, lowest_kept);
   segments.back().last = terms.last().index;

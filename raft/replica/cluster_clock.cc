@@ -14,10 +14,8 @@ void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
 
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
 
-// The time for the next entry, by which every member expires leases and sessions. Cluster time follows the
-// leader's monotonic clock, but advances at most the maximum gap beyond the last applied entry or the
-// last moment at which leases could be renewed. A longer gap means that the leader was paused or had no
-// quorum. Counting that gap would expire the leases of live clients.
+// Cluster time follows the leader's monotonic clock, but advances at most the maximum gap beyond the last
+// applied entry or the last Run(). A longer gap means that the leader was paused or had no quorum.
 ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const std::uint64_t elapsed = now > anchor_now_ ? now.value() - anchor_now_.value() : 0;
   const ClusterTime limit{std::max(applied_, idle_).value() + max_gap_ms_};

@@ -11,13 +11,9 @@ using MonotonicTime = Strong<struct MonotonicTimeTag>;
 
 // Computes the cluster time for a leader's new entries. It continues from the cluster time at the election,
 // advances with the leader's monotonic clock, and never decreases. It is capped at a maximum gap past
-// the last applied entry or the last call of Run(), and time lost to the cap is not made up. So time in which
-// clients had no chance to renew their leases does not count.
+// the last applied entry or the last call of Run(), and time lost to the cap is not made up.
 class ClusterClock {
  public:
-  // How long the replica calls Run() while its log makes no progress.
-  static constexpr std::uint64_t kMaxIdleMs = 6000;
-
   explicit ClusterClock(std::uint64_t max_gap_ms) : max_gap_ms_(max_gap_ms) {}
 
   // Call on election. `time` is that of the log's last entry.
@@ -26,7 +22,7 @@ class ClusterClock {
   // Records the time of a locally applied entry.
   void Applied(ClusterTime time);
 
-  // Call while clients can renew their leases. The cap moves on as if an entry had been applied.
+  // Call while time should pass without entries. The cap moves on as if an entry had been applied.
   void Run(MonotonicTime now) { idle_ = TimeForProposal(now); }
 
   // The time for an entry proposed now.

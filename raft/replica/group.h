@@ -122,8 +122,8 @@ class Group {
   [[nodiscard]] virtual bool has_leader() const = 0;
 
   // Transfers leadership to `to`, or to the most up-to-date follower if empty. `done` gets OK if the target
-  // leads within two election timeouts. Not forwarded: FailedPrecondition on a follower (etcd's "not
-  // leader").
+  // leads within two election timeouts and six commits. Not forwarded: FailedPrecondition on a follower
+  // (etcd's "not leader").
   virtual void TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable<void(absl::Status)> done) = 0;
 
   // Leader only. `done` gets the entry's outcome, or a status without a RaftError: FailedPrecondition if this

@@ -17,8 +17,12 @@ constexpr std::uint64_t kDiskStallTimeouts = 8;
 // Election timeouts without a completed write until a leader appends a probe.
 constexpr std::uint64_t kProbeTimeouts = 2;
 
-// Election timeouts allowed for a transfer and the election that follows.
+// Election timeouts allowed for a transfer and the election that follows, on quick disks.
 constexpr std::uint64_t kTransferTimeouts = 2;
+// The target syncs its last entries and then its term, each perhaps behind a sync in flight. The votes
+// follow.
+constexpr std::uint64_t kCommitsToCampaign = 4;
+constexpr std::uint64_t kCommitsToTransfer = 6;
 
 }  // namespace
 
@@ -37,12 +41,28 @@ absl::StatusOr<NodeId> LeadershipTransfer::TransferTo(std::optional<NodeId> to) 
   if (!core_.is_leader()) return absl::FailedPreconditionError("this member does not lead");
   if (!to) to = BestFollower();
   if (!to) return absl::FailedPreconditionError("no follower is there to take over");
-  CAIRN_RETURN_IF_ERROR(core_.TransferLeadership(*to));
+  CAIRN_RETURN_IF_ERROR(core_.TransferLeadership(*to, static_cast<int>(kCommitsToCampaign * commit_ticks_)));
   return *to;
 }
 
+std::uint64_t LeadershipTransfer::duration_ticks() const {
+  return kTransferTimeouts * election_ticks_ + kCommitsToTransfer * commit_ticks_;
+}
+
+// Writes wait during a transfer, so a commit counts for no longer than a disk that is merely slow.
+void LeadershipTransfer::TimeCommit(Index last, std::uint64_t tick) {
+  const bool is_new = std::exchange(last_, last) != last;
+  if (timed_ != Index{}) {
+    const std::uint64_t waited = std::min(tick - timed_since_ - 1, kDiskStallTimeouts * election_ticks_ / 2);
+    commit_ticks_ = core_.commit() >= timed_ ? waited : std::max(commit_ticks_, waited);
+    if (core_.commit() < timed_ && core_.is_leader()) return;
+  }
+  timed_ = core_.is_leader() && is_new && last > core_.commit() ? last : Index{};
+  timed_since_ = tick;
+}
+
 void LeadershipTransfer::BeginStop(std::uint64_t tick) {
-  if (TransferTo(std::nullopt).ok()) stop_waits_until_ = tick + kTransferTimeouts * election_ticks_;
+  if (TransferTo(std::nullopt).ok()) stop_waits_until_ = tick + duration_ticks();
 }
 
 bool LeadershipTransfer::transferring(std::uint64_t tick) const {

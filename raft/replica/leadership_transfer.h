@@ -34,6 +34,11 @@ class LeadershipTransfer {
   // Core::TransferLeadership().
   [[nodiscard]] absl::StatusOr<NodeId> TransferTo(std::optional<NodeId> to);
 
+  // How long a transfer and the election that follows may take. Both need syncs, so slow disks get longer.
+  [[nodiscard]] std::uint64_t duration_ticks() const;
+  // Call once per tick with the end of the log.
+  void TimeCommit(Index last, std::uint64_t tick);
+
   // Starts a transfer for shutdown, if this member leads and a follower is eligible.
   void BeginStop(std::uint64_t tick);
   // Whether a stopping leader should keep waiting for its transfer.
@@ -52,6 +57,10 @@ class LeadershipTransfer {
   const std::uint64_t election_ticks_;
   const Payload no_op_;
   std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
+  std::uint64_t commit_ticks_ = 0;      // What the last timed entry needed to commit, or the next one so far.
+  Index timed_;
+  Index last_;  // At the previous tick.
+  std::uint64_t timed_since_ = 0;
   bool stalled_ = false;
   std::optional<Index> probe_;  // The first entry after the present write became late.
   Index last_no_op_;

@@ -109,15 +109,20 @@ class SnapshotSink {
   virtual absl::Status Finish() = 0;
 };
 
-// The part of the state machine's owner that responds to Group::CallLeader(). It runs in the turns of a
-// leader that has committed an entry of its term, and must not block.
+// The part of the state machine's owner that runs on the leader: it responds to Group::CallLeader(), appends
+// entries of its own, and decides when cluster time passes. It runs in the turns of a leader that has
+// committed an entry of its term, and must not block.
 class LeaderService {
  public:
+  // Members announce this to their peers. Raise it when a service relies on a new duty of later leaders.
+  static constexpr std::uint32_t kVersion = 1;
+
   struct Call {
     std::string body;  // The service replaces the request with its response.
     NodeId from;
     std::uint64_t token = 0;
-    std::uint64_t round = 0;  // The response leaves once a quorum has confirmed this round.
+    std::uint64_t round = 0;                    // The response leaves once a quorum has confirmed this round.
+    std::optional<MonotonicTime> arrived = {};  // Set if the call has waited for the term's first commit.
   };
   struct Turn {
     MonotonicTime now;
@@ -126,15 +131,22 @@ class LeaderService {
     Index applied;                     // The state has at least the entries up to here.
     std::span<const Entry> unapplied;  // The rest of the log. Valid until `append` is called.
     std::vector<Call> calls;           // Those that have arrived since the last turn.
+    bool log_is_full = false;          // The disk or the applier lags too far for further entries.
+    bool heard_quorum = false;         // Since the last turn in which this was set.
+    std::uint32_t version = kVersion;  // The lowest among the voters.
     // Appends a command ahead of all waiting proposals, and returns its index; nullopt if the log takes none.
-    absl::FunctionRef<std::optional<Index>(Payload)> append;
+    // The callback may be null.
+    absl::FunctionRef<std::optional<Index>(Payload, ProposeDone)> append;
+  };
+  struct Outcome {
+    std::vector<Call> responses;  // Each call once.
+    bool time_passes = false;     // Causes ClusterClock::Run().
   };
 
   virtual ~LeaderService() = default;
 
-  // Returns the calls that have their response, each once. Called when there are new calls, and in every turn
-  // until idle().
-  virtual std::vector<Call> Serve(Turn turn) = 0;
+  // Called after ticks, when there are new calls, and in every turn until idle().
+  virtual Outcome Serve(Turn turn) = 0;
   [[nodiscard]] virtual bool idle() const = 0;
   // Drops all calls and all knowledge of the log, because the term or the leader has changed.
   virtual void Reset() = 0;
@@ -184,6 +196,7 @@ struct LeaderCalls {
   };
   bool are_responses = false;
   std::vector<Call> calls;
+  Term term = {};  // Of the sender of requests. Release 0.7.0 sends none.
 };
 
 using PeerMessage = std::variant<RaftMessage, ForwardedProposals, ForwardRejected, LeaderCalls>;
@@ -202,6 +215,7 @@ class PeerPort {
     // Bulk data queues in either direction, and has recently moved from end to end.
     bool congested = false;
     bool connected = false;
+    std::uint32_t service_version = 0;  // LeaderService::kVersion at the last handshake; 0 without one.
   };
   [[nodiscard]] virtual Link LinkTo(NodeId /*peer*/) const { return {}; }
   virtual void SendSnapshot(NodeId to, Term term) = 0;  // Completes with OnSnapshotSent().

@@ -33,6 +33,13 @@ std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseco
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
 }
 
+// A pause of the leader counts as cluster time for this long, which exceeds the deferred ticks.
+std::uint64_t MaxClockGapMs(const ReplicaOptions& options) {
+  const std::chrono::milliseconds contact =
+      std::max(std::chrono::milliseconds(300), 2 * options.core.heartbeat_ticks * options.tick);
+  return static_cast<std::uint64_t>(std::min(contact, options.core.election_ticks * options.tick).count());
+}
+
 }  // namespace
 
 Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, const Ports& ports,
@@ -47,7 +54,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       core_(options.core, restored),
       log_(ports.log),
       clients_(options),
-      clock_(ClockRules::MaxGapMs(options)),
+      clock_(MaxClockGapMs(options)),
       peers_(self_, std::move(peers_of), ports.peers),
       retention_(options, restored, ports.machine.flushed().index),
       snapshots_(ports.peers, retention_, metrics, election_ticks_),
@@ -63,7 +70,12 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                   .peers = ports.peers,
                   .metrics = metrics},
                  timeout_ticks_),
-      served_(options.service, core_, clock_, backlog_, options.max_pending_reads),
+      served_({.options = options_,
+               .core = core_,
+               .clock = clock_,
+               .backlog = backlog_,
+               .own = clients_.proposals,
+               .peers = ports.peers}),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "the origin must not be 0");
   clock_.Applied(restored.base.time);
@@ -117,7 +129,7 @@ void Replica::TransferLeadership(std::optional<NodeId> to, TransferDone done) {
   if (!successor.ok() || *successor == self_) {
     return clients_.transfers.Reject(std::move(done), std::move(successor).status());
   }
-  clients_.transfers.Add(*successor, request_tick_ + 2 * election_ticks_, std::move(done));
+  clients_.transfers.Add(*successor, request_tick_ + transfer_.duration_ticks(), std::move(done));
 }
 
 void Replica::ChangeMembership(MembershipChange change, ProposeDone done) {
@@ -142,6 +154,7 @@ void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
   core_.Tick();
+  transfer_.TimeCommit(log_end_, tick_);
   transfer_.CheckDisk(log_.waits_since(), tick_);
   if (!ReportCongestion() || tick_ % kCongestedTimeoutFactor == 0)
     clients_.Tick(++request_tick_, election_ticks_, leader_, metrics_);
@@ -222,7 +235,6 @@ void Replica::OnLogPersisted(WriteNumber number) {
 void Replica::OnApplied(Index index) {
   if (!failure_.ok()) return;
   backlog_.Applied(index, tick_);
-  clock_rules_.Progressed(tick_);
   clock_.Applied(backlog_.applied_time());
   core_.Applied(backlog_.applied());
   retention_.Applied(backlog_.applied());
@@ -256,7 +268,7 @@ void Replica::OnFlushed(EntryId flushed) {
 
 void Replica::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   if (!failure_.ok()) return;
-  if (leader_ == self_) clock_rules_.Heard(from);
+  if (leader_ == self_) served_.Heard(from);
   for (PeerMessage& message : messages) HandlePeerMessage(from, std::move(message));
 }
 
@@ -366,20 +378,17 @@ void Replica::Run(MonotonicTime now) {
     ProposeWaiting(now);
     ChangeMembershipNow(now);
     StartReadRound();
-    sent_ |= calls_.SendCalls(leader_);
-    served_.Serve(now, /*may_append=*/!TooFarBehind());
+    sent_ |= calls_.SendCalls(leader_, term_);
+    served_.Serve({.now = now,
+                   .tick = tick_,
+                   .deadline = request_tick_ + timeout_ticks_,
+                   .log_is_full = TooFarBehind()});
     while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
     UpdateLeader(now);
     sent_ |= calls_.SendResponses();
     if (std::exchange(sent_, false)) ports_.peers.Flush();
-    if (leader_ == self_) {
-      clock_rules_.Run({.now = now,
-                        .tick = tick_,
-                        .takes_entries = !TooFarBehind(),
-                        .is_all_applied = backlog_.applied() == log_end_});
-    }
     NoteIdleness();
   }
   UpdateMetrics();
@@ -405,7 +414,6 @@ void Replica::UpdateLeader(MonotonicTime now) {
   }
   admission_.NewLeader();
   served_.NewLeader();
-  clock_rules_.NewLeader();
   if (!leader && leader_) leaderless_since_ = tick_;
   leader_ = leader;
   term_ = term;
@@ -483,7 +491,6 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
-  if (backlog_.applied() == log_end_) clock_rules_.Progressed(tick_);
   if (!entries.empty()) log_end_ = entries.back().id.index;
   ++log_changes_;
   if (options_.lineage != nullptr) options_.lineage->Appended(entries);

@@ -12,7 +12,6 @@
 
 #include "raft/core/core.h"
 #include "raft/replica/apply_backlog.h"
-#include "raft/replica/clock_rules.h"
 #include "raft/replica/group.h"
 #include "raft/replica/leadership_transfer.h"
 #include "raft/replica/log_queue.h"
@@ -150,7 +149,6 @@ class Replica final : public ReplicaEvents {
   LogQueue log_;
   ClientRequests clients_;
   ClusterClock clock_;
-  ClockRules clock_rules_{options_, core_, clock_};
   PeerTable peers_;
   LogRetention retention_;
   OutgoingSnapshots snapshots_;

@@ -112,6 +112,7 @@ class FrameWriter {
   static void Write(const LeaderCalls& message, wire::PeerMessage& out) {
     wire::LeaderCalls& body = *out.mutable_leader_calls();
     body.set_are_responses(message.are_responses);
+    body.set_term(message.term.value());
     for (const LeaderCalls::Call& call : message.calls) {
       body.add_tokens(call.token);
       body.add_bodies(call.body);
@@ -351,7 +352,7 @@ class PeerMessageReader {
 
   static absl::StatusOr<PeerMessage> Calls(const wire::LeaderCalls& in) {
     if (in.tokens_size() != in.bodies_size()) return Malformed("the numbers of tokens and calls differ");
-    LeaderCalls out{.are_responses = in.are_responses(), .calls = {}};
+    LeaderCalls out{.are_responses = in.are_responses(), .calls = {}, .term = Term{in.term()}};
     out.calls.reserve(static_cast<std::size_t>(in.tokens_size()));
     for (int i = 0; i < in.tokens_size(); ++i)
       out.calls.push_back({.token = in.tokens(i), .body = in.bodies(i)});

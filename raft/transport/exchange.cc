@@ -188,7 +188,7 @@ void Exchange::Establish() {
   state_ = State::kEstablished;
   established_at_ = CompletionLoop::Clock::now();
   ScheduleSilenceCheck();
-  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, hello_->run));
+  host_.OnEstablished(shared_from_this(), link_->Attach(stream_, *hello_));
 }
 
 void Exchange::ScheduleSilenceCheck() {

@@ -26,7 +26,8 @@ Hello MakeHello(const HandshakeIdentity& self, NodeId receiver) {
           .lineage = self.lineage != nullptr ? self.lineage->Describe() : Lineage(),
           .run = self.run,
           .last = self.lineage != nullptr ? self.lineage->last_index() : Index{},
-          .token_checksum = self.token_checksum};
+          .token_checksum = self.token_checksum,
+          .service_version = LeaderService::kVersion};
 }
 
 absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known) {

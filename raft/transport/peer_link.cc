@@ -127,7 +127,7 @@ void PeerLink::Written() {
   Flush();
 }
 
-std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, RunId run) {
+std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, const Hello& hello) {
   Add(opened_);
   round_trip_.Restart();
   Lost lost{.unreachable = true, .rejections = {}};
@@ -138,7 +138,8 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream,
     unreachable_reported_ = false;
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
-    run_ = run;
+    run_ = hello.run;
+    service_version_ = hello.service_version;
     last_write_ = doubted_until_ = StreamPacer::Clock::now();
     pacer_.emplace(queue_, environment_.options.queue_delay);
   }
@@ -225,11 +226,13 @@ bool PeerLink::WasSilent(StreamPacer::Clock::time_point now) const {
 
 PeerPort::Link PeerLink::load() const {
   absl::MutexLock lock(&mu_);
-  if (stream_ == nullptr) return {};
+  if (stream_ == nullptr) return {.service_version = service_version_};
   const auto now = StreamPacer::Clock::now();
   const bool is_doubted = now < doubted_until_ || WasSilent(now);
-  return {
-      .budget = is_doubted ? 0 : pacer_->budget(), .congested = pacer_->IsCongested(now), .connected = true};
+  return {.budget = is_doubted ? 0 : pacer_->budget(),
+          .congested = pacer_->IsCongested(now),
+          .connected = true,
+          .service_version = service_version_};
 }
 
 PeerStats PeerLink::stats() const {

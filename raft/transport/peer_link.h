@@ -42,7 +42,8 @@ class PeerLink {
   void KeepAlive() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Makes `stream` current. Returns the previous stream, for the caller to cancel.
-  std::shared_ptr<ByteStream> Attach(std::shared_ptr<ByteStream> stream, RunId run) ABSL_LOCKS_EXCLUDED(mu_);
+  std::shared_ptr<ByteStream> Attach(std::shared_ptr<ByteStream> stream, const Hello& hello)
+      ABSL_LOCKS_EXCLUDED(mu_);
 
   // Call when `stream` ends. Returns false if it was already replaced; otherwise drops the queue and notifies
   // the replica.
@@ -85,6 +86,7 @@ class PeerLink {
   SendQueue queue_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while disconnected.
   RunId run_ ABSL_GUARDED_BY(mu_);                           // At the other end of stream_.
+  std::uint32_t service_version_ ABSL_GUARDED_BY(mu_) = 0;   // Likewise, or of the last stream.
   std::optional<StreamPacer> pacer_ ABSL_GUARDED_BY(mu_);    // Set while stream_ is.
   StreamPacer::Clock::time_point last_write_ ABSL_GUARDED_BY(mu_);
   StreamPacer::Clock::time_point doubted_until_ ABSL_GUARDED_BY(mu_);  // See WasSilent().

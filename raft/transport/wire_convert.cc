@@ -86,6 +86,7 @@ void ToWire(const Hello& hello, wire::Hello& out) {
   out.set_token_checksum(hello.token_checksum);
   out.set_knows_calls(!hello.is_too_old);
   out.set_receiver_tag(hello.receiver_tag);
+  out.set_service_version(hello.service_version);
   if (hello.lineage != Lineage()) ToWire(hello.lineage, *out.mutable_lineage());
 }
 
@@ -100,7 +101,8 @@ Hello FromWire(const wire::Hello& in) {
           .last = Index{in.last_index()},
           .token_checksum = in.token_checksum(),
           .is_too_old = !in.knows_calls(),
-          .receiver_tag = in.receiver_tag()};
+          .receiver_tag = in.receiver_tag(),
+          .service_version = in.service_version()};
 }
 
 void ToWire(const EntryId& id, wire::EntryId& out) {

@@ -28,6 +28,9 @@ class SlowTortureTest(unittest.TestCase):
     def test_a_lagging_member_promises_no_more_than_a_lease_has_left(self) -> None:
         self.assertIn('"prompt":true', (self.torture("lasting-backlog") / "history.jsonl").read_text())
 
+    def test_a_renewal_that_reached_no_disk_holds_and_elections_do_not_keep_the_lease(self) -> None:
+        self.assertIn("a lease with a TTL of", (self.torture("unlogged-renewal") / "faults.jsonl").read_text())
+
 
 if __name__ == "__main__":
     suite.main()

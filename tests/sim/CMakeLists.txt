@@ -19,8 +19,8 @@ cairn_cold(-O1 cairn_sim cairn-sim)
 if(NOT CAIRN_SANITIZE)  # A sanitizer has a heap of its own.
   target_sources(cairn-sim PRIVATE heap.cc)
 endif()
-cairn_test(cairn_sim_test SOURCES cluster_test.cc health_test.cc idle_clock_test.cc managed/managed_cluster_test.cc repair_test.cc
-          supervised/operator_test.cc
+cairn_test(cairn_sim_test SOURCES cluster_test.cc health_test.cc idle_clock_test.cc lease_rules_test.cc
+          managed/managed_cluster_test.cc repair_test.cc supervised/operator_test.cc
   DEPS cairn_sim PCH grpc TIMEOUT 600)
 
 add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test.sh $<TARGET_FILE:cairn-sim>)

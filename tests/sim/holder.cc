@@ -42,8 +42,7 @@ void Holder::Grant() {
   grant.set_id(--last_id_);
   grant.set_ttl(ttl_);
   SimMember& member = cluster_.member(*member_);
-  const kv::LeasePromise promise =
-      kv::LeasePromise::From(member.local_time(), ttl_, member.process().lease_promises().grace());
+  const kv::LeasePromise promise = kv::LeasePromise::From(member.local_time(), ttl_);
   Payload command = kv::EncodeCommand(kv::CommandKind::kLeaseGrant, grant.SerializeAsString());
   if (cluster_.oracle().store().auth().has_version())
     command = kv::EncodeAsUser({.user = "root"}, command.bytes());
@@ -79,6 +78,8 @@ void Holder::OnPromise(std::int64_t id, std::uint64_t member,
     return;
   }
   lease_ = id;
+  shortened_ += ttl < ttl_ ? 1 : 0;
+  responded_at_ = now;
   believes_until_ = now + static_cast<SimClock::Micros>(ttl) * kSecond;
   send_at_ = now + static_cast<SimClock::Micros>(ttl) * kSecond / 3;
 }

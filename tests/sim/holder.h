@@ -31,6 +31,9 @@ class Holder {
   // The lease that it believes in, or did when it died.
   [[nodiscard]] std::optional<std::int64_t> lease() const { return lease_; }
   [[nodiscard]] std::uint64_t leases_lost() const { return leases_lost_; }
+  // The responses with less than the whole TTL, and the time of the last response.
+  [[nodiscard]] std::uint64_t shortened() const { return shortened_; }
+  [[nodiscard]] SimClock::Micros responded_at() const { return responded_at_; }
 
  private:
   void Step();
@@ -48,6 +51,8 @@ class Holder {
   SimClock::Micros send_at_ = 0;
   SimClock::Micros believes_until_ = 0;
   std::uint64_t leases_lost_ = 0;
+  std::uint64_t shortened_ = 0;
+  SimClock::Micros responded_at_ = 0;
 };
 
 }  // namespace cairn::sim

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <functional>
 
+#include "kv/lease/slack.h"
 #include "raft/base/assert.h"
 #include "raft/core/core_state.h"
 #include "tests/sim/cluster.h"
@@ -17,7 +18,7 @@ namespace {
 class IdleClock : public testing::TestWithParam<std::uint64_t> {
  protected:
   static constexpr std::int64_t kElectionTimeout = 300;
-  // The grace period, and a step of LeaseExpiry with its commits.
+  // The grace period, and a turn of the Lessor with its commit.
   static constexpr std::int64_t kExpiryDelay = kv::kLeaseGrace.count() + 120;
   static constexpr std::int64_t kRounding = 2;
   static constexpr std::int64_t kLongLease = 1;
@@ -67,7 +68,8 @@ class IdleClock : public testing::TestWithParam<std::uint64_t> {
     const std::uint64_t time = cluster_.process(Leader()).database().leases().time.value();
     std::int64_t idle_loss = 5000;
     for (const auto& [id, lease] : cluster_.oracle().store().leases())
-      idle_loss = std::min(idle_loss, static_cast<std::int64_t>(lease.deadline - time) / 50);
+      idle_loss = std::min(
+          idle_loss, std::max<std::int64_t>(300, static_cast<std::int64_t>(lease.deadline - time) / 50));
     const raft::Term term = cluster_.process(Leader()).status().term;
     const std::int64_t began = Now();
     change();
@@ -140,7 +142,7 @@ TEST_P(IdleClock, LeaderChangesOnlyDelayDeadlinesAndWithinTheBound) {
     ExpectExpiry(lease, deadline, delay_max);
     expect_delay(delay_max + kRounding);
   }
-  ExpectExpiry(kLongLease, long_deadline, total_delay_max);
+  ExpectExpiry(kLongLease, long_deadline, total_delay_max + static_cast<std::int64_t>(kv::kMaxSlackMs));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, IdleClock, testing::Range<std::uint64_t>(1, 3));

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/apply/kv_result.h"
-#include "kv/lease/expiry.h"
+#include "kv/lease/slack.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"

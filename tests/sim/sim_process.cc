@@ -70,8 +70,6 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       database_(std::move(database)),
       peer_port_(id, files, *database_, raft::RunId{id.value() * 1'000'000 + start}, restored),
       member_changes_(*this, [this] { return database_->members(); }, {.max_learners = 1}),
-      lease_expiry_(*this, [this] { return database_->leases(); },
-                    {.election_timeout = options.replica.core.election_ticks * options.replica.tick}),
       lease_promises_(*this, std::bind_front(&SimProcess::RenewInLog, this),
                       [this] { return TimePoint(local_now()); }),
       publisher_(*this, *this,
@@ -224,8 +222,6 @@ void SimProcess::Serve() {
   const steady_clock::time_point time = TimePoint(local_now());
   const absl::Status published = publisher_.Step(time);
   CAIRN_ASSERT(published.ok(), "member {}: {}", id_, MessageOf(published));
-  lease_expiry_.Step(time);
-  lease_promises_.Tick();
   member_changes_.PromoteJoiningMembers();
   hub_->Tick(std::chrono::floor<std::chrono::seconds>(time));
 }
@@ -284,14 +280,8 @@ void SimProcess::AddLogTask(LogTask task) {
 void SimProcess::ScheduleLog() {
   if (log_tasks_.empty() || std::exchange(log_busy_, true)) return;
   const SimClock::Micros slowest = std::max(options_.disk_min, conditions_.disk_max);
-  // A term or a vote is also written to the metadata file, with a sync of its own.
-  const bool has_hard_state = std::ranges::any_of(log_tasks_, [](const LogTask& task) {
-    const auto* write = std::get_if<raft::LogWrite>(&task);
-    return write != nullptr && write->hard_state.has_value();
-  });
   syncing_ = conditions_.sync > 0 ? log_tasks_.size() : SIZE_MAX;
-  After(env_.rng.Between(options_.disk_min, slowest) + conditions_.sync * (has_hard_state ? 2 : 1),
-        &SimProcess::FinishLog);
+  After(env_.rng.Between(options_.disk_min, slowest) + conditions_.sync, &SimProcess::FinishLog);
 }
 
 void SimProcess::FinishLog() {
@@ -450,9 +440,10 @@ void SimProcess::Flush() {
 }
 
 raft::PeerPort::Link SimProcess::LinkTo(NodeId peer) const {
-  if (env_.process_of(peer) == nullptr) return {};
-  Link link = env_.net.LoadOf(id_, peer);
-  link.connected = true;
+  const bool connected = env_.process_of(peer) != nullptr;
+  Link link = connected ? env_.net.LoadOf(id_, peer) : Link();
+  link.connected = connected;
+  link.service_version = raft::LeaderService::kVersion;
   return link;
 }
 

@@ -14,7 +14,6 @@
 
 #include "kv/apply/database.h"
 #include "kv/integrity/repair/service.h"
-#include "kv/lease/expiry.h"
 #include "kv/lease/lessor.h"
 #include "kv/lease/promises.h"
 #include "kv/membership/member_changes.h"
@@ -218,8 +217,7 @@ class SimProcess final : public raft::Group,
   std::unique_ptr<kv::Hub> hub_;
   std::vector<std::shared_ptr<kv::WatchStream>> streams_;
   kv::MemberChanges member_changes_;
-  kv::LeaseExpiry lease_expiry_;
-  kv::Lessor lessor_{[this] { return database_->leases(); }};
+  kv::Lessor lessor_{{.state = [this] { return database_->leases(); }}};
   kv::LeasePromises lease_promises_;
   kv::Publisher publisher_;
   kv::CorruptionState corruption_state_;

@@ -35,7 +35,6 @@ constexpr auto kJobs = std::to_array<std::pair<BackgroundJob, Handlings>>({
     {kPublication,               kAlways},
     {kPromotion,                 kLoaded},
     {kSelfManagement,            kTakenOver},
-    {kLeaseClock,                kAlways},  // The state machine expires nothing until the takeover is complete.
     {kSpaceChecks,               kAlways},
     {kStateComparison,           kAlways},
     {kPermissionCleanup,         kTakenOver},

@@ -42,7 +42,6 @@ enum class BackgroundJob : std::uint8_t {
   kPublication,
   kPromotion,
   kSelfManagement,
-  kLeaseClock,
   kSpaceChecks,
   kStateComparison,
   kPermissionCleanup,

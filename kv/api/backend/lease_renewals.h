@@ -18,10 +18,10 @@
 
 namespace cairn::kv::api {
 
-// Batches lease keepalives into log entries, for a leader without a Lessor (LeasePromises). A lone renewal is
-// proposed at once. Those that arrive while an entry is in flight wait until it is applied here, but only
-// briefly: slow applying must not expire a lease that was renewed in time. ClientLimits::renewals and the
-// limit on streams bound those that wait.
+// Batches lease keepalives into log entries, while the Lessor does not keep the leases (LeasePromises). A
+// lone renewal is proposed at once. Those that arrive while an entry is in flight wait until it is applied
+// here, but only briefly: slow applying must not expire a lease that was renewed in time.
+// ClientLimits::renewals and the limit on streams bound those that wait.
 //
 // Thread-safe. `group` must outlive it, and it must outlive its pending callbacks from `group`.
 class LeaseRenewals {

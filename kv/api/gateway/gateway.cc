@@ -146,16 +146,6 @@ bool Gateway::StreamsBody(const HttpRequest& request) {
   return method && Methods()[*method].type == RpcType::kBidiStream;
 }
 
-// Each call has a ClientConnection of its own, so the time of its connection's last renewal is kept here.
-// Returns that time.
-std::optional<std::chrono::steady_clock::time_point> Gateway::NoteRenewal(const std::string& client) {
-  constexpr std::size_t kMaxConnections = 4096;
-  if (renewals_.size() >= kMaxConnections) renewals_.clear();
-  const auto now = poller_.backend().options.lease_clock();
-  const auto [last, is_new] = renewals_.try_emplace(client, now);
-  return is_new ? std::nullopt : std::optional(std::exchange(last->second, now));
-}
-
 void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpExchange& exchange) {
   const std::optional<MethodIndex> method = FindGatewayMethod(request.path);
   if (!method) return exchange.Respond({.status = 404, .body = "Not Found\n", .headers = {}});
@@ -169,8 +159,6 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpExchan
   CallContext context{.method = *method,
                       .connection = ClientConnection::Make(request.client),
                       .metadata = MetadataOf(request)};
-  if (Methods()[*method].name == "LeaseKeepAlive")
-    context.connection->renewed_at = NoteRenewal(request.client);
   SharedLimit::Share share = poller_.backend().limits.json_calls.TryTake(context.connection->HolderOf(""), 1,
                                                                          Methods()[*method].priority());
   if (share == nullptr) return RespondError(exchange, errors::TooManyRequests());

@@ -32,13 +32,9 @@ class Gateway final : private GatewayCall::Host {
   void DestroyCall(GatewayCall::Id id) override;
   void Post(GatewayCall::Id id, absl::AnyInvocable<void(GatewayCall&)> job) override;
 
-  [[nodiscard]] std::optional<std::chrono::steady_clock::time_point> NoteRenewal(const std::string& client);
-
   Poller& poller_;
   const std::shared_ptr<EventLoop::Inbox> inbox_ = poller_.loop().inbox();
   GatewayCall::Id next_id_ = 1;  // Used on the HTTP server's thread only.
-  // The last keepalive call of recent connections, by address. Likewise.
-  std::unordered_map<std::string, std::chrono::steady_clock::time_point> renewals_;
   std::unordered_map<GatewayCall::Id, std::unique_ptr<GatewayCall>> calls_;  // On the poller's only.
 };
 

@@ -65,8 +65,6 @@ struct ClientConnection {
   std::optional<std::string> common_name;  // Of a certificate that may identify the user.
   std::string last_user;                   // For calls that are rejected before they are authenticated.
   raft::Flow last_flow;                    // For calls that wait before they are authenticated.
-  // When a keepalive stream last got its first response.
-  std::optional<std::chrono::steady_clock::time_point> renewed_at;
 };
 
 // What is known about a call before its first message, whichever transport carries it.

@@ -235,9 +235,10 @@ void ServerCall::OnLeaderLost() {
 }
 
 void ServerCall::OnServiceLimited() {
+  const absl::Status serves = backend().CheckServes(method_);
+  if (serves.ok() || (serves == errors::Stalled() && Methods()[method_].forwarded_when_stalled)) return;
   // Clients take Stalled() to mean that the call had no effect.
-  if (const absl::Status serves = backend().CheckServes(method_); !serves.ok())
-    Abort(serves == errors::Stalled() ? errors::Stopped() : serves);
+  Abort(serves == errors::Stalled() ? errors::Stopped() : serves);
 }
 
 bool ServerCall::MustEndForDrain() {

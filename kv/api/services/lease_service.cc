@@ -16,7 +16,7 @@
 #include "kv/api/services/space_check.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
-#include "kv/lease/expiry.h"
+#include "kv/lease/slack.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
@@ -64,13 +64,13 @@ Task RespondToGrant(UnaryCall& call, steady_clock::time_point proposed) {
     (co_await AwaitPromise(call, &LeasePromises::Inspect, id, promise)).IgnoreError();
     promise.duration += kLeaseGrace;
   } else {
-    promise = LeasePromise::From(proposed, response.ttl(), call.backend().lease_promises.grace());
+    promise = LeasePromise::From(proposed, response.ttl());
   }
   const auto& clock = call.backend().options.lease_clock;
   std::int64_t ttl = promise.SecondsAt(clock());
   if (ttl < response.ttl()) {
     // If the renewal fails, the earlier promise stands.
-    (co_await AwaitPromise(call, &LeasePromises::RenewAtOnce, id, promise)).IgnoreError();
+    (co_await AwaitPromise(call, &LeasePromises::Renew, id, promise)).IgnoreError();
     ttl = promise.SecondsAt(clock());
   }
   response.set_ttl(ttl);

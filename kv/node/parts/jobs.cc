@@ -5,7 +5,6 @@
 
 #include "kv/integrity/quarantine.h"
 #include "kv/integrity/state_comparison.h"
-#include "kv/lease/expiry.h"
 #include "kv/membership/publisher.h"
 #include "kv/model/errors.h"
 #include "kv/node/node_options.h"
@@ -31,7 +30,7 @@ class Jobs final : public Part {
       CAIRN_RETURN_IF_ERROR(Annotate(publisher_.Step(tick.now), "the cluster rejects this member"));
     if (member_.Begins(kPermissionCleanup, "the cleanup of permissions"))
       auth_.RevokeEmptyKeyPermissions(database_, as_root_);
-    if (member_.Begins(kLeaseClock, "lease expiry")) lease_expiry_.Step(tick.now);
+    if (member_.Begins(kSpaceChecks, "the prices of expiring leases")) PriceExpiries(tick.now);
     if (member_.Begins(kPromotion, "the promotion of learners")) member_changes_.PromoteJoiningMembers();
     return absl::OkStatus();
   }
@@ -58,22 +57,15 @@ class Jobs final : public Part {
     });
   }
 
-  // No client waits for an expiry, so it is proposed at once and the claim is reported afterwards. The
-  // applier finds any damage that the price has met.
-  LeaseExpiryOptions::SpaceClaim ClaimSpaceToExpire(LeaseId id) {
-    SpaceAccount& account = storage_.space_account();
-    const std::uint64_t budget = account.deletion_budget();
-    if (budget == SpaceAccount::kUnlimited) return nullptr;
-    const std::uint64_t price = database_.reader().PriceDeletion(id, {.max_bytes = budget}).value_or(0);
-    auto claim = std::make_shared<SpaceAccount::Claim>();
-    // A price above the budget is incomplete, even if the budget has risen since.
-    if (price <= budget && account.TryClaimDeletions(price, SpaceAccount::Report::kIfNeeded, *claim))
-      return claim;
-    if (price > budget) {
+  // The applier finds any damage that a price has met.
+  void PriceExpiries(std::chrono::steady_clock::time_point now) {
+    const auto price = [this](LeaseId id, std::uint64_t budget) {
+      return database_.reader().PriceDeletion(id, {.max_bytes = budget}).value_or(0);
+    };
+    for (const LeaseId id : storage_.expiry_claims().Step(now, price)) {
       expiry_warning_.Log(
           fmt::format("`cairnctl lease revoke -- {:x}` says how to delete them in parts", id.value()));
     }
-    return std::nullopt;
   }
 
   [[nodiscard]] MemberInfo OwnInfo() const {
@@ -114,11 +106,6 @@ class Jobs final : public Part {
                        OwnInfo()};
   LimitedWarning expiry_warning_{
       "a lease cannot expire, because the disks lack the space to delete its keys"};
-  LeaseExpiry lease_expiry_{member_.replica,
-                            [this] { return database_.leases(); },
-                            {.election_timeout = settings_.election_timeout,
-                             .wall_clock = RevisionClock::Read,
-                             .claim_space = std::bind_front(&Jobs::ClaimSpaceToExpire, this)}};
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "raft/base/probe.h"
+#include "raft/core/quorum.h"
 
 namespace cairn::raft {
 namespace {
@@ -62,33 +63,77 @@ void PendingCalls::FailAll(const absl::Status& status) {
   unsent_.clear();
 }
 
-void ServedCalls::Add(NodeId from, std::vector<LeaderCalls::Call> calls) {
-  if (service_ == nullptr || !core_.is_leader() || count_ + calls.size() > limit_) return;
-  count_ += calls.size();
-  for (LeaderCalls::Call& call : calls)
-    arrived_.push_back(
-        {.body = std::move(call.body), .from = from, .token = call.token, .round = round_ + 1});
+// A request of this term shows that its sender was in the term after the calls began. If the two members are
+// a majority, that is the confirmation. But the repetition of a call that waited for the first commit must
+// not overtake it, since only the original tells how long it waited.
+void ServedCalls::Add(NodeId from, LeaderCalls message) {
+  if (service_ == nullptr || !core_.is_leader()) return;
+  if (count_ + message.calls.size() > parts_.options.max_pending_reads) return;
+  count_ += message.calls.size();
+  const bool is_confirmed =
+      message.term == core_.term() && core_.has_current_commit() && confirmed_round_ >= first_round_ &&
+      QuorumAgrees(core_.config(), [&](NodeId id) { return id == parts_.options.core.self || id == from; });
+  const std::uint64_t round = is_confirmed ? 0 : round_ + 1;
+  for (LeaderCalls::Call& call : message.calls)
+    arrived_.push_back({.body = std::move(call.body), .from = from, .token = call.token, .round = round});
 }
 
-void ServedCalls::Serve(MonotonicTime now, bool may_append) {
-  if (idle() || !core_.has_current_commit()) return;
-  if (!arrived_.empty()) core_.ReadIndex(ReadToken{kCallRoundBit | ++round_});
-  const ClusterTime time = clock_.TimeForProposal(now);
-  const auto append = [&](Payload command) -> std::optional<Index> {
-    Proposal proposal{.id = {}, .payload = std::move(command)};
-    if (!may_append || core_.Propose({&proposal, 1}, time).accepted == 0) return std::nullopt;
+void ServedCalls::Heard(NodeId peer) {
+  if (std::ranges::count(heard_, peer) == 0) heard_.push_back(peer);
+}
+
+void ServedCalls::Serve(const Turn& turn) {
+  if (service_ == nullptr) return;
+  if (!core_.has_current_commit()) {
+    for (LeaderService::Call& call : arrived_) call.arrived = call.arrived.value_or(turn.now);
+    first_round_ = arrived_.empty() ? 0 : round_ + 1;
+    return;
+  }
+  const bool ticked = std::exchange(tick_, turn.tick) != turn.tick;
+  if (!ticked && arrived_.empty() && service_->idle()) return;
+  if (ticked) version_ = LowestVersion();
+  if (std::ranges::any_of(arrived_, [this](const LeaderService::Call& call) { return call.round > round_; }))
+    core_.ReadIndex(ReadToken{kCallRoundBit | ++round_});
+  const ClusterTime time = parts_.clock.TimeForProposal(turn.now);
+  const auto append = [&](Payload command, ProposeDone done) -> std::optional<Index> {
+    Proposal proposal{.id = done ? parts_.own.next_id() : ProposalId(), .payload = std::move(command)};
+    if (turn.log_is_full || core_.Propose({&proposal, 1}, time).accepted == 0) return std::nullopt;
+    if (done) parts_.own.AddSent(core_.term(), std::move(done), turn.deadline);
     const Index index = core_.unapplied().back().id.index;
-    backlog_.Exempt(index);  // Such entries could keep a small window full.
+    parts_.backlog.Exempt(index);  // Such entries could keep a small window full.
     return index;
   };
-  std::vector<LeaderService::Call> responses = service_->Serve({.now = now,
-                                                                .time = time,
-                                                                .commit = core_.commit(),
-                                                                .applied = backlog_.applied(),
-                                                                .unapplied = core_.unapplied(),
-                                                                .calls = std::exchange(arrived_, {}),
-                                                                .append = append});
-  std::ranges::move(responses, std::back_inserter(unconfirmed_));
+  LeaderService::Outcome outcome = service_->Serve({.now = turn.now,
+                                                    .time = time,
+                                                    .commit = core_.commit(),
+                                                    .applied = parts_.backlog.applied(),
+                                                    .unapplied = core_.unapplied(),
+                                                    .calls = std::exchange(arrived_, {}),
+                                                    .log_is_full = turn.log_is_full,
+                                                    .heard_quorum = ticked && TakeQuorumContact(),
+                                                    .version = version_,
+                                                    .append = append});
+  if (outcome.time_passes) parts_.clock.Run(turn.now);
+  std::ranges::move(outcome.responses, std::back_inserter(unconfirmed_));
+}
+
+// Each result of true needs new messages from a quorum.
+bool ServedCalls::TakeQuorumContact() {
+  const auto was_heard = [this](NodeId id) {
+    return id == parts_.options.core.self || std::ranges::count(heard_, id) > 0;
+  };
+  if (!QuorumAgrees(core_.config(), was_heard)) return false;
+  heard_.clear();
+  return true;
+}
+
+std::uint32_t ServedCalls::LowestVersion() const {
+  std::uint32_t version = LeaderService::kVersion;
+  for (const NodeId id : core_.config().All()) {
+    if (id != parts_.options.core.self && core_.config().IsVoter(id))
+      version = std::min(version, parts_.peers.LinkTo(id).service_version);
+  }
+  return version;
 }
 
 // A round also confirms the calls of earlier ones, which arrived before it began.
@@ -116,20 +161,22 @@ void ServedCalls::NewLeader() {
   count_ = 0;
   arrived_.clear();
   unconfirmed_.clear();
+  tick_.reset();
+  heard_.clear();
 }
 
 void CallRouter::Receive(NodeId from, LeaderCalls message) {
-  if (!message.are_responses) return served_.Add(from, std::move(message.calls));
+  if (!message.are_responses) return served_.Add(from, std::move(message));
   for (LeaderCalls::Call& response : message.calls) pending_.Responded(std::move(response));
 }
 
-bool CallRouter::SendCalls(std::optional<NodeId> leader) {
+bool CallRouter::SendCalls(std::optional<NodeId> leader, Term term) {
   if (!leader || !pending_.has_unsent()) return false;
   if (!served_.has_service()) pending_.FailAll(absl::UnimplementedError("the group takes no calls"));
   if (leader != self_ && !peers_.LinkTo(*leader).connected) return false;
   bool sent = false;
   while (pending_.has_unsent())
-    sent |= Send(*leader, {.are_responses = false, .calls = pending_.TakeUnsent()});
+    sent |= Send(*leader, {.are_responses = false, .calls = pending_.TakeUnsent(), .term = term});
   return sent;
 }
 

@@ -16,7 +16,9 @@
 #include "raft/replica/apply_backlog.h"
 #include "raft/replica/cluster_clock.h"
 #include "raft/replica/group.h"
+#include "raft/replica/options.h"
 #include "raft/replica/ports.h"
+#include "raft/replica/requests/pending_proposals.h"
 
 namespace cairn::raft {
 
@@ -63,22 +65,34 @@ class PendingCalls {
   std::vector<Response> responses_;
 };
 
-// The leader's side of Group::CallLeader(). It passes the calls of all members to the LeaderService, and
-// holds each response until a quorum has confirmed this leader after the call's arrival, as for a read. So
-// what the service found in the log includes every write that had completed before the call began. Not
-// thread-safe.
+// Runs the leader's LeaderService. It passes on the calls of all members, and holds each response until a
+// quorum has confirmed this leader after the call began, as for a read. So what the service found in the log
+// includes every write that had completed by then. Not thread-safe.
 class ServedCalls {
  public:
-  // The references must outlive this. With a null `service`, calls are dropped.
-  ServedCalls(LeaderService* service, Core& core, ClusterClock& clock, ApplyBacklog& backlog,
-              std::size_t limit)
-      : service_(service), core_(core), clock_(clock), backlog_(backlog), limit_(limit) {}
+  // All must outlive this. Without a service in `options`, calls are dropped.
+  struct Parts {
+    const ReplicaOptions& options;
+    Core& core;
+    ClusterClock& clock;
+    ApplyBacklog& backlog;
+    PendingProposals& own;
+    const PeerPort& peers;
+  };
+  explicit ServedCalls(const Parts& parts) : parts_(parts) {}
 
   // Drops the calls unless this member leads and has space for them. Their members send them again.
-  void Add(NodeId from, std::vector<LeaderCalls::Call> calls);
+  void Add(NodeId from, LeaderCalls message);
+  // A message of any kind has arrived at this leader.
+  void Heard(NodeId peer);
 
-  // Runs the service. It appends nothing unless `may_append`.
-  void Serve(MonotonicTime now, bool may_append);
+  struct Turn {
+    MonotonicTime now;
+    std::uint64_t tick = 0;
+    std::uint64_t deadline = 0;  // For a proposal.
+    bool log_is_full = false;
+  };
+  void Serve(const Turn& turn);
 
   // Returns whether `ready` is the result of one of this object's rounds.
   [[nodiscard]] bool Ready(const ReadReady& ready);
@@ -93,17 +107,22 @@ class ServedCalls {
   [[nodiscard]] bool idle() const { return count_ == 0 && (service_ == nullptr || service_->idle()); }
 
  private:
-  LeaderService* const service_;
-  Core& core_;
-  ClusterClock& clock_;
-  ApplyBacklog& backlog_;
-  const std::size_t limit_;
+  [[nodiscard]] bool TakeQuorumContact();
+  [[nodiscard]] std::uint32_t LowestVersion() const;
+
+  const Parts parts_;
+  Core& core_ = parts_.core;
+  LeaderService* const service_ = parts_.options.service;
 
   std::size_t count_ = 0;  // The calls in arrived_, in the service and in unconfirmed_.
   std::vector<LeaderService::Call> arrived_;
   std::vector<LeaderService::Call> unconfirmed_;  // With their responses.
   std::uint64_t round_ = 0;                       // The latest one started.
   std::uint64_t confirmed_round_ = 0;
+  std::uint64_t first_round_ = 0;      // Of the calls that waited for the first commit.
+  std::optional<std::uint64_t> tick_;  // Of the service's last turn in this term.
+  std::uint32_t version_ = 0;          // As of that tick.
+  std::vector<NodeId> heard_;          // Since a quorum was last found among them.
 };
 
 // Carries calls to the leader and responses back, within this member or through its peers. Not thread-safe.
@@ -115,7 +134,7 @@ class CallRouter {
 
   void Receive(NodeId from, LeaderCalls message);
   // These two return whether a peer was sent something, which then needs PeerPort::Flush().
-  [[nodiscard]] bool SendCalls(std::optional<NodeId> leader);
+  [[nodiscard]] bool SendCalls(std::optional<NodeId> leader, Term term);
   [[nodiscard]] bool SendResponses();
 
  private:

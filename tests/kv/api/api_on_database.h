@@ -69,7 +69,8 @@ class ApiOnDatabase : public testing::Test {
                                  },
                              .open_snapshot = SnapshotOf([this] { return database_->MakeImage(); }),
                              .defragment = [this] { return database_->Defragment(); }},
-             .metrics = {.lease_counts = &database_->lease_counts()}})
+             .metrics = {.lease_counts = &database_->lease_counts()},
+             .degradation = degradation_})
             .value();
     channel_ = grpc::CreateChannel("127.0.0.1:" + std::to_string(server_->ports().at(0)),
                                    grpc::InsecureChannelCredentials());
@@ -221,6 +222,7 @@ class ApiOnDatabase : public testing::Test {
   std::atomic<int> responses_to_lose_{0};        // The results of this many commands are dropped.
   std::function<void()> after_loss_;             // On the group's thread; set before.
   CorruptionState corruption_state_;
+  const std::shared_ptr<Degradation> degradation_ = std::make_shared<Degradation>();
   SpaceAccount space_account_{raft::NodeId{1}};
   std::shared_ptr<const Members> others_;  // A larger cluster's members. Null: a single member.
   MemoryStoreDirectory store_directory_;

@@ -85,19 +85,6 @@ void FakeGroup::ReadBarrier(raft::ReadDone done) {
   Push({.command = std::nullopt, .propose_done = {}, .read_done = std::move(done)});
 }
 
-void FakeGroup::CallLeader(std::string request, raft::CallDone done) {
-  {
-    const absl::MutexLock lock(&mu_);
-    last_call_ = std::move(request);
-  }
-  Group::CallLeader("", std::move(done));
-}
-
-std::string FakeGroup::last_call() const {
-  const absl::MutexLock lock(&mu_);
-  return last_call_;
-}
-
 void FakeGroup::ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) {
   Push({.command = std::nullopt,
         .propose_done = {},

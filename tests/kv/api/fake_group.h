@@ -43,8 +43,6 @@ class FakeGroup final : public raft::Group {
   void Propose(Payload command, raft::ProposeDone done) override;
   void ReadBarrier(raft::ReadDone done) override;
   // Records the request, and fails as under a leader of an earlier release.
-  void CallLeader(std::string request, raft::CallDone done) override;
-  [[nodiscard]] std::string last_call() const;
   [[nodiscard]] raft::GroupStatus status() const override;
   [[nodiscard]] bool has_leader() const override { return status().leader.has_value(); }
   void TransferLeadership(std::optional<raft::NodeId> to,
@@ -73,7 +71,6 @@ class FakeGroup final : public raft::Group {
 
   mutable absl::Mutex mu_;
   std::deque<Item> queue_ ABSL_GUARDED_BY(mu_);
-  std::string last_call_ ABSL_GUARDED_BY(mu_);
   bool held_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status failure_ ABSL_GUARDED_BY(mu_);

@@ -29,8 +29,12 @@ TEST(LeaseTable, ListsDueLeasesInOrderUpToTheLimit) {
   table.Add(LeaseId{2}, Until(10));
   table.Add(LeaseId{3}, Until(20));
   EXPECT_TRUE(table.DueBy(ClusterTime{9}, 9).empty());
-  EXPECT_EQ(table.DueBy(ClusterTime{20}, 9), (std::vector{LeaseId{2}, LeaseId{3}}));
-  EXPECT_EQ(table.DueBy(ClusterTime{99}, 2), (std::vector{LeaseId{2}, LeaseId{3}}));
+  const std::vector<LeaseTable::Position> due = table.DueBy(ClusterTime{20}, 9);
+  ASSERT_EQ(due.size(), 2U);
+  EXPECT_EQ(due[0].second, LeaseId{2});
+  EXPECT_EQ(due[1].second, LeaseId{3});
+  EXPECT_EQ(table.DueBy(ClusterTime{20}, 9, due[0]), std::vector{due[1]});
+  EXPECT_EQ(table.DueBy(ClusterTime{99}, 2), due);
   table.SetDeadline(LeaseId{2}, ClusterTime{40});
   EXPECT_EQ(table.ListByDeadline(), (std::vector{LeaseId{3}, LeaseId{1}, LeaseId{2}}));
 }

@@ -10,16 +10,22 @@
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
-#include "raft/base/rng.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::test {
 namespace {
 
-// The test is the log and the applier. Cluster time equals the leader's clock, in milliseconds.
+// The test is the log and the applier. Cluster time equals the leader's clock, in milliseconds. The leader is
+// elected at 0, and the tests begin at 3000.
 class LessorTest : public testing::Test {
  protected:
-  void Grant(std::int64_t id, std::uint64_t deadline) {
-    table_->Add(LeaseId{id}, {.ttl_seconds = 10, .deadline = ClusterTime{deadline}});
+  LessorTest() {
+    Turn();
+    time_ = ClusterTime{now_ = 3000};
+  }
+
+  void Grant(std::int64_t id, std::uint64_t deadline, std::int64_t ttl = 10) {
+    table_->Add(LeaseId{id}, {.ttl_seconds = ttl, .deadline = ClusterTime{deadline}});
   }
   raft::Index Append(Payload command) {
     const raft::Index index{log_.size() + 1};
@@ -31,6 +37,38 @@ class LessorTest : public testing::Test {
     return index;
   }
   void Commit() { commit_ = log_.size(); }
+  void Apply() {
+    for (Commit(); applied_ < commit_; ++applied_) {
+      time_ = log_[applied_].time;
+      const Command command = *DecodeCommand(log_[applied_].payload.bytes());
+      v1::ExpireLeases body;  // RenewLeases has the same first field.
+      ASSERT_TRUE(body.ParseFromString(std::string(command.body)));
+      for (const std::int64_t number : body.ids()) {
+        const LeaseId id{number};
+        if (!table_->Find(id)) continue;
+        const auto ttl_ms = static_cast<std::uint64_t>(table_->Find(id)->ttl_seconds) * 1000;
+        if (command.kind == CommandKind::kLeaseRenew)
+          table_->SetDeadline(id, ClusterTime{time_.value() + ttl_ms});
+        if (command.kind == CommandKind::kLeaseExpire) table_->Remove(id);
+      }
+      for (const std::int64_t id : body.sessions()) sessions_->Remove(SessionId{id});
+    }
+    callbacks_.clear();
+  }
+  void Elect() {
+    lessor_.Reset();
+    log_.resize(commit_);
+    Turn();
+  }
+  // Runs a quick cluster until the lease is gone, and returns the time.
+  std::uint64_t RunUntilExpired(std::int64_t id) {
+    for (; now_ < 10'000'000; now_ += 10) {
+      Turn();
+      Apply();
+      if (!table_->Find(LeaseId{id})) break;
+    }
+    return now_;
+  }
 
   // Returns the responses: the certain time of each lease that exists, and otherwise the result's name.
   std::string Turn(const std::vector<std::int64_t>& ids = {}, bool renew = true) {
@@ -39,73 +77,148 @@ class LessorTest : public testing::Test {
       v1::LeaseCall call;
       call.set_id(id);
       call.set_renew(renew);
-      call.set_at_once(at_once_);
-      calls.push_back({.body = call.SerializeAsString(), .from = raft::NodeId{1}});
+      calls.push_back({.body = call.SerializeAsString(), .from = raft::NodeId{1}, .arrived = arrived_});
     }
-    const auto append = [this](Payload command) { return std::optional(Append(std::move(command))); };
-    std::string text;
-    for (const Lessor::Call& call : lessor_.Serve({.now = raft::MonotonicTime{now_},
+    const auto append = [this](Payload command, raft::ProposeDone done) {
+      callbacks_.push_back(std::move(done));
+      return std::optional(Append(std::move(command)));
+    };
+    const Lessor::Outcome outcome = lessor_.Serve({.now = raft::MonotonicTime{now_},
                                                    .time = ClusterTime{now_},
                                                    .commit = raft::Index{commit_},
                                                    .applied = raft::Index{applied_},
                                                    .unapplied = std::span(log_).subspan(applied_),
                                                    .calls = std::move(calls),
-                                                   .append = append})) {
+                                                   .log_is_full = log_is_full_,
+                                                   .heard_quorum = has_quorum_,
+                                                   .version = version_,
+                                                   .append = append});
+    time_passes_ = outcome.time_passes;
+    std::vector<std::string> results;
+    for (const Lessor::Call& call : outcome.responses) {
       v1::LeaseCallResponse response;
       EXPECT_TRUE(response.ParseFromString(call.body));
-      text += text.empty() ? "" : " ";
-      text += response.result() == v1::LeaseCallResponse::EXISTS
-                  ? std::to_string(response.certain_ms())
-                  : v1::LeaseCallResponse::Result_Name(response.result());
+      results.push_back(response.result() == v1::LeaseCallResponse::EXISTS
+                            ? std::to_string(response.certain_ms())
+                            : v1::LeaseCallResponse::Result_Name(response.result()));
+    }
+    return JoinText(results, " ");
+  }
+
+  // The leases and sessions in the entries that a turn appends.
+  std::string Appends() {
+    const std::size_t before = log_.size();
+    Turn();
+    std::string text;
+    for (const raft::Entry& entry : std::span(log_).subspan(before)) {
+      v1::ExpireLeases body;
+      EXPECT_TRUE(body.ParseFromString(std::string(DecodeCommand(entry.payload.bytes())->body)));
+      text += fmt::format("[{}|{}]", JoinText(body.ids(), " "), JoinText(body.sessions(), " "));
     }
     return text;
   }
 
   std::shared_ptr<LeaseTable> table_ = std::make_shared<LeaseTable>();
+  std::shared_ptr<SessionTable> sessions_ = std::make_shared<SessionTable>();
+  ClusterTime time_;
   bool suspended_ = false;
-  bool at_once_ = false;
-  Lessor lessor_{[this] {
-    return LeaseState{.leases = table_, .sessions = nullptr, .time = {}, .expiry_suspended = suspended_};
-  }};
+  bool is_intact_ = true;
+  bool log_is_full_ = false;
+  bool has_quorum_ = true;
+  bool time_passes_ = false;
+  std::uint32_t version_ = raft::LeaderService::kVersion;
+  std::optional<raft::MonotonicTime> arrived_;
+  std::int64_t too_large_ = 0;  // The keys of the leases up to this one do not fit.
+  const std::shared_ptr<void> claim_ = std::make_shared<int>();
+  Lessor lessor_{
+      {.state =
+           [this] {
+             return LeaseState{
+                 .leases = table_, .sessions = sessions_, .time = time_, .expiry_suspended = suspended_};
+           },
+       .is_intact = [this] { return is_intact_; },
+       .leases_per_entry = 2,
+       .claim_space =
+           [this](LeaseId id) { return id.value() <= too_large_ ? std::nullopt : std::optional(claim_); }}};
   std::vector<raft::Entry> log_;
+  std::vector<raft::ProposeDone> callbacks_;
   std::uint64_t commit_ = 0;
   std::uint64_t applied_ = 0;
-  std::uint64_t now_ = 3000;
+  std::uint64_t now_ = 0;
 };
 
-TEST_F(LessorTest, ARenewalHasTheWholeTtlOnceItIsCommittedAndBeforeItIsApplied) {
+// ---- Renewals ----
+
+TEST_F(LessorTest, ARenewalHasTheWholeTtlAtOnceHoweverLongTheLogWaits) {
   Grant(1, 10'000);
-  EXPECT_EQ(Turn({1}), "");
-  ASSERT_EQ(log_.size(), 1U);
-  now_ += 5;
-  Commit();
-  EXPECT_EQ(Turn(), "10000");
-  EXPECT_TRUE(lessor_.idle());
+  for (int i = 0; i < 10; ++i, now_ += 3300) EXPECT_EQ(Turn({1}), "10000") << now_;
+  EXPECT_EQ(log_.size(), 10U);
 }
 
-TEST_F(LessorTest, WhileTheLogWaitsItPromisesWhatANewLeaderWouldHonour) {
+TEST_F(LessorTest, PromisesNoMoreThanTheSlackBeyondTheLog) {
+  Grant(1, 10'000);
+  log_is_full_ = true;
+  now_ = 14'000;
+  EXPECT_EQ(Turn({1}), "");
+  now_ += 500;
+  EXPECT_EQ(Turn(), "6000");
+}
+
+TEST_F(LessorTest, ARenewalBeyondTheSlackWaitsForItsCommitButNotForTheApplier) {
+  Grant(1, 3'600'000, 3600);
+  time_ = ClusterTime{now_ = 1'200'000};
+  EXPECT_EQ(Turn({1}), "");
+  now_ += 5;
+  Commit();
+  EXPECT_EQ(Turn(), "3600000");
+}
+
+TEST_F(LessorTest, AfterASlowCommitARenewalBeyondTheSlackGetsWhatIsCertain) {
+  for (std::int64_t id = 1; id <= 3; ++id) Grant(id, 3'600'000, 3600);
+  time_ = ClusterTime{now_ = 1'200'000};
+  Turn({1});
+  now_ += 1000;
+  Commit();
+  Turn();
+  EXPECT_EQ(Turn({2}), "2429000");
+  Commit();
+  EXPECT_EQ(Turn({3}), "");
+}
+
+TEST_F(LessorTest, AHolderThatFallsBehindWaitsOnlyForAQuickCommit) {
+  for (std::int64_t id = 1; id <= 2; ++id) Grant(id, 3'600'000, 3600);
+  time_ = ClusterTime{now_ = 2'000'000};
+  EXPECT_EQ(Turn({1}), "");
+  now_ += 200;
+  Commit();
+  EXPECT_EQ(Turn({2}), "3600000 1629800");
+}
+
+TEST_F(LessorTest, ThereIsNoSlackBesideAVoterThatWouldNotHonourIt) {
+  version_ = 0;
   Grant(1, 10'000);
   EXPECT_EQ(Turn({1}), "");
-  now_ += 499;
-  EXPECT_EQ(Turn(), "");
-  now_ += 1;
+  now_ += 500;
   EXPECT_EQ(Turn(), "7000");
-  for (int i = 0; i < 10; ++i) {
-    now_ += 2000;
-    EXPECT_EQ(Turn({1}), "7000") << "it neither waits again nor shrinks";
-  }
+  now_ += 2000;
+  EXPECT_EQ(Turn({1}), "7000") << "it neither waits again nor shrinks";
   Commit();
   EXPECT_EQ(Turn({1}), "10000");
 }
 
-TEST_F(LessorTest, AnOverdueLeaseHasNothingCertainUntilItsRenewalIsApplied) {
-  Grant(1, 2900);
+TEST_F(LessorTest, TheWaitForTheFirstCommitDoesNotShortenAPromise) {
+  Grant(1, 10'000);
+  arrived_ = raft::MonotonicTime{1000};
+  EXPECT_EQ(Turn({1}), "12000");
+}
+
+TEST_F(LessorTest, NothingIsPromisedOnceTheExpiryIsAppended) {
+  Grant(1, 10'000);
+  now_ = 10'700;
+  EXPECT_EQ(Appends(), "[1|]");
   EXPECT_EQ(Turn({1}), "");
-  Commit();
-  EXPECT_EQ(Turn(), "") << "its expiry may precede the renewal";
-  table_->SetDeadline(LeaseId{1}, ClusterTime{13'000});
-  applied_ = commit_;
-  EXPECT_EQ(Turn(), "10000");
+  Apply();
+  EXPECT_EQ(Turn(), "MISSING");
 }
 
 TEST_F(LessorTest, WaitsForACommittedRevocationAlsoInAnEnvelope) {
@@ -134,10 +247,17 @@ TEST_F(LessorTest, ALeaseWhoseGrantIsCommittedIsNotMissing) {
   EXPECT_EQ(Turn(), "UNDECIDED");
 }
 
-TEST_F(LessorTest, ReportsTheTimeLeftWithoutAnEntry) {
+TEST_F(LessorTest, TheTimeLeftIncludesAnUnloggedRenewalAndTheSlackAfterAnElection) {
   Grant(1, 10'000);
+  Grant(2, 10'000);
   EXPECT_EQ(Turn({1}, /*renew=*/false), "7000");
   EXPECT_TRUE(log_.empty());
+  Turn({2});
+  Turn({1});
+  now_ += 100;
+  EXPECT_EQ(Turn({1}, /*renew=*/false), "9900");
+  Elect();
+  EXPECT_EQ(Turn({1}, /*renew=*/false), "10000");
 }
 
 TEST_F(LessorTest, LeavesRenewalsToTheLogWhileExpiryIsSuspended) {
@@ -146,54 +266,126 @@ TEST_F(LessorTest, LeavesRenewalsToTheLogWhileExpiryIsSuspended) {
   EXPECT_EQ(Turn({1}), "USE_LOG");
 }
 
-TEST_F(LessorTest, ASequentialClientNeverWaitsForCompany) {
-  for (std::int64_t id = 1; id <= 100; ++id) {
-    Grant(id, 10'000);
-    Turn({id});
-    ++now_;
-    Commit();
-    ASSERT_EQ(Turn(), "10000") << id;
+TEST_F(LessorTest, SteadyRenewalsTakeFourEntriesASecondAndNoneForTheTime) {
+  for (std::int64_t id = 0; id < 3000; ++id) Grant(id + 1, 10'000);
+  for (std::int64_t ms = 0; ms < 10'000; ++ms, ++now_) {
+    ASSERT_EQ(Turn({ms % 3000 + 1}), "10000");
+    Apply();
   }
+  EXPECT_EQ(log_.size(), 40U);
 }
 
-TEST_F(LessorTest, AfterASharedEntryOnlyARenewalOfASequentialClientSkipsThePause) {
-  for (std::int64_t id = 1; id <= 4; ++id) Grant(id, 10'000);
-  Turn({1, 2});
-  Commit();
-  Turn({3});
-  EXPECT_EQ(log_.size(), 1U);
-  at_once_ = true;
-  Turn({4});
-  EXPECT_EQ(log_.size(), 2U);
+// ---- Expiry ----
+
+TEST_F(LessorTest, ALeaseExpiresAGracePeriodAfterItsDeadline) {
+  Grant(1, 10'000);
+  EXPECT_EQ(RunUntilExpired(1), 10'700U);
 }
 
-TEST_F(LessorTest, AfterASlowCommitNoRenewalWaitsUntilOneIsQuick) {
+TEST_F(LessorTest, AnUnloggedOrUnappliedRenewalKeepsAnOverdueLease) {
+  Grant(1, 10'000);
+  Grant(2, 20'000);
+  time_ = ClusterTime{now_ = 10'000};
+  Turn({2});
+  Apply();
+  EXPECT_EQ(Turn({1}), "10000");
+  now_ = 10'900;
+  EXPECT_EQ(Appends(), "[1|]") << "only the renewal";
+  now_ = 11'100;
+  EXPECT_EQ(Appends(), "");
+  EXPECT_EQ(RunUntilExpired(1), 21'600U);
+}
+
+TEST_F(LessorTest, ANewLeaderHonoursARenewalThatItLacks) {
+  Grant(1, 10'000);
+  now_ = 8000;
+  EXPECT_EQ(Turn({1}), "10000");
+  Elect();
+  EXPECT_EQ(RunUntilExpired(1), 18'700U);
+}
+
+TEST_F(LessorTest, ElectionsDelayALeaseByItsSlackAtMost) {
+  Grant(1, 10'000);
+  Grant(2, 3'600'000, 3600);
+  for (; now_ < 20'000; now_ += 1000) Elect();
+  EXPECT_EQ(RunUntilExpired(1), 20'700U);
+  now_ = 3'500'000;
+  Elect();
+  EXPECT_EQ(RunUntilExpired(2), 3'630'700U);
+}
+
+TEST_F(LessorTest, ExpiresNothingWhileSuspendedOrCorrupt) {
+  Grant(1, 10'000);
+  time_ = ClusterTime{now_ = 11'000};
+  suspended_ = true;
+  EXPECT_EQ(Appends(), "");
+  suspended_ = is_intact_ = false;
+  EXPECT_EQ(Appends(), "");
+  is_intact_ = true;
+  EXPECT_EQ(Appends(), "[1|]");
+}
+
+TEST_F(LessorTest, OneExpiryEntryIsInFlight) {
   for (std::int64_t id = 1; id <= 3; ++id) Grant(id, 10'000);
-  Turn({1});
-  now_ += 1000;
-  Commit();
-  Turn();
-  EXPECT_EQ(Turn({2}), "6000");
-  Commit();
-  EXPECT_EQ(Turn({3}), "");
+  sessions_->Add(SessionId{5}, {.ttl_seconds = 1, .deadline = ClusterTime{10'000}});
+  now_ = 11'000;
+  EXPECT_EQ(Appends(), "[1 2|5]");
+  EXPECT_EQ(Appends(), "");
+  Apply();
+  EXPECT_EQ(Appends(), "[3|]");
 }
 
-// 2,000 instances renew a TTL of 10 s after a third of it. Their first second may cost more.
-TEST_F(LessorTest, SteadyRenewalsShareFewEntries) {
-  Rng rng(1);
-  std::int64_t id = 0;
-  std::size_t first_second = 0;
-  for (int ms = 0; ms < 11'000; ++ms, ++now_) {
-    if (ms == 1000) first_second = log_.size();
-    Commit();
-    std::vector<std::int64_t> ids;
-    for (int i = 0; i < 10; ++i) {
-      if (rng.Chance(6, 100)) Grant(ids.emplace_back(++id), now_ + 6600);
-    }
-    Turn(ids);
-  }
-  EXPECT_GT(id, 6000);
-  EXPECT_LE(log_.size() - first_second, 210U);
+TEST_F(LessorTest, LeasesWhoseKeysDoNotFitWaitAndHoldUpNoOther) {
+  for (std::int64_t id = 1; id <= 3; ++id) Grant(id, 10'000);
+  too_large_ = 2;
+  now_ = 11'000;
+  EXPECT_EQ(Appends(), "[3|]");
+  EXPECT_EQ(claim_.use_count(), 2);
+  Apply();
+  EXPECT_EQ(claim_.use_count(), 1);
+  too_large_ = 0;
+  now_ += 100;
+  EXPECT_EQ(Appends(), "[1 2|]");
+}
+
+// ---- The clock ----
+
+TEST_F(LessorTest, AnIdleLeaderRecordsTheTimeOnlyWhileLeasesExist) {
+  now_ += 10'000;
+  EXPECT_EQ(Appends(), "");
+  Grant(1, 3'600'000, 3600);
+  EXPECT_EQ(Appends(), "[|]");
+  Apply();
+  now_ += 4999;
+  EXPECT_EQ(Appends(), "");
+  Grant(2, now_ + 2000, 2);
+  EXPECT_EQ(Appends(), "[|]");
+  Apply();
+  now_ += 299;
+  EXPECT_EQ(Appends(), "");
+  ++now_;
+  EXPECT_EQ(Appends(), "[|]");
+}
+
+TEST_F(LessorTest, TimePassesWhileASlowLogWaitsButNotForEver) {
+  Turn();
+  Append(EncodeCommand(CommandKind::kLeaseExpire, ""));
+  now_ += LeaseClock::kMaxStallMs;
+  Turn();
+  EXPECT_TRUE(time_passes_);
+  ++now_;
+  Turn();
+  EXPECT_FALSE(time_passes_);
+}
+
+TEST_F(LessorTest, TimeStopsWhileNoClientCouldRenew) {
+  log_is_full_ = true;
+  Turn();
+  EXPECT_FALSE(time_passes_);
+  log_is_full_ = has_quorum_ = false;
+  Append(EncodeCommand(CommandKind::kLeaseExpire, ""));
+  Turn();
+  EXPECT_FALSE(time_passes_);
 }
 
 }  // namespace

@@ -45,7 +45,6 @@ class Promises : public testing::Test {
     response.set_ttl(10);
     response.set_certain_ms(certain_ms);
     Complete(response.SerializeAsString());
-    promises_.Tick();
   }
 
   CallingGroup group_;
@@ -69,20 +68,10 @@ TEST_F(Promises, ALateResponseHasOnlyWhatIsLeft) {
   EXPECT_EQ(told_, "6");
 }
 
-TEST_F(Promises, OneSlowCommitShortensNoResponseAndLastingSlownessDelaysNone) {
+TEST_F(Promises, AShortPromiseIsPassedOnWithoutAnotherQuestion) {
   Renew();
-  Respond(500, 7000);
-  EXPECT_EQ(told_, "nothing");
-  Respond(100, 10'000);
-  EXPECT_EQ(told_, "10");
-
-  Renew();
-  Respond(500, 7000);
   Respond(500, 7000);
   EXPECT_EQ(told_, "7");
-  Renew();
-  Respond(1, 8000);
-  EXPECT_EQ(told_, "8");
 }
 
 TEST_F(Promises, LessThanASecondIsNeverReportedAsGone) {
@@ -103,7 +92,7 @@ TEST_F(Promises, AskANewLeaderAtOnce) {
 
 TEST_F(Promises, ARenewalThroughTheLogAgesAlike) {
   Renew();
-  Complete(absl::UnimplementedError("an earlier release"));
+  Complete(absl::UnimplementedError("a corrupt table"));
   now_ += milliseconds(7000);
   in_log_(AppliedRenewal{.ttl_seconds = 10});
   EXPECT_EQ(told_, "3");
@@ -125,8 +114,8 @@ TEST_F(Promises, TheTimeLeftHasNoGracePeriod) {
 
 TEST_F(Promises, StopEndsTheRepetitions) {
   Renew();
-  Complete(v1::LeaseCallResponse().SerializeAsString());
   promises_.Stop();
+  Complete(v1::LeaseCallResponse().SerializeAsString());
   EXPECT_EQ(told_, "this member is shutting down");
 }
 

@@ -38,6 +38,7 @@ class LogMetadataTest : public ::testing::Test {
 };
 
 TEST_F(LogMetadataTest, FormatIsFixed) {
+  ASSERT_TRUE(SegmentedLog::Open(disk_, kWithMetadata).ok());
   const std::string& bytes = disk_.Contents(kLogMetadataFile);
   EXPECT_EQ(absl::BytesToHexString(bytes.substr(0, 48)),
             "636169726e6d6431"
@@ -62,6 +63,13 @@ TEST_F(LogMetadataTest, RevealsALostTail) {
   EXPECT_TRUE(absl::IsDataLoss(Recover(disk_).status()));
   ASSERT_TRUE(disk_.Remove(last_).ok());
   EXPECT_TRUE(absl::IsDataLoss(Recover(disk_).status()));
+}
+
+TEST_F(LogMetadataTest, KeepsAVoteWhoseBatchIsDamagedAndWritesItAgain) {
+  disk_.FlipBit(last_, Recover(disk_).value().last_batch.offset + 8, 0);
+  EXPECT_EQ(SegmentedLog::Open(disk_, kWithMetadata).value().contents.hard_state, kVote);
+  ASSERT_TRUE(disk_.Remove(kLogMetadataFile).ok());
+  EXPECT_EQ(Recover(disk_).value().contents.hard_state, kVote);
 }
 
 TEST_F(LogMetadataTest, CatchesUpWithAVersionThatDoesNotWriteIt) {

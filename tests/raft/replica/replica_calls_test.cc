@@ -15,18 +15,21 @@ namespace {
 using testing::IsEmpty;
 using testing::SizeIs;
 
-// Responds at once with the request and a mark, and appends each request.
+// Responds at once with the request and a mark, and appends each request. Time passes with a quorum.
 class EchoService final : public LeaderService {
  public:
-  std::vector<Call> Serve(Turn turn) override {
+  Outcome Serve(Turn turn) override {
+    version = turn.version;
     for (Call& call : turn.calls) {
-      static_cast<void>(turn.append(Payload::FromString(call.body)));
-      call.body += "!";
+      static_cast<void>(turn.append(Payload::FromString(call.body), nullptr));
+      call.body += call.arrived ? " late" : "!";
     }
-    return std::move(turn.calls);
+    return {.responses = std::move(turn.calls), .time_passes = turn.heard_quorum};
   }
   [[nodiscard]] bool idle() const override { return true; }
   void Reset() override {}
+
+  std::uint32_t version = 0;
 };
 
 class ReplicaCalls : public testing::Test {
@@ -121,12 +124,29 @@ TEST_F(ReplicaCalls, ANewLeaderEndsThem) {
   EXPECT_EQ(RaftErrorOf(result_.value().status()), RaftError::kLost);
 }
 
-TEST_F(ReplicaCalls, ClusterTimeRunsWhileASlowLogWaitsButNotForEver) {
+TEST_F(ReplicaCalls, ARequestOfTheLeadersTermNeedsNoFurtherConfirmationAmongThree) {
+  node_.Lead();
+  node_.Deliver(kOther, LeaderCalls{.calls = {{.token = 7, .body = "a"}}, .term = Term{}});
+  EXPECT_THAT(node_.Sent<LeaderCalls>(kOther), IsEmpty());
+  node_.Deliver(kPeer, LeaderCalls{.calls = {{.token = 8, .body = "b"}}, .term = node_.term()});
+  EXPECT_THAT(node_.Sent<LeaderCalls>(kPeer), SizeIs(1));
+  EXPECT_THAT(node_.Sent<LeaderCalls>(kOther), IsEmpty());
+}
+
+TEST_F(ReplicaCalls, TheServiceLearnsTheLowestVersionOfTheVoters) {
+  node_.peers.links[kPeer].service_version = LeaderService::kVersion;
+  node_.Lead();
+  Hear(1);
+  EXPECT_EQ(service_.version, 0U);
+  node_.peers.links[kOther].service_version = LeaderService::kVersion + 1;
+  Hear(1);
+  EXPECT_EQ(service_.version, LeaderService::kVersion);
+}
+
+TEST_F(ReplicaCalls, ClusterTimeRunsWhileTheServiceSaysSo) {
   LeadWithSlowLog();
   Hear(300);
   EXPECT_EQ(TimeOfNewEntry() - began_, 3000U);
-  Hear(1000);
-  EXPECT_EQ(TimeOfNewEntry() - began_, ClusterClock::kMaxIdleMs + 100);
 }
 
 TEST_F(ReplicaCalls, ClusterTimeStopsWithoutAQuorum) {
@@ -142,6 +162,7 @@ TEST_F(ReplicaCalls, APauseCountsLittleWhateverTheElectionTimeout) {
   options.core.election_ticks = 500;
   OneReplica node(options);
   node.Lead();
+  node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
   node.Tick();
   node.now = MonotonicTime{node.now.value() + 60'000};
   node.Propose("x");

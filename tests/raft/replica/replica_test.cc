@@ -248,6 +248,28 @@ TEST(Replica, ProposalsWaitDuringALeadershipTransfer) {
   EXPECT_EQ(put->calls, 0);
 }
 
+TEST(Replica, ATransferWaitsForDisksThatAreAsSlowAsTheLastCommit) {
+  OneReplica node;
+  node.Lead();
+  const auto wait_for_disks = [&node] {
+    for (int i = 0; i < 35; ++i) {
+      node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
+      node.Tick();
+    }
+    node.Persist();
+    node.AcknowledgeAll();
+  };
+  node.Propose("a");
+  wait_for_disks();
+  node.Tick();
+  node.Propose("b");
+  node.Turn();
+  const auto moved = node.Transfer(kPeer);
+  wait_for_disks();
+  EXPECT_THAT(node.Sent<TimeoutNow>(kPeer), SizeIs(1));
+  EXPECT_EQ(moved->calls, 0);
+}
+
 TEST(Replica, ATransferThatFailsIsReportedAndTheQueueGoesOn) {
   OneReplica node;
   node.Lead();

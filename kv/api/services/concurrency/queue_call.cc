@@ -166,7 +166,7 @@ class QueueCall final : public StreamDriver {
   [[nodiscard]] bool IsConfirmed() {
     if (!confirmed_) return false;
     const ApiOptions& options = call_.backend().options;
-    if (Clock::now() - *confirmed_ < std::min(options.election_timeout, LeasePromise::kEarlierGrace))
+    if (Clock::now() - *confirmed_ < std::min(options.election_timeout, LeasePromise::kAllowance))
       return true;
     return left_ && left_->SecondsAt(options.lease_clock()) > 0;
   }

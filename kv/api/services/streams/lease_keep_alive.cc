@@ -33,8 +33,6 @@ struct Renewal {
 // certain time must not cost the client its others.
 constexpr std::chrono::seconds kMaxWaitForOrder{1};
 
-constexpr std::chrono::milliseconds kMaxSequentialGap{100};
-
 class KeepAliveDriver final : public StreamDriver,
                               private OrderedRequests<Renewal, absl::StatusOr<LeasePromise>> {
  public:
@@ -60,8 +58,7 @@ class KeepAliveDriver final : public StreamDriver,
           return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
         });
     if (!permitted.ok()) return Add(renewal)(permitted);
-    const bool is_sequential = IsSequential(renewal.arrived);
-    Renew(renewal.id, is_sequential, Add(renewal));
+    Renew(renewal.id, Add(renewal));
     MaybeRead();
   }
 
@@ -76,20 +73,9 @@ class KeepAliveDriver final : public StreamDriver,
   [[nodiscard]] bool TryDetach() override { return idle(); }
 
  private:
-  // Whether the client seems to have waited for its last response before this request: on this stream, or
-  // with a stream for each renewal. It would renew only 20 leases a second if each waited to share an entry.
-  [[nodiscard]] bool IsSequential(LeasePromise::Time now) {
-    pipelines_ |= !pending().empty();
-    const std::optional<LeasePromise::Time> last =
-        responded_at_ ? responded_at_ : call_.context().connection->renewed_at;
-    return !pipelines_ && last && now - *last < kMaxSequentialGap;
-  }
-
-  void Renew(std::int64_t id, bool at_once, LeasePromises::Done done) {
-    const auto renew = [&promises = call_.backend().lease_promises, id,
-                        at_once](LeasePromises::Done attempted) {
-      (promises.*(at_once ? &LeasePromises::RenewAtOnce : &LeasePromises::Renew))(LeaseId{id},
-                                                                                  std::move(attempted));
+  void Renew(std::int64_t id, LeasePromises::Done done) {
+    const auto renew = [&promises = call_.backend().lease_promises, id](LeasePromises::Done attempted) {
+      promises.Renew(LeaseId{id}, std::move(attempted));
     };
     call_.backend().leader_wait.Retry(call_.leader_limit(), renew, std::move(done));
   }
@@ -120,7 +106,7 @@ class KeepAliveDriver final : public StreamDriver,
     if (!promise) return MaybeOvertake();
     if (!promise->ok()) return call_.Finish(ErrorOf(promise->status()));
     const std::optional<std::int64_t> ttl = TtlOf(**promise);
-    if (!ttl) return Renew(renewal.id, /*at_once=*/true, RepeatFront());
+    if (!ttl) return Renew(renewal.id, RepeatFront());
     const Renewal responded = renewal;
     Pop();
     Respond(responded, *ttl);
@@ -142,8 +128,6 @@ class KeepAliveDriver final : public StreamDriver,
     FillHeader(call_.backend(), renewal.revision, response);
     response.set_id(renewal.id);
     response.set_ttl(ttl);
-    if (!responded_at_) call_.context().connection->renewed_at = Now();
-    responded_at_ = Now();
     writing_ = true;
     call_.Write(EncodeMessage(response));
   }
@@ -164,8 +148,6 @@ class KeepAliveDriver final : public StreamDriver,
   ServerCall& call_;
   std::vector<SharedLimit::Share> shares_;
   bool writing_ = false;
-  std::optional<LeasePromise::Time> responded_at_;
-  bool pipelines_ = false;  // The client has had several renewals in flight on this stream.
 };
 
 }  // namespace

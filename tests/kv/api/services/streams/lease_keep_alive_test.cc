@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "cairn/command.pb.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/raw_client.h"
 
@@ -175,24 +174,22 @@ TEST_F(KeepAlive, ALeaseWithoutCertainTimeDoesNotHoldBackTheOthers) {
   EXPECT_EQ(Next(), "6 60@1");
 }
 
-TEST_F(KeepAlive, OnlyAClientThatWaitsForEachResponseIsRenewedAtOnce) {
+TEST_F(KeepAlive, OutlastsTheOtherStreamsOfAStalledMember) {
   Grant(5, 60);
-  const auto renews_at_once = [this](std::int64_t after_ms) {
-    lease_clock_ms_ += after_ms;
-    Send(5);
-    EXPECT_EQ(Next(), "5 60@1");
-    v1::LeaseCall call;
-    return call.ParseFromString(group_->last_call()) && call.at_once();
-  };
-  EXPECT_FALSE(renews_at_once(0));
-  EXPECT_TRUE(renews_at_once(1));
-
   grpc::ClientContext context;
   SetDeadline(context);
-  std::unique_ptr<Stream> first = std::exchange(stream_, lease_->LeaseKeepAlive(&context));
-  EXPECT_TRUE(renews_at_once(1)) << "a new stream on the same connection";
-  EXPECT_FALSE(renews_at_once(3000));
-  stream_ = std::move(first);
+  const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(&context);
+  etcdserverpb::WatchRequest create;
+  create.mutable_create_request()->set_key("k");
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(watch->Write(create) && watch->Read(&response));
+  group_->Hold();
+  Send(5);
+  group_->AwaitHeld(1);
+  degradation_->Set(Degradation::Level::kStalled, "a test");
+  EXPECT_FALSE(watch->Read(&response));
+  group_->Release();
+  EXPECT_EQ(Next(), "5 60@1");
 }
 
 TEST_F(KeepAlive, WithoutAQuorumEndsAsWithoutALeader) {
