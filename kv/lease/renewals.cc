@@ -14,7 +14,7 @@ namespace {
 using Response = v1::LeaseCallResponse;
 
 // Each entry costs every member a sync, and a logged deadline is late by up to this.
-constexpr std::uint64_t kEntryIntervalMs = 250;
+constexpr std::uint64_t kEntryIntervalMs = 275;
 constexpr int kMaxLeasesPerEntry = 16'384;
 
 // A call waits this long for the log. With its way to the caller, it then still fits into kLeaseGrace.

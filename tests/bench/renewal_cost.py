@@ -2,8 +2,8 @@
 
 /usr/bin/python3 tests/bench/renewal_cost.py ETCD [--rounds 3] [--seconds 10] [--streams 10000] [--cairnd PATH]
 
-One stream renews without a pause, at the leader and at a follower. Then many streams each renew a TTL of 10 s after a third
-of it, at all members. The syncs are those of one member's log. Each figure is the median of the rounds.
+One stream renews without a pause, at the leader and at a follower. Then many streams each renew every 3.3 s,
+at all members. The syncs are those of one member's log. Each figure is the median of the rounds.
 """
 
 import argparse
@@ -35,7 +35,7 @@ def measure(cluster: Cluster, endpoints: str, seconds: int, *load: object) -> tu
         syncs = cluster.nodes[0].metric("etcd_disk_wal_fsync_duration_seconds_count")
         return sum(node.metric("etcd_debugging_lease_renewed_total") for node in cluster.nodes), cpu_seconds(cluster), syncs
 
-    command = [BIN / "cairn-bench", "keep-alive", "--endpoints", endpoints, "--lease-ttl", 10, "--json", *load]
+    command = [BIN / "cairn-bench", "keep-alive", "--endpoints", endpoints, "--json", *load]
     with subprocess.Popen(map(str, [*command, "--duration", WARM_UP_SECONDS + seconds + 1]), stdout=subprocess.PIPE) as bench:
         time.sleep(WARM_UP_SECONDS)
         before = counters()
