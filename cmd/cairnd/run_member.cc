@@ -26,6 +26,7 @@
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/log/full_disk.h"
 #include "raft/thread/thread.h"
 
 namespace cairn::kv::node {
@@ -49,10 +50,14 @@ void OnHangup(const LogSettings& settings) {
 
 int FailToStart(const absl::Status& status) {
   LogError("cannot start", {{"reason", std::string(MessageOf(status))}});
-  if (absl::IsResourceExhausted(status)) {
-    LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
-  }
   return IsRemovalError(status) ? kExitRemoved : kExitFailed;
+}
+
+void ReportWaitForSpace(const std::string& call) {
+  static auto* const warning =
+      new LimitedWarning("a write waits for disk space, and continues once there is some");
+  warning->Log(call);
+  NotifySystemd("EXTEND_TIMEOUT_USEC=90000000");
 }
 
 // Keeps systemd's start timeout from expiring for as long as it exists.
@@ -81,6 +86,7 @@ class MemberRunner {
   MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
 
   absl::Status PrepareDirectory() {
+    const files::ScopedNeed need(files::Need::kVital);
     settings_.log_directory = given_log_directory_;
     CAIRN_RETURN_IF_ERROR(FormerMember::Resume(settings_.data_directory));
     IgnoreRepeatedForce(settings_);
@@ -122,6 +128,7 @@ class MemberRunner {
   RejoinCause rejoin_cause_;
   bool awaits_first_run_ = false;           // It has joined, and not started since.
   std::atomic<std::uint64_t> cluster_ = 0;  // Of the last data that this process has had.
+  std::atomic<bool> is_stopping_ = false;
   absl::Mutex mu_;
   absl::Status fatal_ ABSL_GUARDED_BY(mu_);
 };
@@ -149,6 +156,7 @@ void MemberRunner::CheckDataRemains() {
 
 absl::StatusOr<std::optional<AdmittedMember>> MemberRunner::Admit() {
   if (!settings_.self_managed) return std::nullopt;
+  const files::ScopedNeed need(files::Need::kVital);
   const StartTimeoutExtension extension("Waiting to join the cluster");
   CAIRN_ASSIGN_OR_RETURN(std::optional<AdmittedMember> admission,
                          AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
@@ -232,7 +240,6 @@ absl::Status MemberRunner::Serve(Node& node) {
   stop_.CatchNext();
   UpdateMemberFolder();
   ReleaseFreeHeap();
-  // While leases exist, steps advance cluster time, so they must come well within an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
   bool ready = false;
   // The first step comes at once: it publishes the name and URLs that the first clients look for.
@@ -274,6 +281,7 @@ void MemberRunner::UpdateMemberFolder() {
 }
 
 void MemberRunner::OnFatal(const absl::Status& status) {
+  if (is_stopping_ && absl::IsResourceExhausted(status)) return;  // The stop has ended a wait for space.
   LogError("this member cannot continue", {{"reason", std::string(MessageOf(status))}});
   if (IsStorageReplaced(status)) AbandonStorage();
   const absl::MutexLock lock(&mu_);
@@ -288,20 +296,24 @@ absl::Status MemberRunner::TakeFatal() {
 
 int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
   stop_.ExitOnNext();
+  is_stopping_ = true;
   LogInfo("stopping");
   NotifySystemd("STOPPING=1");
   const bool removed = IsRemovalError(reason);
   const absl::Status closed = node.Stop(reason.ok() || removed ? kStopTimeout : std::chrono::milliseconds(0));
   if (!closed.ok()) {
-    LogError("the store could not be flushed; the missing writes remain in the log",
-             {{"reason", std::string(MessageOf(closed))}});
+    (absl::IsResourceExhausted(closed) ? LogWarning : LogError)(
+        "the store could not be flushed; the missing writes remain in the log",
+        {{"reason", std::string(MessageOf(closed))}});
   }
   LogInfo("stopped");
   if (removed) return kExitRemoved;
-  return reason.ok() && closed.ok() && TakeFatal().ok() ? kExitOk : kExitFailed;
+  return reason.ok() && (closed.ok() || absl::IsResourceExhausted(closed)) && TakeFatal().ok() ? kExitOk
+                                                                                               : kExitFailed;
 }
 
 std::optional<int> MemberRunner::Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails) {
+  const files::ScopedNeed need(files::Need::kVital);
   PinnedPaths locks;
   for (const std::string& directory : {settings_.data_directory, settings_.log_directory})
     locks.Add(directory + "/LOCK");
@@ -313,6 +325,7 @@ std::optional<int> MemberRunner::Repair(const recovery::Damage& damage, recovery
 }  // namespace
 
 int RunMember(const Settings& settings, StopSignal& stop) {
+  files::WaitForSpace(ReportWaitForSpace);
   MemberRunner runner(settings, stop);
   if (const absl::Status prepared = runner.PrepareDirectory(); !prepared.ok()) return FailToStart(prepared);
   std::optional<int> exit_code;

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "kv/datadir/checksummed_file.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 #include "raft/log/format.h"
 #include "raft/log/metadata.h"
@@ -101,7 +102,8 @@ absl::Status WithAdvice(const absl::Status& error, const std::string& path) {
 
 absl::StatusOr<UniqueFd> Lock(const std::string& path, std::string_view flag) {
   const std::string name = path + "/" + kLockFile;
-  UniqueFd lock(open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  UniqueFd lock(files::Persist(name, 0, files::Need::kOptional,
+                               [&] { return open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); }));
   if (!lock.valid()) return SystemError(errno, name, "cannot open");
   if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
   if (errno != EWOULDBLOCK) return SystemError(errno, name, "cannot lock");

@@ -20,6 +20,9 @@ constexpr int kMaxLeasesPerEntry = 16'384;
 // A call waits this long for the log. With its way to the caller, it then still fits into kLeaseGrace.
 constexpr std::uint64_t kLogWaitMs = 500;
 constexpr std::uint64_t kQuickCommitMs = 50;
+// Waits with shorter pauses than this belong to one series.
+constexpr std::uint64_t kSeriesPauseMs = 1000;
+constexpr std::uint64_t kLongSeriesMs = 5000;
 
 // A response that lacks no more than this has the whole TTL, thanks to kLeaseGrace.
 constexpr std::uint64_t kToleranceMs = 100;
@@ -32,6 +35,9 @@ std::vector<Renewals::Call> Renewals::Respond(Turn& turn, const LeaseState& stat
   for (; !uncommitted_.empty() && uncommitted_.front().first <= turn.commit; uncommitted_.pop_front())
     commit_ms_ = age();
   if (!uncommitted_.empty()) commit_ms_ = std::max(commit_ms_, age());
+
+  if (turn.now.value() - series_.last > kSeriesPauseMs) series_.first = series_.last = turn.now.value();
+  if (!waiting_.empty()) series_.last = turn.now.value();
 
   std::vector<Call> responses;
   const auto respond = [&](Request& request) {
@@ -83,9 +89,9 @@ Response Renewals::Decide(const Request& request, const Turn& turn, const LeaseT
   return response;
 }
 
-// etcd always responds with the granted TTL, which is worth a commit. But a client that renews its leases one
-// after the other would lose some on a slow disk, so it waits only for a quick one once half of a TTL is
-// gone.
+// etcd always responds with the granted TTL, which is worth a commit. But a client that renews many leases
+// one after the other would lose some on a slow disk. So in a long series of waits, a lease with half of its
+// TTL gone waits only for a quick commit.
 bool Renewals::ShouldWait(const Request& request, const Response& response, raft::MonotonicTime now) const {
   if (now.value() - request.began.value() >= kLogWaitMs) return false;
   if (response.result() != Response::EXISTS) return response.result() == Response::UNDECIDED;
@@ -93,12 +99,13 @@ bool Renewals::ShouldWait(const Request& request, const Response& response, raft
   if (!request.renews || response.certain_ms() + kToleranceMs >= ttl_ms) return false;
   CAIRN_PROBE("lease_renewal_exceeds_the_slack");
   if (response.certain_ms() < 1000) return true;  // The member would only ask again.
-  return commit_ms_ < (response.certain_ms() < ttl_ms / 2 ? kQuickCommitMs : kLogWaitMs);
+  const bool is_behind = response.certain_ms() < ttl_ms / 2 && series_.last - series_.first >= kLongSeriesMs;
+  return commit_ms_ < (is_behind ? kQuickCommitMs : kLogWaitMs);
 }
 
 void Renewals::Append(const Turn& turn) {
   if (unlogged_.empty() || turn.log_is_full) return;
-  if (turn.now < next_entry_at_ && !(is_awaited_ && uncommitted_.empty())) return;
+  if (turn.now < next_entry_at_ && !turn.is_leaving && !(is_awaited_ && uncommitted_.empty())) return;
   while (!unlogged_.empty()) {
     v1::RenewLeases body;
     auto end = unlogged_.begin();

@@ -62,6 +62,10 @@ class Renewals {
   std::deque<std::pair<raft::Index, raft::MonotonicTime>>
       uncommitted_;  // Entries, and when they were appended.
   raft::MonotonicTime next_entry_at_;
+  struct {
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+  } series_;                     // When calls have waited.
   std::uint64_t commit_ms_ = 0;  // What the last entry needed, or the next one so far.
 };
 

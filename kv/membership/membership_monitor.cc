@@ -35,16 +35,18 @@ bool IsIdentityLost(const absl::Status& status) { return status.GetPayload(kIden
 absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
   std::shared_ptr<const Members> members = database_.members();
-  if (members == seen_members_) return absl::OkStatus();
-  seen_members_ = std::move(members);
-  is_learner_ = IsLearnerIn(*seen_members_);
+  const bool changed = std::exchange(seen_members_, members) != members;
+  if (!changed && !lacks_space_) return absl::OkStatus();
+  is_learner_ = IsLearnerIn(*members);
   // Incarnations are published by commands, not by membership entries, so the transport learns them here and
   // can reject a member that returns without its data. New URLs and removals reach it the same way.
-  CAIRN_RETURN_IF_ERROR(RecordIncarnations());
+  absl::Status recorded = RecordIncarnations();
+  if (!absl::IsResourceExhausted(recorded)) CAIRN_RETURN_IF_ERROR(recorded);
   replica.PeersChanged();
-  if (const absl::Status recorded = RecordMembers(directory_.path(), *seen_members_); !recorded.ok()) {
-    LogWarning("cannot record the peer URLs for self-repair", {{"reason", std::string(MessageOf(recorded))}});
-  }
+  recorded.Update(RecordMembers(directory_.path(), *members));
+  lacks_space_ = absl::IsResourceExhausted(recorded);
+  if (changed && !recorded.ok())
+    LogWarning("cannot record the members", {{"reason", std::string(MessageOf(recorded))}});
   return absl::OkStatus();
 }
 
@@ -75,7 +77,7 @@ absl::Status MembershipMonitor::CheckNotRemoved() {
 // A crash loses applied state that is not flushed, and a peer without its data could connect before replay.
 absl::Status MembershipMonitor::RecordIncarnations() {
   // First, since an earlier release may have filled the file.
-  if (const absl::Status pruned = seen_peers_.Prune(*seen_members_); !pruned.ok())
+  if (const absl::Status pruned = seen_peers_.Prune(*seen_members_); !pruned.ok() && !lacks_space_)
     LogWarning("cannot shorten the file 'peers'", {{"reason", std::string(MessageOf(pruned))}});
   for (const MemberInfo& member : seen_members_->members) {
     if (!member.incarnation || member.id == directory_.identity().member) continue;

@@ -46,6 +46,7 @@ class MembershipMonitor {
   const DataDirectory& directory_;
   SeenPeers& seen_peers_;
   std::shared_ptr<const Members> seen_members_;  // As last passed to the replica.
+  bool lacks_space_ = false;                     // For recording those, which each step then tries again.
   std::atomic<bool> is_learner_{true};           // As last seen by Step().
   absl::Mutex removal_mu_;
   std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // The reason that a peer reported, or empty.

@@ -47,6 +47,7 @@
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
+#include "raft/log/full_disk.h"
 #include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
@@ -159,6 +160,7 @@ class RunningNode final : public Node {
 
 absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) {
   if (settings_.pprof) profile::StartHeapSampling();
+  std::optional<files::ScopedNeed> need(files::Need::kVital);
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
                                                        settings_.etcd_directory));
@@ -175,6 +177,7 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   CAIRN_ASSIGN_OR_RETURN(raft::RestoredState restored, storage_.Replay(std::move(log)));
   CAIRN_RETURN_IF_ERROR(CheckMembership());
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
+  need.reset();
   lone_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
   MakeReplica(std::move(restored));
   CAIRN_RETURN_IF_ERROR(MakeParts());
@@ -446,6 +449,7 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
   majority_monitor_.reset();
   const steady_clock::time_point deadline = steady_clock::now() + timeout;
   const bool graceful = timeout.count() > 0;
+  files::StopWaitingAt(deadline - timeout / 2);  // The log has what such writes lack.
   const auto stop_parts = [&](Part::Stage stage) {
     for (const auto& part : std::views::reverse(parts_)) part->Stop(stage, graceful);
   };
@@ -479,6 +483,7 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
   replica_.reset();
   storage_guard_.reset();
   storage_.Release();
+  files::StopWaitingAt(steady_clock::time_point::max());
   return closed;
 }
 

@@ -130,7 +130,7 @@ DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& res
   MemoryBudgets(settings, resources).Fit(options);
   if (settings.disk_low_bytes) {
     options.store.scratch_reserve_bytes =
-        std::max(2 * *settings.disk_low_bytes, options.store.receive_reserve_bytes);
+        std::max(2 * *settings.disk_low_bytes, options.store.scratch_reserve_bytes / 4);
   }
   return options;
 }

@@ -22,6 +22,7 @@
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
+#include "raft/log/full_disk.h"
 #include "raft/log/recovery.h"
 #include "raft/replica/group.h"
 #include "raft/replica/restart.h"
@@ -81,11 +82,15 @@ absl::Status NodeStorage::OpenStore(DatabaseOptions options) {
   options.detector = divergence_detector_.get();
   options.on_disk_report = [this](const DiskReport& report) { space_account_->OnReport(report); };
   table_bytes_ = LargeTableBytes(options.store);
-  kept_for_rewrites_ = KeptForRewrites(options.store);
   // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
   if (corruption_state_.is_corrupt()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
     corruption_state_.MarkCorrupt(CorruptionKind::kDamage, MessageOf(damage));
+  };
+  options.store.on_snapshot_offered = [this](const absl::Status& begun) {
+    const absl::MutexLock lock(&mu_);
+    rejected_snapshot_ = absl::IsFailedPrecondition(begun) ? MessageOf(begun) : "";
+    rejected_at_ = std::chrono::steady_clock::now();
   };
   options.store.on_warning = [](std::string_view warning) {
     LogWarning("RocksDB warning", {{"text", std::string(warning)}});
@@ -135,11 +140,7 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   const raft::SnapshotMeta state = machine.recovered();
   const std::size_t in_log = contents.entries.size();
   // A quarantined member serves no reads unless it is alone, and its damage must not keep it from voting.
-  // The replay cannot wait for space, so a member that has none applies the entries once it runs.
-  const bool lacks_space = disk_monitor_->sufficient_bytes() > 0 &&
-                           raft::ReserveFile::SpareBytes(directory_->path()) <= kept_for_rewrites_;
-  if ((!corruption_state_.is_corrupt() && !lacks_space) ||
-      database_->members()->IsOnlyVoter(identity().member)) {
+  if (!corruption_state_.is_corrupt() || database_->members()->IsOnlyVoter(identity().member)) {
     const absl::Status replayed = raft::ReplayCommitted(identity().member, contents, machine, *log_);
     CAIRN_RETURN_IF_ERROR(recovery::MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
   }
@@ -165,15 +166,17 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   return restored;
 }
 
-// An applier that waits for space needs nothing kept for claims, and would wait for its own.
-bool NodeStorage::MeasureSpace(Room::Kept kept) {
+// A leader offers it again well within this time, unless the member has caught up in another way.
+std::string NodeStorage::rejected_snapshot() const {
+  const absl::MutexLock lock(&mu_);
+  return std::chrono::steady_clock::now() - rejected_at_ < std::chrono::minutes(5) ? rejected_snapshot_ : "";
+}
+
+bool NodeStorage::MeasureSpace() {
   const Reader::Sizes sizes = database_->reader().sizes();  // First, so that no flush escapes both figures.
   const bool low = disk_monitor_->Step();
   SpaceAccount::Measurement measurement = disk_monitor_->Spendable(
-      {.bytes = sizes.on_disk + sizes.unwritten,
-       .unwritten = sizes.unwritten,
-       .table_bytes = table_bytes_,
-       .claimed = kept == Room::Kept::kNothing ? space_account_->claimed_bytes() : 0});
+      {.bytes = sizes.on_disk + sizes.unwritten, .unwritten = sizes.unwritten, .table_bytes = table_bytes_});
   measurement.price_of_all = sizes.price_of_all;
   measurement.voters = database_->members()->config.voters;
   space_account_->Step(std::move(measurement));
@@ -225,6 +228,8 @@ void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& detai
   details.add_directories(data);
   if (!log.starts_with(data + "/")) details.add_directories(log);
   details.set_disk_sufficient_bytes(storage.disk_monitor().sufficient_bytes());
+  details.set_waiting_write(files::WaitingCall());
+  details.set_rejected_snapshot(storage.rejected_snapshot());
 
   details.set_incarnation(storage.identity().incarnation.value());
   for (auto& link : *details.mutable_links()) {

@@ -44,9 +44,10 @@ class NodeStorage {
   absl::StatusOr<raft::RestoredState> Replay(raft::LogContents contents);
   std::unique_ptr<raft::SegmentedLog> TakeLog() { return std::move(log_); }
 
-  // Steps the disk monitor and the space account. Returns whether a disk is low. `kept` is what the
-  // applier was last told.
-  bool MeasureSpace(Room::Kept kept);
+  // Steps the disk monitor and the space account. Returns whether a disk is low.
+  bool MeasureSpace();
+  // Why the last snapshot that was offered did not fit; empty if it did.
+  [[nodiscard]] std::string rejected_snapshot() const;
   void StartScrub();
   void StopScrub() { scrub_.reset(); }
   // Calls `before_rewrite` once the compacted history is removed.
@@ -77,7 +78,9 @@ class NodeStorage {
   std::unique_ptr<SpaceAccount> space_account_;
   std::unique_ptr<ExpiryClaims> expiry_claims_;
   std::uint64_t table_bytes_ = 0;  // The size of a large table of the store.
-  std::uint64_t kept_for_rewrites_ = 0;
+  mutable absl::Mutex mu_;
+  std::string rejected_snapshot_ ABSL_GUARDED_BY(mu_);
+  std::chrono::steady_clock::time_point rejected_at_ ABSL_GUARDED_BY(mu_);
   std::unique_ptr<SeenPeers> seen_peers_;
   ResponseMemory response_memory_;
   CorruptionState corruption_state_;

@@ -100,10 +100,8 @@ absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::
   LogInfo("writing a self-signed certificate", {{"file", policy.certificate_file}});
   std::filesystem::path stem = std::filesystem::path(policy.certificate_file).replace_extension();
   // This may be what creates the data directory, which only its owner may read.
-  const std::filesystem::path data_directory = stem.parent_path().parent_path();
-  if (std::error_code error; std::filesystem::create_directories(data_directory, error)) {
-    std::filesystem::permissions(data_directory, std::filesystem::perms::owner_all, error);
-  }
+  for (const std::filesystem::path& directory : {stem.parent_path().parent_path(), stem.parent_path()})
+    CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory));
   return tls::WriteKeyPair(stem, issued);
 }
 

@@ -8,6 +8,8 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
+#include "raft/base/files.h"
+#include "raft/log/full_disk.h"
 
 namespace cairn::kv {
 namespace {
@@ -21,6 +23,7 @@ constexpr std::uint64_t kFloorBytesMax = std::uint64_t{16} << 20;
 absl::StatusOr<DiskSpace> DiskSpaceAt(const std::string& path) {
   struct statvfs space{};
   if (::statvfs(path.c_str(), &space) != 0) return absl::ErrnoToStatus(errno, path);
+  if (space.f_blocks == 0) return DiskSpace{.free = files::kUnknownFreeBytes, .size = 0};
   return DiskSpace{.free = std::uint64_t{space.f_bavail} * space.f_frsize,
                    .size = std::uint64_t{space.f_blocks} * space.f_frsize};
 }
@@ -37,7 +40,6 @@ DiskMonitor::DiskMonitor(DiskMonitorOptions options, Measure measure)
   reserve_bytes_ = options.reserve_bytes.value_or(data_.low_bytes == 0 ? 0 : reserve_bytes_);
   floor_ = std::min((data_.low_bytes + reserve_bytes_) / 8, kFloorBytesMax);
   reserve_.emplace(data_.path, reserve_bytes_);
-  raft::ReserveFile::MakeRoom(data_.path, 0);  // For the small files of a start.
   reserve_->SetFloor(floor_);
 }
 
@@ -54,6 +56,8 @@ bool DiskMonitor::Step() {
   UpdateLow(data_, available);
   UpdateLow(log_, log->free);
   free_.store(std::min(available, log->free));
+  // A waiting write knows better than the measurement, which shows neither quotas nor inodes.
+  if (!files::WaitingCall().empty()) return data_.low = true;
   // The reserve takes no more than it leaves, or writes would shrink it again at once.
   if (!reserve_->GrowTo(std::min(reserve_bytes_, data_.free / 2))) reserve_bytes_ = 0;
   return data_.low || log_.low;
@@ -67,9 +71,7 @@ bool DiskMonitor::Step() {
 //
 // A low log disk is the majority's business, like a low data disk.
 SpaceAccount::Measurement DiskMonitor::Spendable(const StoreNeeds& store) {
-  if (sufficient_bytes() == 0) return {};
-  // RocksDB keeps the output of a failed merge for a second, so a merge must not take what others will need.
-  reserve_->SetFloor(floor_ + store.unwritten + store.claimed);
+  if (sufficient_bytes() == 0) return {.low = data_.low};
   const auto left = [](std::uint64_t all, std::uint64_t taken) { return all - std::min(all, taken); };
   const std::uint64_t table_bytes = std::min(store.table_bytes, (data_.low_bytes + reserve_bytes_) / 4);
   const std::uint64_t spare = left(data_.free, floor_ + store.unwritten + table_bytes);

@@ -52,7 +52,6 @@ class DiskMonitor {
     std::uint64_t bytes = 0;        // Its size once all is written.
     std::uint64_t unwritten = 0;    // Of those.
     std::uint64_t table_bytes = 0;  // What rewriting one table takes.
-    std::uint64_t claimed = 0;      // By requests that are on their way.
   };
   // The disks' part of a measurement. Call after each Step().
   [[nodiscard]] SpaceAccount::Measurement Spendable(const StoreNeeds& store);

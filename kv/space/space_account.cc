@@ -30,7 +30,9 @@ SpaceAccount::Claim& SpaceAccount::Claim::operator=(Claim&& other) noexcept {
 }
 
 void SpaceAccount::Step(Measurement measurement) {
-  puts_ -= ended_puts_.exchange(0);
+  const std::uint64_t ended_puts = ended_puts_.exchange(0);
+  const std::uint64_t puts = puts_.fetch_sub(ended_puts);
+  CAIRN_ASSERT(ended_puts <= puts, "{} of {} bytes of puts have ended", ended_puts, puts);
   const absl::MutexLock lock(&mu_);
   own_ = std::move(measurement);
   const std::uint64_t ended = std::exchange(ended_deletions_[++steps_ % ended_deletions_.size()], 0);
@@ -77,18 +79,6 @@ std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
   return std::nullopt;
 }
 
-// The cluster admits entries that a minority may lack the space for. Such a member falls behind instead of
-// filling its disk, and continues once a backup has ended, its compactor has caught up or an operator has
-// made room. Members that the cluster needs must not wait: their puts are rejected, their deletions were
-// priced to fit, and those are the only way out. Until its own report is applied, a member cannot tell which
-// it is, so it waits only at the last moment.
-Room::Kept SpaceAccount::KeptByApplier(bool listed_as_low, bool majority_is_low) const {
-  const absl::MutexLock lock(&mu_);
-  if (!own_.low) return Room::Kept::kNothing;
-  if (listed_as_low && (!majority_is_low || is_left_out_)) return Room::Kept::kFloorAndTable;
-  return majority_is_low ? Room::Kept::kNothing : Room::Kept::kFloor;
-}
-
 // As with puts, a minority that is out of space does not stop the cluster. But members with equal volumes
 // always differ a little, so each counts that has at least half of what a majority has.
 //
@@ -116,25 +106,16 @@ std::uint64_t SpaceAccount::ClaimedByOthers() const {
   return claimed;
 }
 
-// The others do not report their puts, and are taken to have as many.
-std::uint64_t SpaceAccount::claimed_bytes() const {
-  const absl::MutexLock lock(&mu_);
-  return deletions_ + ClaimedByOthers() + puts_ * own_.voters.size();
-}
-
 // What each member may admit without the others knowing. Together that is half of `bytes`.
 std::uint64_t SpaceAccount::ShareOf(std::uint64_t bytes) const {
   return bytes / 2 / std::max<std::size_t>(own_.voters.size(), 1);
 }
 
-bool SpaceAccount::IsTight(std::uint64_t spendable) const { return spendable / 2 <= own_.price_of_all; }
+bool SpaceAccount::IsTight(std::uint64_t spendable) const { return spendable <= own_.price_of_all; }
 
 void SpaceAccount::UpdateLimits() {
   const std::uint64_t spendable = ClusterSpendable();
   deletion_budget_ = IsTight(spendable) ? spendable : kUnlimited;
-  // A member that waits applies no reports, so their expiry must not end the wait.
-  if (reports_.size() > (reports_.contains(self_) ? 1U : 0U) || !own_.low)
-    is_left_out_ = own_.spendable < std::min(spendable, own_.price_of_all);
   const std::uint64_t for_puts = std::min(Left(spendable, deletions_ + ClaimedByOthers()), own_.log_bytes);
   put_limit_ = for_puts > kAmpleBytes ? kUnlimited : std::max(ShareOf(for_puts), kMinPutLimit);
 }
@@ -163,6 +144,8 @@ bool SpaceAccount::TryClaimDeletions(std::uint64_t bytes, Report report, Claim& 
                             bytes > ShareOf(left) / kShareOfASmallClaim;
   if (bytes > Left(left, deletions_) || (needs_report && report == Report::kNever)) return false;
   deletions_ += bytes;
+  CAIRN_ASSERT(deletions_ <= deletion_budget_, "{} bytes are claimed of {}", deletions_,
+               deletion_budget_.load());
   claim.deletions_ += bytes;
   claim.member_total_ = deletions_;
   claim.account_ = this;
@@ -182,6 +165,7 @@ SpaceAccount::Confirmation SpaceAccount::Confirm(Claim& claim) {
   }
   claim.awaited_report_ = 0;
   if (total <= Left(deletion_budget_, claimed_before_own_report_)) return Confirmation::kConfirmed;
+  CAIRN_ASSERT(claim.deletions_ <= deletions_, "withdrawing {} of {} bytes", claim.deletions_, deletions_);
   deletions_ -= std::exchange(claim.deletions_, 0);
   awaited_report_ = own_reports_ + 1;  // Tells the others.
   return Confirmation::kWithdrawn;

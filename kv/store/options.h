@@ -16,9 +16,6 @@ class StoreObserver;
 struct Room {
   std::uint64_t bytes = UINT64_MAX;  // What the quota and the disk would leave free without any dead bytes.
   bool disk_is_low = false;
-  // What the applier must leave on the disk. It waits while less is free.
-  enum class Kept : std::uint8_t { kNothing, kFloor, kFloorAndTable };
-  Kept kept = Kept::kNothing;
 };
 
 // Store configuration. The defaults suit a machine with two cores and a few GiB of memory.
@@ -45,8 +42,6 @@ struct StoreOptions {
   std::uint64_t merge_bytes = 128 << 20;  // About the most that one merge reads, and so needs on the disk.
   std::chrono::milliseconds compaction_pause{2};
 
-  std::uint64_t receive_reserve_bytes =
-      128 << 20;  // A snapshot is rejected unless this much disk space, two log segments, stays free.
   std::size_t sort_bytes = 256 << 20;  // Total memory of all sorting streamed reads.
   // Disk space that temporary files must leave free. Above the low-disk threshold, so that reads cannot stop
   // writes.
@@ -54,6 +49,8 @@ struct StoreOptions {
 
   // Optional. Called with file and offset whenever a read finds damage. Any thread; must not block.
   std::function<void(const absl::Status& damage)> on_damage = {};
+  // Optional. Called when the transfer of a snapshot begins; FailedPrecondition if it does not fit. Likewise.
+  std::function<void(const absl::Status& begun)> on_snapshot_offered = {};
   // Optional. Called with each RocksDB warning or error. Any thread; must not block.
   std::function<void(std::string_view warning)> on_warning = {};
   StoreObserver* observer = nullptr;  // Optional. Must outlive the store.

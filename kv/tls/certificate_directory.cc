@@ -12,6 +12,7 @@
 #include <map>
 
 #include "raft/base/errno_text.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
@@ -23,17 +24,26 @@ constexpr int kMaxDays = 36500;
 
 using PairsByName = std::vector<std::pair<std::string, KeyPair>>;
 
-absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
+// Returns 0 or an errno.
+int TryWrite(const std::string& path, const std::string& content, mode_t mode) {
   std::string temporary = path + ".XXXXXX";
   const UniqueFd fd(::mkstemp(temporary.data()));
   if (fd.valid()) errno = ENOSPC;  // A short write does not set errno.
   const bool written = fd.valid() && ::fchmod(fd.get(), mode) == 0 &&
                        ::write(fd.get(), content.data(), content.size()) == std::ssize(content) &&
                        ::fsync(fd.get()) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
-  const int error = errno;
-  if (written) return absl::OkStatus();
-  if (fd.valid()) ::unlink(temporary.c_str());
-  return absl::FailedPreconditionError(fmt::format("cannot write {}: {}", path, ErrnoText(error)));
+  const int error = written ? 0 : errno;
+  if (fd.valid() && !written) ::unlink(temporary.c_str());
+  return error;
+}
+
+absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
+  for (files::Attempts attempts(path, content.size(), files::Need::kOptional);;) {
+    const int error = TryWrite(path, content, mode);
+    if (error == 0) return absl::OkStatus();
+    if (!attempts.Again(error))
+      return absl::FailedPreconditionError(fmt::format("cannot write {}: {}", path, ErrnoText(error)));
+  }
 }
 
 absl::Status CheckDirectoryAndDays(const std::string& directory, int days) {

@@ -1,5 +1,5 @@
 cairn_library(cairn_base
-  SOURCES assert.cc checksum.cc files.cc histogram.cc payload.cc probe.cc saved_text.cc status.cc
+  SOURCES assert.cc checksum.cc files.cc histogram.cc payload.cc probe.cc saved_text.cc space_need.cc status.cc
   DEPS absl::status absl::statusor absl::strings absl::synchronization fmt::fmt PkgConfig::xxhash)
 string(TOUPPER "CMAKE_CXX_FLAGS_${CMAKE_BUILD_TYPE}" type_flags)
 if("${CMAKE_CXX_FLAGS} ${${type_flags}}" MATCHES "-Og")

@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "raft/base/errno_text.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
 
@@ -23,13 +24,14 @@ absl::Status Failed(std::string_view doing, const std::string& path) {
   const int error = errno;
   const std::string text = fmt::format("{} {}: {}", doing, path, ErrnoText(error));
   if (error == ENOENT) return absl::NotFoundError(text);
-  if (error == ENOSPC || error == EDQUOT) return absl::ResourceExhaustedError(text);
+  if (LacksSpace(error)) return absl::ResourceExhaustedError(text);
   return absl::InternalError(text);
 }
 
 // The result of close() is ignored: durability comes from Sync().
 UniqueFd OpenFile(const std::string& path, int flags) {
-  return UniqueFd(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+  return UniqueFd(
+      Persist(path, 0, Need::kOptional, [&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); }));
 }
 
 std::atomic<Observer*> global_observer = nullptr;
@@ -95,8 +97,8 @@ absl::Status Append(const std::string& path, std::string_view bytes) {
   const UniqueFd file = OpenFile(path, O_WRONLY | O_CREAT | O_APPEND);
   if (!file.valid()) return Failed("cannot open", path);
   while (!bytes.empty()) {
-    const ssize_t put = ::write(file.get(), bytes.data(), bytes.size());
-    if (put < 0 && errno == EINTR) continue;
+    const ssize_t put = Persist(path, bytes.size(), Need::kOptional,
+                                [&] { return ::write(file.get(), bytes.data(), bytes.size()); });
     if (put < 0) return Failed("cannot write", path);
     bytes.remove_prefix(static_cast<std::size_t>(put));
   }
@@ -119,7 +121,8 @@ absl::Status Sync(const std::string& path) {
 
 absl::Status Rename(const std::string& from, const std::string& to) {
   CAIRN_RETURN_IF_ERROR(Observe("rename", to));
-  if (::rename(from.c_str(), to.c_str()) != 0) return Failed("cannot rename to", to);
+  if (Persist(to, 0, Need::kOptional, [&] { return ::rename(from.c_str(), to.c_str()); }) != 0)
+    return Failed("cannot rename to", to);
   return absl::OkStatus();
 }
 
@@ -135,9 +138,13 @@ absl::Status Replace(const std::string& directory, const std::string& name, std:
 absl::Status MakeDirectory(const std::string& path) {
   CAIRN_RETURN_IF_ERROR(Observe("make", path));
   std::error_code error;
-  if (std::filesystem::create_directories(path, error)) MakePrivate(path);
-  if (error) return absl::InternalError(fmt::format("cannot make {}: {}", path, error.message()));
-  return absl::OkStatus();
+  Attempts attempts(path, 0, Need::kOptional);
+  do {
+    if (std::filesystem::create_directories(path, error)) MakePrivate(path);
+  } while (error && attempts.Again(error.value()));
+  if (!error) return absl::OkStatus();
+  return {LacksSpace(error.value()) ? absl::StatusCode::kResourceExhausted : absl::StatusCode::kInternal,
+          fmt::format("cannot make {}: {}", path, error.message())};
 }
 
 void MakePrivate(const std::string& path) {
@@ -161,7 +168,7 @@ absl::StatusOr<std::uint64_t> FreeBytes(const std::string& path) {
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(path, error);
   if (error) return absl::InternalError(fmt::format("cannot measure {}: {}", path, error.message()));
-  return space.available;
+  return space.capacity == 0 ? kUnknownFreeBytes : space.available;
 }
 
 }  // namespace cairn::files

@@ -7,7 +7,8 @@
 #include <string>
 #include <string_view>
 
-// File operations with a fault injection hook. Errors include the path.
+// File operations with a fault injection hook. Errors include the path. Their usual need for space is
+// Need::kOptional (space_need.h).
 namespace cairn::files {
 
 struct FileHead {
@@ -37,7 +38,9 @@ void MakePrivate(const std::string& path);
 // Best effort.
 void RemoveTree(const std::string& path);
 absl::StatusOr<std::uint64_t> Size(const std::string& path);  // NotFound if it is not there.
-// The free space available to unprivileged users on the file system of `path`.
+// The free space available to unprivileged users on the file system of `path`. One that reports no size
+// limits nothing, and gets kUnknownFreeBytes.
+inline constexpr std::uint64_t kUnknownFreeBytes = std::uint64_t{1} << 50;
 absl::StatusOr<std::uint64_t> FreeBytes(const std::string& path);
 
 // Lets tests inject disk errors and crashes, and a process check its storage.

@@ -18,8 +18,9 @@
 #include <utility>
 
 #include "raft/base/assert.h"
+#include "raft/base/files.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
-#include "raft/log/reserve_file.h"
 
 namespace cairn::raft {
 namespace {
@@ -37,17 +38,10 @@ auto Retrying(Call call) {
   return result;
 }
 
-// As Retrying(), for a call that takes about `bytes` at `path`. On a full disk it draws on the reserve, and
-// does so again if another program was faster.
+// As Retrying(), for a call that takes about `bytes` at `path`.
 template <typename Call>
-auto RetryingWithReserve(const std::string& path, std::uint64_t bytes, Call call) {
-  constexpr int kAttempts = 8;
-  auto result = Retrying(call);
-  for (int attempt = 1; result < 0 && errno == ENOSPC && attempt < kAttempts; ++attempt) {
-    ReserveFile::MakeRoom(path.substr(0, path.rfind('/')), bytes);
-    result = Retrying(call);
-  }
-  return result;
+auto TakingSpace(std::string_view path, std::uint64_t bytes, Call call) {
+  return files::Persist(path, bytes, files::Need::kUrgent, call);
 }
 
 class PosixFile final : public File {
@@ -91,7 +85,7 @@ absl::Status PosixFile::WriteAt(std::uint64_t offset, std::span<const std::strin
 // Continues after a short write (a signal, a nearly full disk) until it completes or fails.
 absl::Status PosixFile::WriteFully(std::uint64_t offset, std::span<iovec> vectors) {
   while (!vectors.empty()) {
-    const ssize_t written = RetryingWithReserve(path_, vectors.front().iov_len, [&] {
+    const ssize_t written = TakingSpace(path_, vectors.front().iov_len, [&] {
       return ::pwritev(fd_.get(), vectors.data(), static_cast<int>(vectors.size()),
                        static_cast<off_t>(offset));
     });
@@ -152,7 +146,7 @@ absl::Status PosixFile::Allocate(std::uint64_t size) {
     errno = ::posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
     return errno == 0 ? 0 : -1;
   };
-  if (RetryingWithReserve(path_, size, allocate) == 0) return absl::OkStatus();
+  if (TakingSpace(path_, size, allocate) == 0) return absl::OkStatus();
   const int error = errno;
   if (error != EOPNOTSUPP && error != EINVAL) return SystemError(error, "posix_fallocate", path_);
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t now, Size());
@@ -160,7 +154,7 @@ absl::Status PosixFile::Allocate(std::uint64_t size) {
 }
 
 absl::Status PosixFile::Truncate(std::uint64_t size) {
-  if (Retrying([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) < 0) {
+  if (TakingSpace(path_, 0, [&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) < 0) {
     return SystemError(errno, "ftruncate", path_);
   }
   return absl::OkStatus();
@@ -193,7 +187,7 @@ absl::Status MakeDirectories(const std::string& directory) {
     const std::string prefix = directory.substr(0, end);
     std::error_code ignored;  // mkdir reports the error.
     if (std::filesystem::is_directory(prefix, ignored)) continue;
-    if (::mkdir(prefix.c_str(), 0700) < 0) {
+    if (TakingSpace(prefix, 0, [&] { return ::mkdir(prefix.c_str(), 0700); }) < 0) {
       // Another process may have been faster, or it is a file.
       if (errno == EEXIST && std::filesystem::is_directory(prefix, ignored)) continue;
       return SystemError(errno, "mkdir", prefix);
@@ -220,21 +214,24 @@ absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(std::string_view name, Ope
   const int flags = (options.read_only ? O_RDONLY : O_RDWR) | (options.create ? O_CREAT : 0) |
                     (options.exclusive ? O_EXCL : 0) | O_CLOEXEC;
   const std::string name_copy(name);
-  UniqueFd fd(RetryingWithReserve(PathOf(name), 0,
-                                  [&] { return ::openat(fd_.get(), name_copy.c_str(), flags, 0600); }));
+  UniqueFd fd(
+      TakingSpace(PathOf(name), 0, [&] { return ::openat(fd_.get(), name_copy.c_str(), flags, 0600); }));
   if (!fd.valid()) return SystemError(errno, "open", PathOf(name));
   return std::make_unique<PosixFile>(PathOf(name), std::move(fd));
 }
 
 absl::Status PosixDisk::Rename(std::string_view from, std::string_view to) {
-  if (::renameat(fd_.get(), std::string(from).c_str(), fd_.get(), std::string(to).c_str()) < 0) {
+  const auto rename = [&] {
+    return ::renameat(fd_.get(), std::string(from).c_str(), fd_.get(), std::string(to).c_str());
+  };
+  if (TakingSpace(PathOf(to), 0, rename) < 0) {
     return SystemError(errno, fmt::format("rename to {} of", to), PathOf(from));
   }
   return absl::OkStatus();
 }
 
 absl::Status PosixDisk::Remove(std::string_view name) {
-  if (::unlinkat(fd_.get(), std::string(name).c_str(), 0) < 0)
+  if (TakingSpace(PathOf(name), 0, [&] { return ::unlinkat(fd_.get(), std::string(name).c_str(), 0); }) < 0)
     return SystemError(errno, "unlink", PathOf(name));
   return absl::OkStatus();
 }
@@ -260,7 +257,7 @@ absl::StatusOr<std::vector<std::string>> PosixDisk::List() const {
 absl::StatusOr<std::uint64_t> PosixDisk::FreeBytes() const {
   struct statvfs found = {};
   if (::fstatvfs(fd_.get(), &found) < 0) return SystemError(errno, "fstatvfs", directory_);
-  return static_cast<std::uint64_t>(found.f_bavail) * found.f_frsize;
+  return found.f_blocks == 0 ? files::kUnknownFreeBytes : std::uint64_t{found.f_bavail} * found.f_frsize;
 }
 
 }  // namespace cairn::raft

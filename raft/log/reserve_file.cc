@@ -15,9 +15,6 @@
 namespace cairn::raft {
 namespace {
 
-// For the file system's own blocks, and for a small write of another thread at the same moment.
-constexpr std::uint64_t kSlackBytes = 256 << 10;
-
 struct Reserves {
   std::mutex mu;
   std::vector<ReserveFile*> all;
@@ -84,13 +81,13 @@ ReserveFile* ReserveFile::Find(const std::string& directory) {
   return found == all.end() ? nullptr : *found;
 }
 
-bool ReserveFile::MakeRoom(const std::string& directory, std::uint64_t bytes) {
-  const std::uint64_t free = files::FreeBytes(directory).value_or(UINT64_MAX);
-  if (free >= bytes + kSlackBytes / 2) return false;
+bool ReserveFile::Release(const std::string& directory, std::uint64_t bytes, bool above_floor) {
   const std::lock_guard lock(AllReserves().mu);
   ReserveFile* const reserve = Find(directory);
-  if (reserve == nullptr || reserve->bytes_ == 0) return false;
-  const std::uint64_t left = reserve->bytes_ - std::min(reserve->bytes_, bytes + kSlackBytes - free);
+  if (reserve == nullptr) return false;
+  const std::uint64_t kept = above_floor ? reserve->floor_.load() : 0;
+  if (reserve->bytes_ <= kept) return false;
+  const std::uint64_t left = reserve->bytes_ - std::min(reserve->bytes_ - kept, bytes);
   const UniqueFd file(::open(reserve->path_.c_str(), O_WRONLY | O_CLOEXEC));
   if (!file.valid() || ::ftruncate(file.get(), static_cast<off_t>(left)) != 0) return false;
   reserve->bytes_ = left;

@@ -23,12 +23,13 @@ class ReserveFile {
   // Returns false if the file system cannot allocate blocks at all.
   [[nodiscard]] bool GrowTo(std::uint64_t bytes);
   [[nodiscard]] std::uint64_t bytes() const;
-  // Optional writes leave that many bytes, in the file or free.
+  // Writes that can be repeated later leave that many bytes.
   void SetFloor(std::uint64_t bytes) { floor_ = bytes; }
 
-  // Releases as much as a write of `bytes` in `directory` lacks. Returns whether it has released anything.
-  static bool MakeRoom(const std::string& directory, std::uint64_t bytes);
-  // What an optional write in `directory` may take. UINT64_MAX if that is unknown.
+  // Releases `bytes` in the file system of `directory`, if `above_floor` only those that exceed the floor.
+  // Returns whether it has released anything.
+  static bool Release(const std::string& directory, std::uint64_t bytes, bool above_floor);
+  // What such a write in `directory` may take, of the free space and the reserve.
   [[nodiscard]] static std::uint64_t SpareBytes(const std::string& directory);
 
  private:

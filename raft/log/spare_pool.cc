@@ -5,10 +5,16 @@
 #include <utility>
 
 #include "raft/base/probe.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 #include "raft/log/format.h"
 
 namespace cairn::raft {
+namespace {
+
+constexpr std::uint64_t kSmallSegmentsPerSegment = 32;
+
+}  // namespace
 
 absl::StatusOr<SparePool> SparePool::Open(Disk& disk, std::uint64_t segment_bytes, int target, int extra) {
   SparePool pool(disk, segment_bytes, target, extra);
@@ -50,7 +56,18 @@ absl::StatusOr<std::string> SparePool::Take(std::uint64_t bytes) {
   if (spare == nullptr) {
     CAIRN_ASSIGN_OR_RETURN(spare, Create());
   }
-  CAIRN_RETURN_IF_ERROR(spare->file->Allocate(std::max(bytes, segment_bytes_)));
+  absl::Status status;
+  {
+    const files::ScopedNeed whole(files::Need::kOptional);
+    status = spare->file->Allocate(std::max(bytes, segment_bytes_));
+  }
+  // A whole segment would take the reserve that the store needs too.
+  if (absl::IsResourceExhausted(status)) {
+    CAIRN_RETURN_IF_ERROR(spare->file->Truncate(0));
+    status = spare->file->Allocate(
+        std::max(bytes, RoundUp(segment_bytes_ / kSmallSegmentsPerSegment, kSegmentHeaderBytes)));
+  }
+  CAIRN_RETURN_IF_ERROR(status);
   return std::move(spare->name);
 }
 
@@ -71,6 +88,7 @@ absl::Status SparePool::TrimExtra(bool needed) {
 }
 
 absl::Status SparePool::PrepareSlice() {
+  std::optional<files::ScopedNeed> need(files::Need::kOptional);
   if (unfinished_ == nullptr) {
     if (ready_.size() >= target_) return absl::OkStatus();
     // Require twice the size, so that the spare does not itself fill the disk.
@@ -89,6 +107,7 @@ absl::Status SparePool::PrepareSlice() {
     CAIRN_PROBE("log_spare_given_up_on_full_disk");
     const std::string name = unfinished_->name;
     unfinished_.reset();
+    need.reset();
     return disk_->Remove(name);
   }
   return status;

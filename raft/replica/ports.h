@@ -133,6 +133,7 @@ class LeaderService {
     std::vector<Call> calls;           // Those that have arrived since the last turn.
     bool log_is_full = false;          // The disk or the applier lags too far for further entries.
     bool heard_quorum = false;         // Since the last turn in which this was set.
+    bool is_leaving = false;  // A transfer or a stop follows, so this may be the last chance to append.
     std::uint32_t version = kVersion;  // The lowest among the voters.
     // Appends a command ahead of all waiting proposals, and returns its index; nullopt if the log takes none.
     // The callback may be null.

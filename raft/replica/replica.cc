@@ -125,6 +125,7 @@ void Replica::CallLeader(std::string request, CallDone done) {
 
 void Replica::TransferLeadership(std::optional<NodeId> to, TransferDone done) {
   if (IsRejecting()) return clients_.transfers.Reject(std::move(done), RejectionReason());
+  Serve(/*is_leaving=*/true);
   absl::StatusOr<NodeId> successor = transfer_.TransferTo(to);
   if (!successor.ok() || *successor == self_) {
     return clients_.transfers.Reject(std::move(done), std::move(successor).status());
@@ -372,6 +373,7 @@ void Replica::OnFatal(absl::Status status) {
 // ---- A turn ----
 
 void Replica::Run(MonotonicTime now) {
+  now_ = now;
   if (failure_.ok()) {
     UpdateLeader(now);
     Send(std::exchange(released_, {}));
@@ -379,10 +381,7 @@ void Replica::Run(MonotonicTime now) {
     ChangeMembershipNow(now);
     StartReadRound();
     sent_ |= calls_.SendCalls(leader_, term_);
-    served_.Serve({.now = now,
-                   .tick = tick_,
-                   .deadline = request_tick_ + timeout_ticks_,
-                   .log_is_full = TooFarBehind()});
+    Serve(/*is_leaving=*/false);
     while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
@@ -439,6 +438,15 @@ void Replica::ChangeMembershipNow(MonotonicTime now) {
       clients_.proposals.Reject(std::move(done), std::move(status));
     }
   }
+}
+
+void Replica::Serve(bool is_leaving) {
+  if (term_ != core_.term()) return;  // The service has yet to be reset.
+  served_.Serve({.now = now_,
+                 .tick = tick_,
+                 .deadline = request_tick_ + timeout_ticks_,
+                 .log_is_full = TooFarBehind(),
+                 .is_leaving = is_leaving});
 }
 
 void Replica::StartReadRound() {
@@ -552,6 +560,7 @@ void Replica::Apply(std::vector<Entry> committed) {
 void Replica::BeginStop() {
   if (IsRejecting()) return;
   stopping_ = true;
+  Serve(/*is_leaving=*/true);
   transfer_.BeginStop(tick_);
 }
 

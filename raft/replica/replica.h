@@ -106,6 +106,7 @@ class Replica final : public ReplicaEvents {
   void ProposeWaiting(MonotonicTime now);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
+  void Serve(bool is_leaving);
   void NoteIdleness();
   void UpdateMetrics();
 
@@ -162,6 +163,7 @@ class Replica final : public ReplicaEvents {
 
   Index log_end_;  // The last entry that was given to the log.
 
+  MonotonicTime now_;  // Of the last turn.
   std::uint64_t log_changes_ = 0;
   std::uint64_t tick_ = 0;
   std::uint64_t request_tick_ =

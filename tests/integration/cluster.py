@@ -62,6 +62,7 @@ class Node:
         self.data = cluster.directory / name
         self.log = cluster.directory / f"{name}.log"
         self.extra = []  # Flags of this node alone.
+        self.wrapper = []  # A command that runs the binary.
         self.joins = None  # The members that it was told of, if it came to a cluster that was there already.
         self.scheme = "http"  # Of both ports.
         self.context = None  # The ssl.SSLContext of a client, for https.
@@ -73,6 +74,7 @@ class Node:
 
     def start(self, preexec=None):
         self.run([
+            *self.wrapper,
             self.cluster.binary,
             "--name", self.name,
             "--data-dir", str(self.data),

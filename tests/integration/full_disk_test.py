@@ -3,7 +3,9 @@
 import contextlib
 import errno
 import os
+import re
 import shutil
+import signal
 import unittest
 
 import grpc
@@ -11,12 +13,14 @@ from etcd3 import etcdrpc
 
 import suite
 from client import Client, Writers, wait_for_equal_hashes
-from cluster import Cluster, cairnd_from_environment, wait_for
+from cluster import Cluster, cairnd_from_environment, http_get, wait_for
+from ctl import CAIRNCTL
 from programs import run_program
 from rpc import Rpc, outcome
 
 MIB = 1 << 20
 CAIRND = cairnd_from_environment()
+WAITS = "a write waits for disk space"
 
 
 @contextlib.contextmanager
@@ -65,13 +69,10 @@ class FullAtTheStartTest(unittest.TestCase):
                 disk = stack.enter_context(small_disk(cluster.directory / "disk", 300))
                 node.data = disk / "data"
                 ballast = fill(disk, leave)
-                code, log = node.start_refused()
-                self.assertEqual(code, 1, log)
-                self.assertNotIn("serving", log)
-                self.assertIn("No space left on device", log)
-                self.assertIn("free some space and start again", log)
-                ballast.unlink()
                 node.start()
+                wait_for(lambda node=node: WAITS in node.log_text(), node.log_text)
+                self.assertRegex(node.log_text(), r"No space left on device; \d+ bytes and \d+ inodes are free")
+                ballast.unlink()
                 cluster.wait_ready()
                 with Client(node) as client:
                     client.put(b"k", b"v")
@@ -138,18 +139,6 @@ class FullDiskTest(unittest.TestCase):
                 node.data = disk / "data"
             yield stack.enter_context(cluster)
 
-    def wait_for_end(self, nodes, writers):
-        """Until each has ended by itself; with exit code 1 and the reason."""
-        wait_for(lambda: all(node.process.poll() is not None for node in nodes),
-                 lambda: f"a full disk to end {[node.name for node in nodes if node.process.poll() is None]}; "
-                         f"{writers.count()} acknowledged, {writers.errors}", 60)
-        for node in nodes:
-            code = node.wait()
-            reasons = [line for line in node.log_text().splitlines() if "No space left" in line]
-            print(f"{node.name} ended with {code}: {reasons[:1]}", flush=True)
-            self.assertEqual(code, 1, node.log_text()[-2000:])
-            self.assertNotEqual(reasons, [], node.log_text()[-2000:])
-
     def all_is_there(self, cluster, writers):
         wait_for_equal_hashes(cluster.nodes)
         for node in cluster.nodes:
@@ -169,7 +158,8 @@ class FullDiskTest(unittest.TestCase):
             if not leads:
                 victim.kill()
                 victim.start()
-                wait_for(lambda: victim.log_text().count("recovered") == 2, victim.log_text)
+                wait_for(lambda: victim.log_text().count("cairnd starts") == 2, victim.log_text)
+                wait_for(lambda: re.search(f"{WAITS}|recovered", victim.log_text().rpartition("cairnd starts")[2]), victim.log_text)
             self.assertIsNone(victim.process.poll(), victim.log_text()[-2000:])
             ballast.unlink()
             # Small values from here on: large ones would fill all three disks while a slow machine starts the node.
@@ -197,9 +187,15 @@ class FullDiskTest(unittest.TestCase):
             with Writers(cluster.nodes, b"full/", value_bytes=262144) as writers:
                 writers.wait_for_more(10)
                 ballast = fill(disk, 1 * MIB)
-                self.wait_for_end([victim], writers)
+                wait_for(lambda: victim.metric("cairn_disk_write_waits") == 1, victim.log_text, 60)
+                wait_for(lambda: "is degraded" in victim.log_text(), victim.log_text)
                 writers.wait_for_more(20)
                 writers.stop()
+                self.assertIn(str(disk), http_get(victim.client, "/health")[1])
+                findings = run_program(CAIRNCTL, "--endpoints", cluster.endpoints, "doctor", code=None).stdout
+                self.assertRegex(findings, f"A write of {victim.name} waits for disk space(?s:.*){disk}/log/.*inodes are free")
+                victim.signal(signal.SIGTERM)
+                self.assertEqual(victim.wait(), 0, victim.log_text()[-2000:])
                 ballast.unlink()
                 victim.start()
                 cluster.wait_ready()

@@ -15,6 +15,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
+#include "raft/log/full_disk.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -140,6 +141,9 @@ void HttpRoutes::Health(const HttpRequest& request, HttpServer::Respond respond)
   if (Contains(serializable, "true")) {
     return respond(HealthResponse(RangeError(ReadOneKey())));
   }
+  if (const std::string call = files::WaitingCall();
+      !call.empty() && !Contains(request.QueryValues("exclude"), "NOSPACE"))
+    return respond(HealthResponse("NO SPACE: " + call));
   if (!health.leader.ok()) return respond(HealthResponse("RAFT NO LEADER"));
   if (backend_.deps.degradation->rejects_requests())
     return respond(HealthResponse("STALLED: " + health.degradation));

@@ -11,6 +11,7 @@
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/admin/process_stats.h"
 #include "kv/api/services/space_check.h"
+#include "raft/log/full_disk.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -184,6 +185,8 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   for (const raft::NodeId id : alarms->low_on_disk) {
     out.AddGauge(1, {{"server_id", Hex(id.value())}});
   }
+  out.Gauge("cairn_disk_write_waits", "1 while a write of this member waits for space, quota or inodes.",
+            files::WaitingCall().empty() ? 0 : 1);
   out.Gauge("cairn_growth_refused", "1 while puts are rejected because no majority of voters has free space.",
             alarms->DisksAreLow(backend.deps.members()->config) ? 1 : 0);
   out.Counter("etcd_server_health_success", "/health said true.", backend.metrics.health_successes());

@@ -216,7 +216,14 @@ DiskDemand DemandOf(const etcdserverpb::RequestOp& op) {
   return {.deletion = &op.request_delete_range()};
 }
 
+bool DisksAreTooLow(const Backend& backend, const DiskDemand& demand) {
+  if (demand.put_cost == 0) return false;
+  const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
+  return !alarms->low_on_disk.empty() && alarms->DisksAreLow(backend.deps.members()->config);
+}
+
 bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount::Claim& claim) {
+  if (DisksAreTooLow(backend, demand)) return false;
   SpaceAccount* const account = backend.deps.space_account;
   if (account == nullptr) return true;
   if (!account->TryClaimPuts(demand.put_cost, claim)) return false;
@@ -233,6 +240,8 @@ bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount:
 
 absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
                             const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim) {
+  if (DisksAreTooLow(backend, demand)) return errors::NoSpace();
+  if (backend.deps.space_account == nullptr) return absl::OkStatus();
   if (MayDelete(demand)) CAIRN_RETURN_IF_ERROR(AwaitDeletions(backend, caller, demand, cancelled, claim));
   const ClaimWait wait(backend, cancelled);
   while (!backend.deps.space_account->TryClaimPuts(demand.put_cost, claim))

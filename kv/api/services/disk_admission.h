@@ -21,10 +21,14 @@ struct DiskDemand {
 };
 DiskDemand DemandOf(const etcdserverpb::RequestOp& op);
 
+// Whether the applier would reject the request's puts, but only after they have used space in every log. A
+// slightly stale view is harmless, since this condition is set and cleared automatically.
+[[nodiscard]] bool DisksAreTooLow(const Backend& backend, const DiskDemand& demand);
+
 // Never blocks. After false, the request needs AwaitDiskSpace().
 [[nodiscard]] bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount::Claim& claim);
-// Blocks while other requests hold the space. Fails with ResourceExhausted if the deletions alone do not fit;
-// that error names a command that does.
+// Blocks while other requests hold the space. Fails with ResourceExhausted if DisksAreTooLow(), or if the
+// deletions alone do not fit; that error names a command that does.
 absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
                             const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim);
 

@@ -76,6 +76,12 @@ Task RaiseNoSpaceAndReject(UnaryCall& call) {
 
 // A request in a session that does not fit is proposed all the same if an earlier attempt has a result, which
 // the applier then returns.
+Task RejectInSession(UnaryCall& call, absl::Status rejection) {
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn, kPlaceholderTxn));
+  if (call.result().status.ok()) co_return absl::OkStatus();
+  co_return call.result().status == errors::NoSpace() ? rejection : call.result().status;
+}
+
 Task AwaitDisk(UnaryCall& call, DiskDemand demand) {
   const auto wait = [&call, &demand](Backend& backend) -> absl::StatusOr<KvResult> {
     CAIRN_RETURN_IF_ERROR(
@@ -84,9 +90,7 @@ Task AwaitDisk(UnaryCall& call, DiskDemand demand) {
   };
   const absl::Status claimed = co_await call.RunOn(call.backend().disk_worker, wait);
   if (!call.in_session() || !absl::IsResourceExhausted(claimed)) co_return claimed;
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn, kPlaceholderTxn));
-  if (call.result().status.ok()) co_return absl::OkStatus();
-  co_return call.result().status == errors::NoSpace() ? claimed : call.result().status;
+  co_return co_await RejectInSession(call, claimed);
 }
 
 Task CheckDisk(UnaryCall& call, const DiskDemand& demand) {
@@ -97,18 +101,15 @@ Task CheckDisk(UnaryCall& call, const DiskDemand& demand) {
 Task CheckCost(UnaryCall& call, const DiskDemand& demand, absl::FunctionRef<bool()> exceeds_quota) {
   if (demand.put_cost == 0) return CheckDisk(call, demand);
   if (call.IsTooLargeToPropose()) return errors::RequestTooLarge();
-  const ApiDependencies& deps = call.backend().deps;
-  if (call.in_session()) {
-    if (exceeds_quota()) RaiseNoSpace(call.backend());
-    return CheckDisk(call, demand);
+  const bool is_low = DisksAreTooLow(call.backend(), demand);
+  if (!is_low && !exceeds_quota()) return CheckDisk(call, demand);
+  if (is_low || call.backend().deps.backend_quota->alarm_is_active()) {
+    if (call.in_session()) return RejectInSession(call, errors::NoSpace());
+    return errors::NoSpace();
   }
-  // The applier would reject it too, but only after it has used space in every log. A slightly stale view is
-  // harmless, since this condition is set and cleared automatically.
-  const std::shared_ptr<const Alarms> alarms = deps.alarms();
-  if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
-  if (!exceeds_quota()) return CheckDisk(call, demand);
-  if (deps.backend_quota->alarm_is_active()) return errors::NoSpace();
-  return RaiseNoSpaceAndReject(call);
+  if (!call.in_session()) return RaiseNoSpaceAndReject(call);
+  RaiseNoSpace(call.backend());
+  return CheckDisk(call, demand);
 }
 
 template <class Request>

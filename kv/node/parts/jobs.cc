@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <atomic>
 #include <functional>
 #include <utility>
 
@@ -38,6 +39,7 @@ class Jobs final : public Part {
   void Extend(ApiDependencies& api) override {
     api.cluster.confirm_start = std::bind_front(&Jobs::ConfirmStart, this);
   }
+  void Describe(cairn::v1::MemberDetails& details) const override { details.set_stuck_lease(stuck_lease_); }
   [[nodiscard]] bool IsReady() const override {
     return publisher_.done() || storage_.corruption_state().is_corrupt();
   }
@@ -65,7 +67,10 @@ class Jobs final : public Part {
     for (const LeaseId id : storage_.expiry_claims().Step(now, price)) {
       expiry_warning_.Log(
           fmt::format("`cairnctl lease revoke -- {:x}` says how to delete them in parts", id.value()));
+      stuck_lease_ = id.value();
+      stuck_at_ = now;
     }
+    if (now - stuck_at_ > std::chrono::seconds(5)) stuck_lease_ = 0;  // It is priced again each second.
   }
 
   [[nodiscard]] MemberInfo OwnInfo() const {
@@ -104,6 +109,8 @@ class Jobs final : public Part {
                        {.members = [this] { return database_.members(); },
                         .version = [this] { return database_.cluster_version(); }},
                        OwnInfo()};
+  std::atomic<std::int64_t> stuck_lease_ = 0;
+  std::chrono::steady_clock::time_point stuck_at_;
   LimitedWarning expiry_warning_{
       "a lease cannot expire, because the disks lack the space to delete its keys"};
 };

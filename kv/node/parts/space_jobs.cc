@@ -6,6 +6,7 @@
 #include <functional>
 #include <utility>
 
+#include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/backend_quota.h"
@@ -55,8 +56,7 @@ class SpaceJobs final : public Part {
       quota_.Step();
       CheckDiskSpace();
       room_ = {.bytes = RoomBytes(database_.reader().sizes(), storage_.disk_monitor(), quota_bytes_),
-               .disk_is_low = disk_is_low_,
-               .kept = KeptByApplier()};
+               .disk_is_low = disk_is_low_};
     }
     if (member_.Begins(kAutoCompaction, "auto-compaction")) auto_compaction_.Step(tick.now);
     database_.ReclaimSpace(room_);
@@ -82,7 +82,7 @@ class SpaceJobs final : public Part {
   }
 
   void CheckDiskSpace() {
-    const bool low = storage_.MeasureSpace(room_.kept);
+    const bool low = storage_.MeasureSpace();
     disk_reporter_.Step(storage_.space_account());
     if (low == std::exchange(disk_is_low_, low)) return;
     const std::string free = fmt::to_string(storage_.disk_monitor().free_bytes());
@@ -93,13 +93,6 @@ class SpaceJobs final : public Part {
     } else {
       LogInfo("the disk has free space again", {{"free_bytes", free}});
     }
-  }
-
-  [[nodiscard]] Room::Kept KeptByApplier() const {
-    const std::shared_ptr<const Alarms> alarms = database_.alarms();
-    return storage_.space_account().KeptByApplier(
-        std::ranges::binary_search(alarms->low_on_disk, member_.self()),
-        alarms->DisksAreLow(database_.members()->config));
   }
 
   const PartContext& member_;

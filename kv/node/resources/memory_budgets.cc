@@ -49,7 +49,6 @@ void MemoryBudgets::Fit(DatabaseOptions& options) const {
   LimitToPartOf(resources_.store_volume_bytes, 64, options.store.key_index_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 128, options.batch_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 32, options.store.merge_bytes);
-  LimitToPartOf(resources_.store_volume_bytes, 16, options.store.receive_reserve_bytes);
   LimitToPartOf(resources_.store_volume_bytes, 5, options.store.scratch_reserve_bytes);
   // Every few ingested files cost a merge of the index's first level, which so few rows are not worth.
   options.store.ingest_bytes = options.store.memtable_bytes / 32;

@@ -4,6 +4,8 @@
 #include <ctime>
 #include <utility>
 
+#include "raft/log/full_disk.h"
+
 namespace cairn::kv::node {
 namespace {
 
@@ -26,7 +28,9 @@ supervisor::Sample ProgressSampler::Take(const raft::GroupStatus& status, superv
   const supervisor::Timing timing{.election = member_.settings.election_timeout};
   return {
       .time = now,
-      .duties = {{.name = status.log_waits_since ? "writing the log" : nullptr,
+      .duties = {{.name = files::WaitingCall().empty() ? nullptr : "a write that waits for disk space",
+                  .blocks_requests = false},
+                 {.name = status.log_waits_since ? "writing the log" : nullptr,
                   .progress = status.log_waits_since.value_or(0),
                   .blocks_requests = false,  // The others commit, and it applies what it has not written.
                   .timeout = timing.log_stall()},

@@ -14,8 +14,8 @@
 
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/files.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
-#include "raft/log/reserve_file.h"
 
 namespace cairn::kv {
 namespace {
@@ -111,7 +111,7 @@ bool DiskStoreDirectory::IsOwnEntry(std::string_view name) {
 
 absl::Status DiskStoreDirectory::MarkUnconfirmedCopy() {
   is_unconfirmed_copy_ = true;
-  raft::ReserveFile::MakeRoom(directory_, 0);
+  const files::ScopedNeed need(files::Need::kVital);
   return files::Replace(directory_, kUnconfirmedCopy, "");
 }
 
@@ -124,7 +124,7 @@ std::string DiskStoreDirectory::NewName(const char* prefix) {
 }
 
 absl::Status DiskStoreDirectory::SetCurrent(const std::string& name) {
-  raft::ReserveFile::MakeRoom(directory_, 0);
+  const files::ScopedNeed need(files::Need::kVital);
   CAIRN_RETURN_IF_ERROR(files::Replace(directory_, kCurrent, name + "\n"));
   if (damaged_.empty()) return absl::OkStatus();
   return files::Rename(directory_ + "/" + std::exchange(damaged_, {}), directory_ + "/" + kDamagedStore);
@@ -225,7 +225,6 @@ absl::StatusOr<std::unique_ptr<StoreImage>> DiskStoreDirectory::MakeImage(const 
   CAIRN_ASSIGN_OR_RETURN(std::string origin, std::move(identity));
   origin.erase(std::remove(origin.begin(), origin.end(), '\n'), origin.end());
   const std::string copy = directory_ + "/" + NewName(kOutgoingPrefix);
-  raft::ReserveFile::MakeRoom(directory_, 0);  // For the folder and its links.
   CAIRN_RETURN_IF_ERROR(store.kv->Checkpoint(copy));
   absl::StatusOr<std::vector<StoreImage::FileInfo>> files = ListFiles(copy);
   if (!files.ok()) {
@@ -237,7 +236,9 @@ absl::StatusOr<std::unique_ptr<StoreImage>> DiskStoreDirectory::MakeImage(const 
 
 absl::StatusOr<std::unique_ptr<IncomingStore>> DiskStoreDirectory::Receive(const ImageManifest& manifest) {
   if (!damaged_.empty()) files::RemoveTree(directory_ + "/" + kDamagedStore);
-  return IncomingFiles::Begin(*this, manifest, options_.receive_reserve_bytes);
+  absl::StatusOr<std::unique_ptr<IncomingStore>> incoming = IncomingFiles::Begin(*this, manifest);
+  if (options_.on_snapshot_offered) options_.on_snapshot_offered(incoming.status());
+  return incoming;
 }
 
 void DiskStoreDirectory::DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) {

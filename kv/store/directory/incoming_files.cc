@@ -10,6 +10,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
 #include "raft/base/probe.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 #include "raft/log/reserve_file.h"
 
@@ -33,18 +34,18 @@ std::string IncomingFiles::PathOf(std::size_t file) const {
 }
 
 absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarget& target,
-                                                                    const ImageManifest& manifest,
-                                                                    std::uint64_t reserve_bytes) {
+                                                                    const ImageManifest& manifest) {
   for (const StoreImage::FileInfo& file : manifest.files) {
     if (file.name == kManifest || file.name.ends_with(kPart)) {
       return absl::InvalidArgumentError(fmt::format("the manifest names a file {}", file.name));
     }
   }
+  const files::ScopedNeed need(files::Need::kRepeatable);
   std::unique_ptr<IncomingFiles> incoming(new IncomingFiles(target, manifest));
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(incoming->directory_));
   CAIRN_RETURN_IF_ERROR(incoming->KeepCommonFiles());
   CAIRN_RETURN_IF_ERROR(incoming->FindPosition());
-  if (absl::Status space = incoming->CheckFreeSpace(reserve_bytes); !space.ok()) {
+  if (absl::Status space = incoming->CheckFreeSpace(); !space.ok()) {
     files::RemoveTree(incoming->directory_);  // Frees the scarce space.
     return space;
   }
@@ -92,10 +93,9 @@ absl::Status IncomingFiles::FindPosition() {
   return absl::OkStatus();
 }
 
-absl::Status IncomingFiles::CheckFreeSpace(std::uint64_t reserve_bytes) const {
-  CAIRN_ASSIGN_OR_RETURN(std::uint64_t free, files::FreeBytes(directory_));
+absl::Status IncomingFiles::CheckFreeSpace() const {
   // The snapshot may use the reserve file, because it frees the old store.
-  free = std::max(free, raft::ReserveFile::SpareBytes(directory_));
+  const std::uint64_t free = raft::ReserveFile::SpareBytes(directory_);
   std::uint64_t missing = 0;
   bool fits = true;
   for (std::size_t i = next_.file; i < manifest_.files.size() && fits; ++i) {
@@ -103,11 +103,10 @@ absl::Status IncomingFiles::CheckFreeSpace(std::uint64_t reserve_bytes) const {
     fits = size <= free - missing;  // Subtracts, because the sum of the manifest's sizes could overflow.
     if (fits) missing += size;
   }
-  if (fits && reserve_bytes <= free - missing) return absl::OkStatus();
+  if (fits) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
-      "a snapshot of {} files and {} bytes in reserve do not fit into the {} bytes that are left at "
-      "{}: free disk space there",
-      manifest_.files.size(), reserve_bytes, free, target_.directory()));
+      "a snapshot of {} files does not fit into the {} bytes that are left at {}: free disk space there",
+      manifest_.files.size(), free, target_.directory()));
 }
 
 absl::Status IncomingFiles::SyncPart(std::uint64_t durable) {
@@ -139,15 +138,15 @@ absl::Status IncomingFiles::Write(Position at, std::string_view bytes) {
       bytes.size() > manifest_.files[next_.file].size - next_.offset) {
     return absl::InvalidArgumentError("more bytes than the manifest promised");
   }
+  const files::ScopedNeed need(files::Need::kRepeatable);
   const std::string part = PathOf(next_.file) + kPart;
   while (!bytes.empty()) {
     // Never writes past a sync point without syncing.
     const std::uint64_t remaining = kSyncBytes - next_.offset % kSyncBytes;
     const std::string_view piece = bytes.substr(0, remaining);
-    raft::ReserveFile::MakeRoom(directory_, piece.size());
     if (absl::Status appended = files::Append(part, piece); !appended.ok()) {
-      CAIRN_RETURN_IF_ERROR(files::Truncate(part, next_.offset));  // Undoes a partial write.
-      return appended;
+      const absl::Status undone = files::Truncate(part, next_.offset);  // For a partial write.
+      return undone.ok() || absl::IsNotFound(undone) ? appended : undone;
     }
     next_.offset += piece.size();
     bytes.remove_prefix(piece.size());

@@ -30,11 +30,10 @@ class IncomingFiles final : public IncomingStore {
   static constexpr const char* kManifest = "images";    // The manifest's file name.
 
   // Starts or resumes a transfer. The same image resumes where it stopped; another image of the same origin
-  // reuses the common prefix of tables. If the rest would not leave `reserve_bytes` free, removes the
+  // reuses the common prefix of tables. If the rest does not fit, removes the
   // received files and returns FailedPrecondition.
   static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(IncomingTarget& target,
-                                                              const ImageManifest& manifest,
-                                                              std::uint64_t reserve_bytes);
+                                                              const ImageManifest& manifest);
 
   [[nodiscard]] Position next() const override { return next_; }
   absl::Status Write(Position at, std::string_view bytes) override;
@@ -46,7 +45,7 @@ class IncomingFiles final : public IncomingStore {
 
   absl::Status KeepCommonFiles();
   absl::Status FindPosition();
-  absl::Status CheckFreeSpace(std::uint64_t reserve_bytes) const;
+  absl::Status CheckFreeSpace() const;
   absl::Status CompleteFiles();
   // Syncs the incomplete file. On failure, truncates it to `durable` bytes.
   absl::Status SyncPart(std::uint64_t durable);

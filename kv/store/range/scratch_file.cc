@@ -44,7 +44,7 @@ absl::Status ScratchFile::CheckFreeSpace(std::size_t bytes) const {
   struct statvfs disk{};
   if (::fstatvfs(descriptor(), &disk) != 0) return ScratchFailed("measure the free space for", path_);
   const std::uint64_t free = disk.f_bavail * disk.f_frsize;
-  if (free >= reserve_ + bytes) return absl::OkStatus();
+  if (disk.f_blocks == 0 || free >= reserve_ + bytes) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
       "{} bytes are free for a temporary file at {}, and {} of them have to stay so", free, path_, reserve_));
 }

@@ -1,6 +1,5 @@
 #include "kv/store/rocksdb/merge_space.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 
 #include <cerrno>
@@ -8,16 +7,12 @@
 #include <string>
 #include <utility>
 
-#include "raft/base/files.h"
-#include "raft/base/unique_fd.h"
+#include "raft/base/space_need.h"
 #include "raft/log/reserve_file.h"
 
 namespace cairn::kv {
 namespace {
 
-constexpr std::uint64_t kNearlyFullBytes = 128
-                                           << 20;  // More than the reserve or a log segment can take at once.
-constexpr int kAllocationAttempts = 8;
 constexpr std::uint64_t kWeightOfALinkedTable = 4;
 
 // RocksDB calls its listeners on the thread that then creates the table.
@@ -30,20 +25,31 @@ NextTable& NextTableOfThisThread() {
   return next;
 }
 
-rocksdb::IOStatus NoSpaceForMerge() { return rocksdb::IOStatus::NoSpace(kMergeWaitsForSpace); }
+// RocksDB cannot repeat a write, so no error for lack of space may reach it, except that of a merge.
+template <typename Call>
+rocksdb::IOStatus Persist(const std::string& path, std::uint64_t bytes, Call call,
+                          files::Need need = files::Need::kVital) {
+  for (files::Attempts attempts(path, bytes, need);;) {
+    errno = 0;
+    rocksdb::IOStatus status = call();
+    const int error = status.IsNoSpace() ? ENOSPC : errno;  // RocksDB has no code for EDQUOT.
+    if (status.ok() || !files::LacksSpace(error)) return status;
+    if (attempts.Again(error)) continue;
+    return rocksdb::IOStatus::NoSpace(need == files::Need::kVital ? status.ToString() : kMergeWaitsForSpace);
+  }
+}
 
 class CheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  CheckedFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, bool is_of_a_merge)
-      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), is_of_a_merge_(is_of_a_merge) {}
+  CheckedFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, files::Need need)
+      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), need_(need) {}
 
+  // With a position, a write that has partly failed can be repeated as a whole.
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
-    if (is_of_a_merge_ && data.size() > raft::ReserveFile::SpareBytes(directory_)) return NoSpaceForMerge();
-    if (files::FreeBytes(directory_).value_or(UINT64_MAX) < data.size() + kNearlyFullBytes)
-      AllocateNext(data.size());
-    size_ += data.size();
-    return target()->Append(data, options, debug);
+    const std::uint64_t offset = std::exchange(size_, size_ + data.size());
+    return Persist(
+        path_, data.size(), [&] { return target()->PositionedAppend(data, offset, options, debug); }, need_);
   }
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo& /*checksum*/,
@@ -52,43 +58,49 @@ class CheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
-  // RocksDB cannot repeat a write that has partly failed, and another writer may take what the reserve has
-  // just released. An allocation can be repeated, and keeps its blocks. The write reports what still goes
-  // wrong.
-  void AllocateNext(std::size_t bytes) const {
-    const UniqueFd file(::open(path_.c_str(), O_WRONLY | O_CLOEXEC));
-    for (int attempt = 0; attempt < kAllocationAttempts; ++attempt) {
-      raft::ReserveFile::MakeRoom(directory_, bytes);
-      if (::fallocate(file.get(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(size_),
-                      static_cast<off_t>(bytes)) == 0 ||
-          (errno != ENOSPC && errno != EINTR))
-        return;
-    }
-  }
-
   const std::string path_;
-  const std::string directory_ = path_.substr(0, path_.rfind('/'));
-  const bool is_of_a_merge_;
+  const files::Need need_;
   std::uint64_t size_ = 0;
 };
 
 class CheckedFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
+  using Options = rocksdb::IOOptions;
+  using Debug = rocksdb::IODebugContext;
 
   [[nodiscard]] const char* Name() const override { return "CheckedFileSystem"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                    rocksdb::IODebugContext* debug) override {
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file, Debug* debug) override {
     const NextTable next = std::exchange(NextTableOfThisThread(), {});
-    const std::string directory = path.substr(0, path.rfind('/'));
-    if (next.is_of_a_merge && next.merged_bytes > raft::ReserveFile::SpareBytes(directory))
-      return NoSpaceForMerge();
-    raft::ReserveFile::MakeRoom(directory, 0);
-    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-    if (status.ok()) *file = std::make_unique<CheckedFile>(std::move(*file), path, next.is_of_a_merge);
+    if (next.is_of_a_merge &&
+        next.merged_bytes > raft::ReserveFile::SpareBytes(path.substr(0, path.rfind('/'))))
+      return rocksdb::IOStatus::NoSpace(kMergeWaitsForSpace);
+    const files::Need need = next.is_of_a_merge ? files::Need::kRepeatable : files::Need::kVital;
+    rocksdb::IOStatus status =
+        Persist(path, 0, [&] { return target()->NewWritableFile(path, options, file, debug); }, need);
+    if (status.ok()) *file = std::make_unique<CheckedFile>(std::move(*file), path, need);
     return status;
+  }
+  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to, const Options& options,
+                               Debug* debug) override {
+    return Persist(to, 0, [&] { return target()->RenameFile(from, to, options, debug); });
+  }
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to, const Options& options,
+                             Debug* debug) override {
+    return Persist(to, 0, [&] { return target()->LinkFile(from, to, options, debug); });
+  }
+  rocksdb::IOStatus CreateDir(const std::string& path, const Options& options, Debug* debug) override {
+    return Persist(path, 0, [&] { return target()->CreateDir(path, options, debug); });
+  }
+  rocksdb::IOStatus CreateDirIfMissing(const std::string& path, const Options& options,
+                                       Debug* debug) override {
+    return Persist(path, 0, [&] { return target()->CreateDirIfMissing(path, options, debug); });
+  }
+  rocksdb::IOStatus LockFile(const std::string& path, const Options& options, rocksdb::FileLock** lock,
+                             Debug* debug) override {
+    return Persist(path, 0, [&] { return target()->LockFile(path, options, lock, debug); });
   }
 };
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <memory>
 
-// Keeps RocksDB within the free space of its disk (ADR 11).
+// What RocksDB does on a full disk (ADR 11).
 namespace cairn::kv {
 
 // In the error of a merge that does not fit.
@@ -27,9 +27,9 @@ class MergeSpace final : public rocksdb::EventListener {
   std::atomic<std::uint64_t> failed_families_{0};  // A bit for each ID.
 };
 
-// A file system whose writes draw on the reserve file (raft/log/reserve_file.h). A merge can be repeated
-// later, and a flush cannot. So a merge starts only if its inputs fit into raft::ReserveFile::SpareBytes(),
-// and fails as soon as its next write does not, which returns its space to the other writes.
+// A file system whose calls wait for space (raft/base/space_need.h). Only a merge fails instead, which
+// returns its space to the other writes, and it starts only if its inputs fit. `below` must support
+// positioned appends.
 std::shared_ptr<rocksdb::FileSystem> WithSpaceChecks(const std::shared_ptr<rocksdb::FileSystem>& below);
 
 }  // namespace cairn::kv

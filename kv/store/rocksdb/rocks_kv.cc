@@ -26,6 +26,7 @@
 #include "kv/store/rocksdb/rocks_options.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -347,6 +348,7 @@ class RocksKv final : public OrderedKv {
 
   absl::Status Checkpoint(const std::string& directory) override {
     CAIRN_RETURN_IF_ERROR(FlushAll());
+    const files::ScopedNeed need(files::Need::kUrgent);
     rocksdb::Checkpoint* made = nullptr;
     CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::Checkpoint::Create(db_.get(), &made), "preparing a checkpoint"));
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);

@@ -185,7 +185,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
 
 rocksdb::Env& RocksEnv() {
   static rocksdb::Env* const kEnv =
-      NewEnvForBulkWrites(WithSpaceChecks(WithPacedWrites(
+      NewEnvForBulkWrites(WithPacedWrites(WithSpaceChecks(
                               std::make_shared<AnnouncingFileSystem>(rocksdb::FileSystem::Default()))))
           .release();
   rocksdb::Env* const injected = env_for_tests.load();

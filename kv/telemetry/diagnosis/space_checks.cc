@@ -124,13 +124,51 @@ void CheckPinnedSpace(const MemberReport& member, bool is_low, const Commands& c
        .command = archive ? commands.Log(member) : "ss -tni state established"});
 }
 
+void CheckWhatWaitsForSpace(const MemberReport& member, const Commands& commands, Findings& out) {
+  const auto& details = member.details();
+  const std::string name = DisplayName(member);
+  std::string directories;
+  for (const std::string& directory : details.directories()) directories += " " + ShellWord(directory);
+  if (!details.waiting_write().empty()) {
+    out.push_back(
+        {.check = "write-waits",
+         .severity = Severity::kCritical,
+         .members = {name},
+         .cause = fmt::format("A write of {} waits for disk space", name),
+         .summary = "Writes wait for disk space",
+         .evidence = details.waiting_write() + ".",
+         .advice = "Free space or inodes on its host, or raise its user's quota. It continues by itself.",
+         .command = fmt::format("df -h{0}; df -i{0}", directories)});
+  }
+  if (!details.rejected_snapshot().empty()) {
+    out.push_back(
+        {.check = "snapshot-does-not-fit",
+         .severity = Severity::kCritical,
+         .members = {name},
+         .cause =
+             fmt::format("{} cannot catch up, because a snapshot does not fit beside its old store", name),
+         .evidence = fmt::format("On {}, {}.", name, details.rejected_snapshot()),
+         .advice = "Free space on its host. Otherwise stop it, empty its data directory, and replace it.",
+         .command = commands.ReplaceStopped(member)});
+  }
+  if (details.stuck_lease() != 0) {
+    out.push_back(
+        {.check = "lease-cannot-expire",
+         .severity = Severity::kCritical,
+         .cause = fmt::format("Lease {:x} cannot expire, so its keys and locks stay", details.stuck_lease()),
+         .evidence = "The disks lack the space to delete all its keys at once.",
+         .advice = "Free disk space, or run the command: its error says how to delete the keys in parts.",
+         .command = commands.Ctl(fmt::format("lease revoke -- {:x}", details.stuck_lease()))});
+  }
+}
+
 void CheckDiskSpace(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
   const auto is_low = [&](const MemberReport& each) {
     return HasStatusError(all, fmt::format("memberID:{} low on disk space", each.member().id()));
   };
   CheckFormerMember(member, is_low(member), out);
   CheckPinnedSpace(member, is_low(member), commands, out);
-  if (!is_low(member)) return;
+  if (!is_low(member) || !member.details().waiting_write().empty()) return;
   const auto& details = member.details();
   const auto low_voters =
       std::ranges::count_if(all, [&](const MemberReport& each) { return each.voter() && is_low(each); });
@@ -182,6 +220,7 @@ void CheckSpace(const Reports& all, const Commands& commands, Findings& out) {
     finding.command = remedy.command;
   }
   for (const MemberReport& member : all) {
+    CheckWhatWaitsForSpace(member, commands, out);
     CheckDiskSpace(all, member, commands, out);
     CheckBackendQuota(all, member, commands, out);
   }

@@ -85,6 +85,7 @@ void ServedCalls::Heard(NodeId peer) {
 void ServedCalls::Serve(const Turn& turn) {
   if (service_ == nullptr) return;
   if (!core_.has_current_commit()) {
+    if (turn.is_leaving) return;
     for (LeaderService::Call& call : arrived_) call.arrived = call.arrived.value_or(turn.now);
     first_round_ = arrived_.empty() ? 0 : round_ + 1;
     return;
@@ -92,7 +93,10 @@ void ServedCalls::Serve(const Turn& turn) {
   const bool ticked = std::exchange(tick_, turn.tick) != turn.tick;
   if (!ticked && arrived_.empty() && service_->idle()) return;
   if (ticked) version_ = LowestVersion();
-  if (std::ranges::any_of(arrived_, [this](const LeaderService::Call& call) { return call.round > round_; }))
+  // A leaving turn has the time of the last one, which is too early for new calls.
+  std::vector<LeaderService::Call> calls;
+  if (!turn.is_leaving) calls.swap(arrived_);
+  if (std::ranges::any_of(calls, [this](const LeaderService::Call& call) { return call.round > round_; }))
     core_.ReadIndex(ReadToken{kCallRoundBit | ++round_});
   const ClusterTime time = parts_.clock.TimeForProposal(turn.now);
   const auto append = [&](Payload command, ProposeDone done) -> std::optional<Index> {
@@ -108,9 +112,10 @@ void ServedCalls::Serve(const Turn& turn) {
                                                     .commit = core_.commit(),
                                                     .applied = parts_.backlog.applied(),
                                                     .unapplied = core_.unapplied(),
-                                                    .calls = std::exchange(arrived_, {}),
+                                                    .calls = std::move(calls),
                                                     .log_is_full = turn.log_is_full,
                                                     .heard_quorum = ticked && TakeQuorumContact(),
+                                                    .is_leaving = turn.is_leaving,
                                                     .version = version_,
                                                     .append = append});
   if (outcome.time_passes) parts_.clock.Run(turn.now);

@@ -91,6 +91,7 @@ class ServedCalls {
     std::uint64_t tick = 0;
     std::uint64_t deadline = 0;  // For a proposal.
     bool log_is_full = false;
+    bool is_leaving = false;
   };
   void Serve(const Turn& turn);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/base/assert.h"
+#include "raft/base/space_need.h"
 #include "raft/base/status.h"
 
 namespace cairn::raft {
@@ -83,6 +84,7 @@ void LogWorker::Add(Task task) {
 }
 
 void LogWorker::Loop() {
+  const files::ScopedNeed need(files::Need::kVital);
   std::vector<Task> tasks;
   while (true) {
     const Wake wake = Take(tasks);

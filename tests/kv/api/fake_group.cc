@@ -76,6 +76,7 @@ void FakeGroup::Push(Item item) {
 }
 
 void FakeGroup::Propose(Payload command, raft::ProposeDone done) {
+  proposed_bytes_ += command.size();
   ++proposals_;
   Push({.command = std::move(command), .propose_done = std::move(done), .read_done = {}});
 }

@@ -32,6 +32,7 @@ class FakeGroup final : public raft::Group {
   // Waits until this many requests are being held.
   void AwaitHeld(std::size_t count);
   [[nodiscard]] std::size_t proposals() const { return proposals_.load(); }
+  [[nodiscard]] std::size_t proposed_bytes() const { return proposed_bytes_; }
   [[nodiscard]] std::size_t barriers() const { return barriers_.load(); }
 
   void SetStatus(const raft::GroupStatus& status);
@@ -67,6 +68,7 @@ class FakeGroup final : public raft::Group {
   const Apply apply_;
   Change change_;  // Set before the first call.
   std::atomic<std::size_t> proposals_{0};
+  std::atomic<std::size_t> proposed_bytes_{0};
   std::atomic<std::size_t> barriers_{0};
 
   mutable absl::Mutex mu_;

@@ -34,7 +34,6 @@ constexpr std::uint64_t kEntries = 8;
 
 DatabaseOptions Options() {
   DatabaseOptions options = SmallOptions();
-  options.store.receive_reserve_bytes = 0;
   return options;
 }
 

@@ -91,6 +91,7 @@ class LessorTest : public testing::Test {
                                                    .calls = std::move(calls),
                                                    .log_is_full = log_is_full_,
                                                    .heard_quorum = has_quorum_,
+                                                   .is_leaving = is_leaving_,
                                                    .version = version_,
                                                    .append = append});
     time_passes_ = outcome.time_passes;
@@ -125,6 +126,7 @@ class LessorTest : public testing::Test {
   bool is_intact_ = true;
   bool log_is_full_ = false;
   bool has_quorum_ = true;
+  bool is_leaving_ = false;
   bool time_passes_ = false;
   std::uint32_t version_ = raft::LeaderService::kVersion;
   std::optional<raft::MonotonicTime> arrived_;
@@ -185,13 +187,25 @@ TEST_F(LessorTest, AfterASlowCommitARenewalBeyondTheSlackGetsWhatIsCertain) {
   EXPECT_EQ(Turn({3}), "");
 }
 
-TEST_F(LessorTest, AHolderThatFallsBehindWaitsOnlyForAQuickCommit) {
-  for (std::int64_t id = 1; id <= 2; ++id) Grant(id, 3'600'000, 3600);
+TEST_F(LessorTest, LateRenewalsWaitForASlowCommitUntilTheirHolderFallsBehind) {
+  for (std::int64_t id = 1; id <= 26; ++id) Grant(id, 3'600'000, 3600);
   time_ = ClusterTime{now_ = 2'000'000};
-  EXPECT_EQ(Turn({1}), "");
-  now_ += 200;
-  Commit();
-  EXPECT_EQ(Turn({2}), "3600000 1629800");
+  for (std::int64_t id = 1; id <= 25; ++id) {
+    ASSERT_EQ(Turn({id}), "");
+    now_ += 200;
+    Commit();
+    ASSERT_EQ(Turn(), "3600000");
+  }
+  EXPECT_EQ(Turn({26}), "1625000");
+}
+
+TEST_F(LessorTest, ALeaderThatLeavesLogsItsRenewalsAtOnce) {
+  for (std::int64_t id = 1; id <= 2; ++id) Grant(id, 10'000);
+  Turn({1});
+  Turn({2});
+  EXPECT_EQ(Appends(), "");
+  is_leaving_ = true;
+  EXPECT_EQ(Appends(), "[2|]");
 }
 
 TEST_F(LessorTest, ThereIsNoSlackBesideAVoterThatWouldNotHonourIt) {

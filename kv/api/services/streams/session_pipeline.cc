@@ -148,7 +148,7 @@ Payload CommandOf(const Backend& backend, const CallerIdentity& caller, const Se
                                EncodeInSession(position, kind, request, backend.options.wall_clock()));
 }
 
-// Runs on Backend::disk_worker. A deletion that does not fit still has to use up its sequence number.
+// Runs on Backend::disk_worker. A command that does not fit still has to use up its sequence number.
 void ProposeWhenItFits(Deferred command, std::atomic<bool>& cancelled) {
   Backend& backend = command.backend;
   SpaceAccount::Claim claim;

@@ -139,6 +139,32 @@ TEST_F(DiskAdmission, ARetryInASessionGetsItsFirstResultThoughItWouldNoLongerFit
   EXPECT_EQ(KeysBelow("a").size(), 50U);
 }
 
+TEST_F(DiskAdmission, APutInASessionLeavesItsValueOutOfTheLogWhileTheDisksAreLow) {
+  etcdserverpb::PutRequest put;
+  put.set_key("k");
+  put.set_value(std::string(100'000, 'v'));
+  const auto send = [&](int sequence) {
+    grpc::ClientContext context;
+    SetDeadline(context);
+    context.AddMetadata("cairn-session", std::to_string(session_id_));
+    context.AddMetadata("cairn-sequence", std::to_string(sequence));
+    etcdserverpb::PutResponse response;
+    return kv_->Put(&context, put, &response);
+  };
+  ASSERT_TRUE(send(1).ok());
+  v1::ReportDisk report;
+  report.set_member_id(database_->members()->config.voters.at(0).value());
+  report.set_low(true);
+  const raft::AwaitedStatus reported;
+  group_->Propose(EncodeCommand(CommandKind::kReportDisk, report.SerializeAsString()),
+                  [set = reported.Setter()](const auto& result) { set(result.status()); });
+  ASSERT_TRUE(reported.Wait().ok());
+  EXPECT_TRUE(send(1).ok()) << "a retry gets its first result";
+  const std::size_t before = group_->proposed_bytes();
+  EXPECT_EQ(send(2).error_message(), kNoSpace);
+  EXPECT_LT(group_->proposed_bytes() - before, 100U);
+}
+
 TEST_F(DiskAdmission, APipelineGoesOnInOrderAfterADeletionThatDoesNotFit) {
   cairn::v1::PipelineRequest request;
   request.set_session(session_id_);

@@ -28,7 +28,6 @@ class SnapshotFetchTest : public testing::Test {
 
   void SetUp() override {
     options_.store.key_index_tail_bytes = 1;  // So that opening the store does not read the values.
-    options_.store.receive_reserve_bytes = 0;
     options_.store.background_jobs = 0;
     Members members{.members = {{.id = raft::NodeId{1}}}};
     members.config.voters.emplace_back(1);

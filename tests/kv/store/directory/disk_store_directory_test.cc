@@ -22,7 +22,6 @@ class DiskStoreDirectoryTest : public testing::Test {
   DiskStoreDirectoryTest() {
     options_.block_cache_bytes = 1 << 20;
     options_.memtable_bytes = 1 << 20;
-    options_.receive_reserve_bytes = 0;
   }
 
   absl::StatusOr<OpenedStore> Open() { return DiskStoreDirectory(root_, options_).OpenCurrent(); }

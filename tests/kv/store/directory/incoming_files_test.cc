@@ -25,7 +25,6 @@ class Incoming : public testing::Test {
   Incoming() {
     options_.block_cache_bytes = 1 << 20;
     options_.memtable_bytes = 1 << 20;
-    options_.receive_reserve_bytes = 0;
     fs::create_directories(root_);
   }
 
@@ -93,11 +92,6 @@ TEST_F(Incoming, AnOversizedSnapshotIsRejectedAndRemoved) {
   ImageManifest overflowing = OneFile(~std::uint64_t{0});
   overflowing.files.push_back({.name = "2.sst", .size = 2});
   EXPECT_EQ(Begin(overflowing).status().code(), absl::StatusCode::kFailedPrecondition);
-
-  options_.receive_reserve_bytes = std::uint64_t{1} << 62;
-  store_directory_ = std::make_unique<DiskStoreDirectory>(root_, options_);
-  EXPECT_EQ(Begin(OneFile(1000)).status().code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_FALSE(fs::exists(root_ + "/incoming"));
 }
 
 TEST_F(Incoming, ASnapshotThatCannotBeOpenedLeavesNoCopy) {

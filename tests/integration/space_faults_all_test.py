@@ -1,0 +1,12 @@
+"""space_faults_test.py for the later calls of each kind."""
+
+import space_faults_test
+import suite
+
+
+class LaterSpaceFaultsTest(space_faults_test.SpaceFaultsTest):
+    NTH = (*range(2, 13), 20, 50, 100)
+
+
+if __name__ == "__main__":
+    suite.main()
