@@ -59,7 +59,8 @@ def main() -> None:
             with Cluster(binary) as cluster:
                 follower, _, leader = sorted(cluster.nodes, key=lambda node: node.metric("etcd_server_is_leader"))
                 for where, node in (("leader", leader), ("follower", follower)):
-                    results[f"in turn at the {where}", name].append(measure(cluster, node.client, options.seconds, "--clients", 1))
+                    costs = measure(cluster, node.client, options.seconds, "--clients", 1)
+                    results[f"in turn at the {where}", name].append(costs)
                 crowd = ("--clients", options.streams, "--channels", 102, "--rate", options.streams * 0.3)
                 results[f"{options.streams} streams", name].append(measure(cluster, cluster.endpoints, options.seconds, *crowd))
     print(f"{'':32}{'median, us':>12}{'CPU, us':>12}{'syncs/s':>12}")

@@ -55,7 +55,8 @@ class SpaceFaultsTest(unittest.TestCase):
 
     def run_workload(self, nth: int) -> str:
         """Returns the kinds of calls that began an outage."""
-        cluster = Cluster(cairnd_from_environment(), extra=["--memory-limit=256MiB", "--snapshot-count=100", "--snapshot-catchup-entries=10"])
+        flags = ["--memory-limit=256MiB", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
+        cluster = Cluster(cairnd_from_environment(), extra=flags)
         victim, peer, bystander = cluster.nodes
         root = cluster.directory / "volume"
         root.mkdir()
