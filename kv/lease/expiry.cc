@@ -11,13 +11,14 @@ std::vector<LeaseId> ExpiryQueue::Next(const LeaseTable& leases, ClusterTime tim
     for (; !pass_.empty() && due.size() < per_entry; pass_.pop_back()) {
       const LeaseId id = pass_.back();
       const std::optional<GrantedLease> lease = leases.Find(id);
-      if (!lease || lease->deadline > time) continue;
+      // A renewed lease returns in a later pass, so that it cannot keep this one from ending.
+      if (!lease || LeaseTable::Position(lease->deadline, id) > taken_) continue;
       const std::optional<ClusterTime> until = hold(id, *lease);
       until ? static_cast<void>(held_.emplace(*until, id)) : due.push_back(id);
     }
   };
   take();
-  if (due.empty()) {
+  if (due.size() < per_entry) {
     BeginPass(leases, time, per_entry);
     take();
   }

@@ -194,6 +194,7 @@ class FullDiskTest(unittest.TestCase):
                 self.assertIn(str(disk), http_get(victim.client, "/health")[1])
                 findings = run_program(CAIRNCTL, "--endpoints", cluster.endpoints, "doctor", code=None).stdout
                 self.assertRegex(findings, f"A write of {victim.name} waits for disk space(?s:.*){disk}/log/.*inodes are free")
+                self.assertNotIn("slow-disk", findings)
                 victim.signal(signal.SIGTERM)
                 self.assertEqual(victim.wait(), 0, victim.log_text()[-2000:])
                 ballast.unlink()

@@ -130,15 +130,16 @@ void CheckWhatWaitsForSpace(const MemberReport& member, const Commands& commands
   std::string directories;
   for (const std::string& directory : details.directories()) directories += " " + ShellWord(directory);
   if (!details.waiting_write().empty()) {
-    out.push_back(
-        {.check = "write-waits",
-         .severity = Severity::kCritical,
-         .members = {name},
-         .cause = fmt::format("A write of {} waits for disk space", name),
-         .summary = "Writes wait for disk space",
-         .evidence = details.waiting_write() + ".",
-         .advice = "Free space or inodes on its host, or raise its user's quota. It continues by itself.",
-         .command = fmt::format("df -h{0}; df -i{0}", directories)});
+    out.push_back({.check = "write-waits",
+                   .severity = Severity::kCritical,
+                   .members = {name},
+                   .cause = fmt::format("A write of {} waits for disk space", name),
+                   .summary = "Writes wait for disk space",
+                   .evidence = details.waiting_write() + ".",
+                   .advice = "Free space or inodes on its host, or raise its user's quota, and it continues "
+                             "by itself. If nothing there can go, reclaim space through the others, and "
+                             "replace it with an empty directory.",
+                   .command = fmt::format("df -h{0}; df -i{0}", directories)});
   }
   if (!details.rejected_snapshot().empty()) {
     out.push_back(

@@ -71,7 +71,7 @@ void CheckRepairs(const MemberReport& member, Findings& out) {
 void CheckDiskLatency(const MemberReport& member, Findings& out) {
   const auto& details = member.details();
   const bool slow = details.slow_log_writes() >= std::max<std::uint64_t>(3, details.log_writes() / 10);
-  if (!slow && !details.disk_stalled()) return;
+  if ((!slow && !details.disk_stalled()) || !details.waiting_write().empty()) return;
   const std::string name = DisplayName(member);
   Finding finding{.check = "slow-disk",
                   .members = {name},

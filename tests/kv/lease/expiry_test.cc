@@ -53,6 +53,14 @@ TEST_F(ExpiryQueueTest, LaterLeasesWaitForTheEndOfThePass) {
   EXPECT_EQ(Listed(), "3 2");
 }
 
+TEST_F(ExpiryQueueTest, LeasesThatAreAlwaysRenewedLateHoldUpNoOther) {
+  Grant(2);
+  EXPECT_EQ(Listed(), "2 1");
+  table_.Add(LeaseId{3}, {.ttl_seconds = 1, .deadline = ClusterTime{1500}});
+  for (const LeaseId id : {LeaseId{1}, LeaseId{2}}) table_.SetDeadline(id, ClusterTime{1600});
+  EXPECT_EQ(JoinText(Due(1700), " "), "3 1");
+}
+
 TEST_F(ExpiryQueueTest, ALeaseThatWaitsHoldsUpNoOtherAndIsNotVisitedUntilItsTime) {
   Grant(3);
   held_above_ = 1;
