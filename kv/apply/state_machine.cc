@@ -37,10 +37,12 @@ KvStateMachine::KvStateMachine(Store& store, const Options& options)
     : store_(store), options_(options), writer_(NewWriter()) {}
 
 std::unique_ptr<Writer> KvStateMachine::NewWriter() {
-  return std::make_unique<Writer>(
-      store_.generation(), WriterOptions{.batch_bytes = options_.batch_bytes,
-                                         .feed_bytes = options_.feed_bytes,
-                                         .between_batches = [this] { store_.FreezeIndex(Freeze::kIfFull); }});
+  return std::make_unique<Writer>(store_.generation(), WriterOptions{.batch_bytes = options_.batch_bytes,
+                                                                     .feed_bytes = options_.feed_bytes,
+                                                                     .between_batches = [this] {
+                                                                       store_.FreezeIndex(Freeze::kIfFull);
+                                                                       return store_.AwaitDiskSpace();
+                                                                     }});
 }
 
 raft::SnapshotMeta KvStateMachine::recovered() const {
@@ -176,6 +178,7 @@ absl::Status KvStateMachine::Commit() {
   // Runs after the responses, because a full key index blocks until the write-behind catches up.
   if (visible.compacted) store_.StartCompaction();
   store_.FreezeIndex(Freeze::kIfFull);
+  if (visible.skipped || !visible.revisions.empty()) CAIRN_RETURN_IF_ERROR(store_.AwaitDiskSpace());
   writer_->RefreshView();
   return absl::OkStatus();
 }

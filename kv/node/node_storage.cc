@@ -82,6 +82,7 @@ absl::Status NodeStorage::OpenStore(DatabaseOptions options) {
   options.detector = divergence_detector_.get();
   options.on_disk_report = [this](const DiskReport& report) { space_account_->OnReport(report); };
   table_bytes_ = LargeTableBytes(options.store);
+  kept_for_rewrites_ = KeptForRewrites(options.store);
   // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
   if (corruption_state_.is_corrupt()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
@@ -140,7 +141,12 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   const raft::SnapshotMeta state = machine.recovered();
   const std::size_t in_log = contents.entries.size();
   // A quarantined member serves no reads unless it is alone, and its damage must not keep it from voting.
-  if (!corruption_state_.is_corrupt() || database_->members()->IsOnlyVoter(identity().member)) {
+  // The replay leaves the compactor no time or space, so a member that lacks it applies the entries once it
+  // runs.
+  const bool lacks_space = disk_monitor_->sufficient_bytes() > 0 &&
+                           raft::ReserveFile::SpareBytes(directory_->path()) <= kept_for_rewrites_;
+  if ((!corruption_state_.is_corrupt() && !lacks_space) ||
+      database_->members()->IsOnlyVoter(identity().member)) {
     const absl::Status replayed = raft::ReplayCommitted(identity().member, contents, machine, *log_);
     CAIRN_RETURN_IF_ERROR(recovery::MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
   }

@@ -78,6 +78,7 @@ class NodeStorage {
   std::unique_ptr<SpaceAccount> space_account_;
   std::unique_ptr<ExpiryClaims> expiry_claims_;
   std::uint64_t table_bytes_ = 0;  // The size of a large table of the store.
+  std::uint64_t kept_for_rewrites_ = 0;
   mutable absl::Mutex mu_;
   std::string rejected_snapshot_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point rejected_at_ ABSL_GUARDED_BY(mu_);

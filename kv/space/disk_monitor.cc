@@ -72,6 +72,7 @@ bool DiskMonitor::Step() {
 // A low log disk is the majority's business, like a low data disk.
 SpaceAccount::Measurement DiskMonitor::Spendable(const StoreNeeds& store) {
   if (sufficient_bytes() == 0) return {.low = data_.low};
+  reserve_->SetFloor(floor_ + store.unwritten);
   const auto left = [](std::uint64_t all, std::uint64_t taken) { return all - std::min(all, taken); };
   const std::uint64_t table_bytes = std::min(store.table_bytes, (data_.low_bytes + reserve_bytes_) / 4);
   const std::uint64_t spare = left(data_.free, floor_ + store.unwritten + table_bytes);

@@ -79,6 +79,18 @@ std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
   return std::nullopt;
 }
 
+// The cluster admits entries that a minority may lack the space for. Such a member falls behind instead of
+// filling its disk, and continues once a backup has ended, its compactor has caught up or an operator has
+// made room. Members that the cluster needs must not wait: their puts are rejected, their deletions were
+// priced to fit, and those are the only way out. Until its own report is applied, a member cannot tell which
+// it is, so it waits only at the last moment.
+Room::Kept SpaceAccount::KeptByApplier(bool listed_as_low, bool majority_is_low) const {
+  const absl::MutexLock lock(&mu_);
+  if (!own_.low) return Room::Kept::kNothing;
+  if (listed_as_low && (!majority_is_low || is_left_out_)) return Room::Kept::kFloorAndTable;
+  return majority_is_low ? Room::Kept::kNothing : Room::Kept::kFloor;
+}
+
 // As with puts, a minority that is out of space does not stop the cluster. But members with equal volumes
 // always differ a little, so each counts that has at least half of what a majority has.
 //
@@ -116,6 +128,9 @@ bool SpaceAccount::IsTight(std::uint64_t spendable) const { return spendable <= 
 void SpaceAccount::UpdateLimits() {
   const std::uint64_t spendable = ClusterSpendable();
   deletion_budget_ = IsTight(spendable) ? spendable : kUnlimited;
+  // A member that waits applies no reports, so their expiry must not end the wait.
+  if (reports_.size() > (reports_.contains(self_) ? 1U : 0U) || !own_.low)
+    is_left_out_ = own_.spendable < std::min(spendable, own_.price_of_all);
   const std::uint64_t for_puts = std::min(Left(spendable, deletions_ + ClaimedByOthers()), own_.log_bytes);
   put_limit_ = for_puts > kAmpleBytes ? kUnlimited : std::max(ShareOf(for_puts), kMinPutLimit);
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "kv/model/alarm.h"
+#include "kv/store/options.h"
 #include "raft/base/types.h"
 
 namespace cairn::kv {
@@ -64,6 +65,9 @@ class SpaceAccount {
   // For each applied report, also this member's own.
   void OnReport(const DiskReport& report);
 
+  // What the applier must leave on the disk, given the applied state.
+  [[nodiscard]] Room::Kept KeptByApplier(bool listed_as_low, bool majority_is_low) const;
+
   // The most that one deletion may take. kUnlimited if all keys together could be deleted.
   [[nodiscard]] std::uint64_t deletion_budget() const { return deletion_budget_.load(); }
 
@@ -93,6 +97,8 @@ class SpaceAccount {
   std::atomic<std::uint64_t> ended_puts_{0};  // Of `puts_`.
   mutable absl::Mutex mu_;
   Measurement own_ ABSL_GUARDED_BY(mu_);
+  bool is_left_out_ ABSL_GUARDED_BY(mu_) =
+      false;  // Deletions are admitted that this member lacks the space for.
   std::uint64_t steps_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<raft::NodeId, Reported> reports_ ABSL_GUARDED_BY(mu_);
   std::uint64_t deletions_ ABSL_GUARDED_BY(mu_) = 0;

@@ -16,6 +16,9 @@ class StoreObserver;
 struct Room {
   std::uint64_t bytes = UINT64_MAX;  // What the quota and the disk would leave free without any dead bytes.
   bool disk_is_low = false;
+  // What the applier must leave on the disk. It waits while less is free.
+  enum class Kept : std::uint8_t { kNothing, kFloor, kFloorAndTable };
+  Kept kept = Kept::kNothing;
 };
 
 // Store configuration. The defaults suit a machine with two cores and a few GiB of memory.

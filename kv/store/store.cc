@@ -127,6 +127,7 @@ void Store::PostCompaction(std::shared_ptr<Generation> generation, Worker::Urgen
 }
 
 void Store::ReclaimSpace(Room room) {
+  kept_ = room.kept;
   std::shared_ptr<Generation> generation = this->generation();
   Compactor& compactor = generation->compactor();
   const Compactor::Status status = compactor.status();
@@ -140,6 +141,52 @@ void Store::ReclaimSpace(Room room) {
     });
   }
   if (compactor.Tick(room)) PostCompaction(std::move(generation), Worker::Urgency::kWhenIdle);
+}
+
+// On a small volume the log grows by about two tables while the applier comes to a halt. On a large one that
+// would be more than the reserve.
+std::uint64_t KeptForRewrites(const StoreOptions& options) {
+  constexpr std::uint64_t kMostWithTheLog = 32 << 20;
+  const std::uint64_t table = LargeTableBytes(options);
+  return std::max(table, std::min(3 * table, kMostWithTheLog));
+}
+
+// A member that stops applying still appends a backlog to its log, and its last measurement lacks the latest
+// writes. Both grow with the load, for which the unflushed bytes stand. So it first waits with a margin for a
+// moment, in which the log fills and a flush ends, and then only for what it has to keep.
+//
+// At the floor a few writes still pass, because the member's report of its low disk may be behind them.
+absl::Status Store::AwaitDiskSpace() {
+  constexpr std::uint64_t kPassingBytes = 1 << 20;
+  constexpr std::uint64_t kMarginPerUnflushedByte = 4;
+  constexpr int kPollsWithMargin = 25;
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
+  using enum Room::Kept;
+  if (kept_.load(std::memory_order_relaxed) == kNothing) return absl::OkStatus();
+  const std::shared_ptr<Generation> generation = this->generation();
+  const std::uint64_t unflushed = generation->kv().unflushed_bytes();
+  const auto fits = [&](int polls) {
+    const Room::Kept kept = kept_;
+    const std::uint64_t margin = polls < kPollsWithMargin ? kMarginPerUnflushedByte * unflushed : 0;
+    return kept == kNothing ||
+           generation->kv().files().spare_bytes() > margin + (kept == kFloor ? 0 : KeptForRewrites(options_));
+  };
+  if (fits(0) || (kept_ == kFloor && unflushed < kPassingBytes)) return absl::OkStatus();
+  const auto is_cancelled = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !cancel_status_.ok(); };
+  for (int polls = 0; !fits(polls); polls = std::min(polls + 1, kPollsWithMargin)) {
+    {
+      const absl::MutexLock lock(&mu_);
+      if (mu_.AwaitWithTimeout(absl::Condition(&is_cancelled), kPollInterval)) {
+        if (generation->kv().files().spare_bytes() > 0) break;
+        return absl::ResourceExhaustedError("the disk has no space for further entries");
+      }
+    }
+    if (polls > 0) continue;
+    CAIRN_PROBE("applier_waits_for_disk_space");
+    FreezeIndex(Freeze::kAlways);
+    StartFlush();
+  }
+  return absl::OkStatus();
 }
 
 void Store::StartFlush() {

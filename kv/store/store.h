@@ -34,6 +34,9 @@ inline std::uint64_t LargeTableBytes(const StoreOptions& options) {
   return std::max<std::uint64_t>(options.memtable_bytes, options.merge_bytes / 4);
 }
 
+// What the applier leaves above the floor for Room::Kept::kFloorAndTable.
+std::uint64_t KeptForRewrites(const StoreOptions& options);
+
 // Owns the current generation and schedules its background work. Thread-safe except for methods marked
 // "Applier only". Must outlive all readers.
 class Store {
@@ -61,6 +64,9 @@ class Store {
 
   // As KvDatabase::ReclaimSpace().
   void ReclaimSpace(Room room);
+  // Blocks until the disk has what Room::kept says. After CancelWaiters() it fails instead, unless the
+  // floor is still free. Applier only.
+  absl::Status AwaitDiskSpace();
   // As KvDatabase::WhenCompacted().
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done);
   // As KvDatabase::CancelWaiters().
@@ -117,6 +123,7 @@ class Store {
   std::vector<Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // Invariant: empty unless `cancel_status_` is OK.
   absl::Status cancel_status_ ABSL_GUARDED_BY(mu_);   // If not OK, new waiters fail with it.
   std::atomic<bool> stop_defragmenting_{false};
+  std::atomic<Room::Kept> kept_{Room::Kept::kNothing};
   std::weak_ptr<const void> receiving_ ABSL_GUARDED_BY(mu_);  // Held by the sink, if there is one.
   bool discarding_ ABSL_GUARDED_BY(mu_) = false;              // Blocks new sinks.
   std::shared_ptr<Worker> worker_;                            // Last: its tasks use the other fields.

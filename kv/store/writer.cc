@@ -269,7 +269,7 @@ absl::Status Writer::SplitIfLarge() {
   // Publishes the batch's complete entries without waiting for the end of this request.
   Publish();
   if (options_.between_batches) {
-    options_.between_batches();
+    CAIRN_RETURN_IF_ERROR(options_.between_batches());
     RefreshView();
   }
   return absl::OkStatus();

@@ -30,7 +30,7 @@ struct WriterOptions {
   std::size_t batch_bytes = 4 << 20;  // A batch is written when it has about this size.
   std::size_t feed_bytes = 32 << 20;  // Limit on one revision's events kept for the feed.
   // Called during a split request, after each batch is written. May freeze the key index.
-  std::function<void()> between_batches = {};
+  std::function<absl::Status()> between_batches = {};
 };
 
 // The changes of the request being applied.

@@ -56,7 +56,8 @@ class SpaceJobs final : public Part {
       quota_.Step();
       CheckDiskSpace();
       room_ = {.bytes = RoomBytes(database_.reader().sizes(), storage_.disk_monitor(), quota_bytes_),
-               .disk_is_low = disk_is_low_};
+               .disk_is_low = disk_is_low_,
+               .kept = KeptByApplier()};
     }
     if (member_.Begins(kAutoCompaction, "auto-compaction")) auto_compaction_.Step(tick.now);
     database_.ReclaimSpace(room_);
@@ -93,6 +94,13 @@ class SpaceJobs final : public Part {
     } else {
       LogInfo("the disk has free space again", {{"free_bytes", free}});
     }
+  }
+
+  [[nodiscard]] Room::Kept KeptByApplier() const {
+    const std::shared_ptr<const Alarms> alarms = database_.alarms();
+    return storage_.space_account().KeptByApplier(
+        std::ranges::binary_search(alarms->low_on_disk, member_.self()),
+        alarms->DisksAreLow(database_.members()->config));
   }
 
   const PartContext& member_;

@@ -32,7 +32,10 @@ class Replayer {
   Replayer(const std::shared_ptr<Generation>& generation, Rows rows)
       : generation_(*generation),
         rows_(std::move(rows)),
-        writer_(generation, {.feed_bytes = 0, .between_batches = [this] { AfterBatch(); }}) {}
+        writer_(generation, {.feed_bytes = 0, .between_batches = [this] {
+                               AfterBatch();
+                               return absl::OkStatus();
+                             }}) {}
 
   absl::Status Apply(const pb::Record& record) {
     if (IsRow(record)) {

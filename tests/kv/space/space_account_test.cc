@@ -66,6 +66,24 @@ TEST_F(SpaceAccountTest, AMemberWithSpaceReportsOnceAnotherLacksIt) {
   EXPECT_TRUE(account_.DueReport(/*listed_as_low=*/false).has_value());
 }
 
+TEST_F(SpaceAccountTest, OnlyAMemberThatTheClusterCanSpareWaitsForSpace) {
+  using enum Room::Kept;
+  SpaceAccount::Measurement low = OfThreeVoters(10 * kMegabyte);
+  account_.Step(low);
+  EXPECT_EQ(account_.KeptByApplier(/*listed_as_low=*/true, /*majority_is_low=*/false), kNothing);
+  low.low = true;
+  account_.Step(low);
+  EXPECT_EQ(account_.KeptByApplier(false, false), kFloor);
+  EXPECT_EQ(account_.KeptByApplier(true, false), kFloorAndTable);
+  EXPECT_EQ(account_.KeptByApplier(true, true), kNothing);
+  Hear(2, 50);
+  Hear(3, 50);
+  for (int step = 0; step < 400; ++step) account_.Step(low);
+  EXPECT_EQ(account_.KeptByApplier(true, true), kFloorAndTable) << "the others admit deletions of 50 MB";
+  Hear(2, 12);
+  EXPECT_EQ(account_.KeptByApplier(true, true), kNothing);
+}
+
 TEST_F(SpaceAccountTest, TheClaimOfAMemberThatFellSilentExpires) {
   account_.Step(OfThreeVoters(100 * kMegabyte));
   Hear(2, 100, /*claimed_mb=*/100);

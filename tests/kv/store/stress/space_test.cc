@@ -346,6 +346,22 @@ TEST_F(DeadSpace, ATableThatACheckpointLinksIsNotRewrittenOnAShortDisk) {
   EXPECT_TRUE(ShrinksTo(50));
 }
 
+TEST_F(DeadSpace, TheApplierWaitsForSpaceUntilItReturnsOrTheMemberStops) {
+  raft::ReserveFile reserve(disk_.root());
+  member_->store->ReclaimSpace({.disk_is_low = true, .kept = Room::Kept::kFloorAndTable});
+  for (const bool stops : {false, true}) {
+    reserve.SetFloor(UINT64_MAX);
+    etcdserverpb::PutRequest put;
+    put.set_key("k");
+    const raft::Entry entry = EntryOf(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+    std::future<absl::Status> applied =
+        std::async(std::launch::async, [&] { return member_->Apply({&entry, 1}).status(); });
+    EXPECT_EQ(applied.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+    stops ? member_->store->CancelWaiters(errors::Stopped()) : reserve.SetFloor(0);
+    EXPECT_EQ(applied.get().code(), stops ? absl::StatusCode::kResourceExhausted : absl::StatusCode::kOk);
+  }
+}
+
 // An index that is too large to be scanned after each compaction.
 class LargeIndex : public DeadSpace {
  protected:
