@@ -4,17 +4,16 @@
 
 #include <CLI/CLI.hpp>
 #include <chrono>
-#include <cstdio>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cmd/cairn-torture/run_flags.h"
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/checker/check_file.h"
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/history/foreign/jepsen_calls.h"
 #include "jepsen/history/printable.h"
-#include "raft/base/status.h"
 #include "raft/json/json.h"
 
 namespace cairn::torture {
@@ -51,15 +50,7 @@ std::string ToJson(const jepsen::HistoryVerdict& verdict) {
   json["name"] = verdict.check;
   json["verdict"] = NameOf(verdict.validity);
   if (!verdict.reason.empty()) json["reason"] = verdict.reason;
-  if (!verdict.operations.empty()) {
-    nlohmann::ordered_json& witness = json["witness"];
-    witness["reason"] = verdict.explanation;
-    witness["operations"] = nlohmann::ordered_json::array();
-    for (const jepsen::Operation& operation : verdict.operations) {
-      witness["operations"].push_back(ParseJson<nlohmann::ordered_json>(jepsen::ToJson(operation)));
-    }
-    witness["blame"] = verdict.blame;
-  }
+  if (!verdict.operations.empty()) json["witness"] = jepsen::WitnessToJson(verdict);
   return jepsen::Printable(DumpJson(json));
 }
 
@@ -95,11 +86,7 @@ void AddOptions(CLI::App& app, CheckArguments& options, std::string& model) {
          "--model", model,
          "the model of a Jepsen history (default: inferred): etcd-register (begins empty; a cas "
          "that failed found another value), cas-register-0 (begins with 0; what failed did not happen; a "
-         "read "
-         "of nil says nothing), versioned-register (values are [version value]), kv-append, mutex, set, "
-         "unordered-queue, bank, "
-         "list-append, rw-register (transactions; registers begin empty), multi-register-0 (the same, as in "
-         "cas-register-0)")
+         "read of nil says nothing) or kv-append")
       ->check([](const std::string& name) {
         return jepsen::JepsenModelNamed(name).has_value() ? "" : name + " is not a known model";
       });
@@ -120,18 +107,11 @@ int Check(int argc, char** argv) {
   CLI::App app("Checks a recorded history. Exit code 0: valid, 1: invalid, 2: unreadable or undecided.",
                "cairn-torture check");
   AddOptions(app, options, model);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUndecided;
-  }
+  if (const std::optional<int> code = ParseFlags(app, argc, argv)) return *code;
   options.model = jepsen::JepsenModelNamed(model);
   const absl::StatusOr<std::vector<jepsen::HistoryVerdict>> verdicts =
       jepsen::CheckFile(options.path, LimitsOf(options), options.model);
-  if (!verdicts.ok()) {
-    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(verdicts.status())));
-    return kUndecided;
-  }
+  if (!verdicts.ok()) return PrintError(verdicts.status());
   for (const jepsen::HistoryVerdict& verdict : *verdicts) {
     fmt::print("{}\n", options.json ? ToJson(verdict) : ToText(verdict));
   }

@@ -28,9 +28,7 @@ constexpr std::array kVerbs = {
     Verb{"proxy", "forward connections on loopback with a delay", Proxy},
     Verb{"regions", "measure latency at each member, with and without the leader's region", Regions},
     Verb{"check", "check a recorded history", Check},
-    Verb{"convert", "write a history as Jepsen's EDN", Convert},
     Verb{"report", "write the HTML report and the summary of a run", Report},
-    Verb{"simulate", "write the history of a simulated store, to measure the checker with", Simulate},
 };
 
 void PrintHelp(std::FILE* out) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "cmd/cairn-torture/run_flags.h"
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/network.h"
@@ -59,17 +60,12 @@ int Proxy(int argc, char** argv) {
   app.add_option("--round-trip", round_trip_ms, "milliseconds, half of them in each direction")
       ->check(CLI::Range(0, 60'000))
       ->required();
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUndecided;
-  }
+  if (const std::optional<int> code = ParseFlags(app, argc, argv)) return *code;
   std::vector<Route> routes;
   for (std::size_t i = 0; i + 1 < ports.size(); i += 2) routes.emplace_back(ports[i], ports[i + 1]);
   const absl::Status status = ServeRoutes(routes, std::chrono::milliseconds(round_trip_ms));
   if (status.ok()) return kPassed;
-  fmt::print(stderr, "Error: {}\n", MessageOf(status));
-  return kUndecided;
+  return PrintError(status);
 }
 
 }  // namespace cairn::torture

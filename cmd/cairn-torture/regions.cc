@@ -14,6 +14,7 @@
 #include <system_error>
 #include <vector>
 
+#include "cmd/cairn-torture/run_flags.h"
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/cluster/interrupt.h"
 #include "kv/client/endpoint.h"
@@ -196,11 +197,7 @@ int Regions(int argc, char** argv) {
       ->delimiter(',')
       ->check(CLI::PositiveNumber)
       ->required();
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUndecided;
-  }
+  if (const std::optional<int> code = ParseFlags(app, argc, argv)) return *code;
   // No signal may end this program while a member is paused.
   jepsen::InterruptOnSignals();
   signal(SIGHUP, SIG_IGN);

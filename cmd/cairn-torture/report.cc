@@ -3,13 +3,11 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <cstdio>
 #include <string>
 
+#include "cmd/cairn-torture/run_flags.h"
 #include "cmd/cairn-torture/verbs.h"
-#include "jepsen/history/printable.h"
 #include "jepsen/report/write_report.h"
-#include "raft/base/status.h"
 
 namespace cairn::torture {
 
@@ -18,16 +16,9 @@ int Report(int argc, char** argv) {
   CLI::App app("Writes summary.txt and report.html into the folder of a run, and prints the summary.",
                "cairn-torture report");
   app.add_option("folder", folder, "the output directory of 'cairn-torture run'")->required();
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUndecided;
-  }
+  if (const std::optional<int> code = ParseFlags(app, argc, argv)) return *code;
   const absl::StatusOr<std::string> summary = jepsen::report::WriteReport(folder);
-  if (!summary.ok()) {
-    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(summary.status())));
-    return kUndecided;
-  }
+  if (!summary.ok()) return PrintError(summary.status());
   fmt::print("{}", *summary);
   return kPassed;
 }

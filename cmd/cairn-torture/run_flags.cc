@@ -1,5 +1,6 @@
 #include "cmd/cairn-torture/run_flags.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <absl/time/clock.h>
 #include <absl/time/time.h>
@@ -24,18 +25,6 @@ namespace {
 std::string NextToThisProgram(const char* name) {
   std::error_code error;
   return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / name).string();
-}
-
-std::string_view InCapitals(jepsen::RunVerdict verdict) {
-  switch (verdict) {
-    case jepsen::RunVerdict::kPass:
-      return "PASS";
-    case jepsen::RunVerdict::kFail:
-      return "FAIL";
-    case jepsen::RunVerdict::kVoid:
-      break;
-  }
-  return "VOID";
 }
 
 void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
@@ -75,16 +64,27 @@ int RunAndPrint(const jepsen::RunOptions& options) {
   jepsen::InterruptOnSignals();
   fmt::print(stderr, "{}\n", options.command);
   const absl::StatusOr<jepsen::RunResult> result = jepsen::Run(options);
-  if (!result.ok()) {
-    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(result.status())));
-    return kUndecided;
-  }
-  fmt::print("{}: {}; see {}\n", InCapitals(result->run_verdict), jepsen::Printable(result->verdict_line),
-             options.folder);
+  if (!result.ok()) return PrintError(result.status());
+  fmt::print("{}: {}; see {}\n", absl::AsciiStrToUpper(std::string(jepsen::NameOf(result->run_verdict))),
+             jepsen::Printable(result->verdict_line), options.folder);
   return result->run_verdict == jepsen::RunVerdict::kPass ? kPassed : kFailed;
 }
 
 }  // namespace
+
+std::optional<int> ParseFlags(CLI::App& app, int argc, char** argv) {
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? kPassed : kUndecided;
+  }
+  return std::nullopt;
+}
+
+int PrintError(const absl::Status& status) {
+  fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(status)));
+  return kUndecided;
+}
 
 void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
   options.seed = std::random_device()() % 1'000'000;
@@ -115,11 +115,7 @@ jepsen::RunOptions OptionsWithoutNemesis() {
 
 int ParseAndRun(CLI::App& app, int argc, char** argv, jepsen::RunOptions& options,
                 absl::FunctionRef<void()> after_parse) {
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUndecided;
-  }
+  if (const std::optional<int> code = ParseFlags(app, argc, argv)) return *code;
   after_parse();
   CompleteOptions(argc, argv, options);
   return RunAndPrint(options);

@@ -1,12 +1,20 @@
 #pragma once
 
 #include <absl/functional/function_ref.h>
+#include <absl/status/status.h>
 
 #include <CLI/CLI.hpp>
+#include <optional>
 
 #include "jepsen/run/options.h"
 
 namespace cairn::torture {
+
+// Returns the exit code if the verb must not run: after --help, or an invalid flag.
+std::optional<int> ParseFlags(CLI::App& app, int argc, char** argv);
+
+// Prints the error, and returns kUndecided.
+int PrintError(const absl::Status& status);
 
 // Flags and entry point shared by the verbs that start a cluster.
 

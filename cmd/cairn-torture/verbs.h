@@ -11,7 +11,6 @@ enum VerbExitCode : int {
 
 // The verbs. `argv` starts with the verb. Each returns a VerbExitCode.
 int Check(int argc, char** argv);
-int Convert(int argc, char** argv);
 int Failover(int argc, char** argv);
 int Kills(int argc, char** argv);
 int Migrate(int argc, char** argv);
@@ -19,6 +18,5 @@ int Proxy(int argc, char** argv);
 int Regions(int argc, char** argv);
 int Report(int argc, char** argv);
 int Run(int argc, char** argv);
-int Simulate(int argc, char** argv);
 
 }  // namespace cairn::torture

@@ -5,18 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/json/json.h"
+
 namespace cairn::jepsen {
 
 void Analysis::Add(Anomaly anomaly) {
   if (++counts_[anomaly.rule] <= kMaxPerRule) anomalies_.push_back(std::move(anomaly));
-}
-
-void Analysis::Append(Analysis other) {
-  // The counts include anomalies that `other` did not keep.
-  for (const auto& [rule, count] : other.counts_) counts_[rule] += count;
-  for (const auto& [words, count] : other.tolerated_) tolerated_[words] += count;
-  for (Anomaly& anomaly : other.anomalies_) anomalies_.push_back(std::move(anomaly));
-  for (std::string& note : other.notes_) notes_.push_back(std::move(note));
 }
 
 std::string Seconds(std::int64_t nanoseconds) {
@@ -42,6 +36,15 @@ std::vector<std::string> KnownBugsOf(std::string_view target) {
 
 bool IsKnown(const KnownBug& bug, const Header& header) {
   return std::ranges::find(header.known_bugs, bug.name) != header.known_bugs.end();
+}
+
+nlohmann::ordered_json WitnessToJson(const HistoryVerdict& verdict) {
+  if (verdict.operations.empty()) return nullptr;
+  nlohmann::ordered_json operations = nlohmann::ordered_json::array();
+  for (const Operation& operation : verdict.operations) {
+    operations.push_back(ParseJson<nlohmann::ordered_json>(ToJson(operation)));
+  }
+  return {{"reason", verdict.explanation}, {"operations", std::move(operations)}, {"blame", verdict.blame}};
 }
 
 }  // namespace cairn::jepsen

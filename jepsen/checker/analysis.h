@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <map>
 #include <string>
@@ -24,11 +25,17 @@ class Analysis {
  public:
   // Keeps the first few anomalies per rule and only counts the rest, which usually share a cause.
   void Add(Anomaly anomaly);
+  // The same for a witness of typed records, each of which has a `call`.
+  template <typename Record>
+  void Add(std::string rule, std::string reason, std::initializer_list<const Record*> witness) {
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
+    for (const Record* record : witness) anomaly.operations.push_back(record->call.operation);
+    Add(std::move(anomaly));
+  }
   // Records a gap in the check's coverage.
   void Note(std::string note) { notes_.push_back(std::move(note)); }
   // Counts a violation that is a known bug of the server.
   void Tolerate(std::string_view words) { ++tolerated_[std::string(words)]; }
-  void Append(Analysis other);
 
   bool valid() const { return anomalies_.empty(); }
   const std::vector<Anomaly>& anomalies() const { return anomalies_; }
@@ -132,12 +139,15 @@ enum class Validity : std::uint8_t {
 struct HistoryVerdict {
   std::string check = {};  // The guarantee, such as "linearizable".
   Validity validity = Validity::kValid;
-  std::string reason = {};  // Human-readable summary. For a valid history, any tolerated bugs.
+  std::string reason = {};  // Human-readable summary. For a valid history, any notes and tolerated bugs.
 
   // The witness: the smallest invalid subhistory found. Empty for a valid history.
   std::string explanation = {};  // May be empty.
   std::vector<Operation> operations = {};
   std::vector<std::size_t> blame = {};  // Indexes in `operations` of those that conflict.
 };
+
+// The witness as in verdict.json (docs/formats/history.md); null if there is none.
+nlohmann::ordered_json WitnessToJson(const HistoryVerdict& verdict);
 
 }  // namespace cairn::jepsen

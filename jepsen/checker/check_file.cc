@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-#include <variant>
-
 #include "jepsen/checker/header_revisions.h"
 #include "jepsen/checker/history_checkers.h"
 #include "jepsen/history/foreign/jepsen_files.h"
@@ -22,20 +19,6 @@ absl::StatusOr<std::string> WorkloadOf(const std::string& path) {
   return header.workload;
 }
 
-std::vector<HistoryVerdict> CheckKeyHistory(KeyHistory history, const CheckLimits& limits) {
-  std::vector<HistoryVerdict> verdicts;
-  verdicts.push_back(CheckLinearizable(history, limits));
-  return verdicts;
-}
-
-absl::StatusOr<std::vector<HistoryVerdict>> CheckRecords(const History& history) {
-  std::vector<HistoryVerdict> verdicts;
-  for (const Checker checker : CheckersOf(history.header.workload)) verdicts.push_back(checker(history));
-  if (!verdicts.empty()) return verdicts;
-  return absl::InvalidArgumentError(
-      fmt::format("there is no checker for the workload \"{}\"", history.header.workload));
-}
-
 // Holds the records of only one workload in memory at a time.
 absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> workloads, ListWorkloads(path));
@@ -45,8 +28,10 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string&
   const bool checks_headers = workloads.contains("serializable");
   for (const std::string& workload : workloads) {
     CAIRN_ASSIGN_OR_RETURN(const History history, ReadHistory(path, workload));
-    CAIRN_ASSIGN_OR_RETURN(const std::vector<HistoryVerdict> more, CheckRecords(history));
-    verdicts.insert(verdicts.end(), more.begin(), more.end());
+    const Checker checker = CheckerOf(workload);
+    if (checker == nullptr)
+      return absl::InvalidArgumentError(fmt::format("there is no checker for the workload \"{}\"", workload));
+    verdicts.push_back(checker(history));
     if (checks_headers) CAIRN_RETURN_IF_ERROR(headers.Add(history));
   }
   if (checks_headers) verdicts.push_back(headers.Check());
@@ -59,16 +44,14 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckFile(const std::string& path, c
                                                       std::optional<JepsenModel> model) {
   CAIRN_ASSIGN_OR_RETURN(const HistoryFormat form, DetectFormat(path));
   if (form != HistoryFormat::kLines) {
-    CAIRN_ASSIGN_OR_RETURN(JepsenHistory history, ReadJepsen(path, form, model));
-    auto* const keys = std::get_if<KeyHistory>(&history);
-    return keys != nullptr ? CheckKeyHistory(std::move(*keys), limits)
-                           : CheckRecords(std::get<History>(history));
+    CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadJepsen(path, form, model));
+    return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string workload, WorkloadOf(path));
   // Register histories can reach gigabytes, so they have a compact reader.
   if (workload == "register") {
     CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadKeyLines(path));
-    return CheckKeyHistory(std::move(history), limits);
+    return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
   }
   return CheckEachWorkload(path);
 }

@@ -46,18 +46,12 @@ class CounterChecker {
     return 2 * operation.value + (operation.is_read ? 1 : 0);
   }
 
-  void Add(std::string rule, std::string reason, std::initializer_list<const CounterOperation*> operations) {
-    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
-    for (const CounterOperation* operation : operations)
-      anomaly.operations.push_back(operation->call.operation);
-    analysis_.Add(std::move(anomaly));
-  }
-
   void FindDuplicates() {
     for (std::size_t i = 1; i < known_.size(); ++i) {
       if (known_[i]->is_read || Position(*known_[i]) != Position(*known_[i - 1])) continue;
-      Add("duplicate value", fmt::format("{}, and so did {}", Name(*known_[i - 1]), Name(*known_[i])),
-          {known_[i - 1], known_[i]});
+      analysis_.Add("duplicate value",
+                    fmt::format("{}, and so did {}", Name(*known_[i - 1]), Name(*known_[i])),
+                    {known_[i - 1], known_[i]});
     }
   }
 
@@ -67,7 +61,8 @@ class CounterChecker {
       ordered.push_back({Position(*known_[i]), known_[i]->call.start, known_[i]->call.end, i});
     }
     for (const auto& [first, second] : FindRealTimeViolations(std::move(ordered))) {
-      Add("order",
+      analysis_.Add(
+          "order",
           fmt::format("{}, and after that had ended, {}", Name(*known_[second]), Name(*known_[first])),
           {known_[second], known_[first]});
     }
@@ -87,7 +82,8 @@ class CounterChecker {
       const std::int64_t missing_until = known_[i]->is_read ? value + 1 : value;
       for (; next < missing_until; ++next, ++taker) {
         if (taker < unknown_.size() && unknown_[taker]->call.start <= deadline[i]) continue;
-        Add("number skipped",
+        analysis_.Add(
+            "number skipped",
             fmt::format("{}, but nobody can have taken {}: {} operations of unknown outcome began early "
                         "enough, and all are "
                         "needed for lower numbers",

@@ -15,8 +15,8 @@
 #include "jepsen/checker/analysis.h"
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/records.h"
-#include "jepsen/checker/transactions/register_transactions.h"
 #include "jepsen/checker/watch.h"
+#include "raft/base/join_text.h"
 #include "raft/json/json.h"
 
 namespace cairn::jepsen {
@@ -37,10 +37,10 @@ HistoryVerdict RunChecker(std::string check, const History& history, absl::Funct
   try {
     const Analysis analysis = analyze();
     if (analysis.valid()) {
-      if (!analysis.tolerated().empty()) {
-        verdict.reason =
-            fmt::format("except for known bugs of this server: {}", Summary(analysis.tolerated()));
-      }
+      std::vector<std::string> caveats = analysis.notes();
+      if (!analysis.tolerated().empty())
+        caveats.push_back("except for known bugs of this server: " + Summary(analysis.tolerated()));
+      verdict.reason = JoinText(caveats, "; ");
       return verdict;
     }
     verdict.validity = Validity::kInvalid;
@@ -68,9 +68,6 @@ HistoryVerdict CheckBankHistory(const History& history) {
   return RunChecker("strictly serializable transfers", history,
                     [&] { return CheckBank(BankOperationsOf(history)); });
 }
-HistoryVerdict CheckBalancesHistory(const History& history) {
-  return RunChecker("whole transfers", history, [&] { return CheckBalances(BalancesOf(history)); });
-}
 HistoryVerdict CheckSetHistory(const History& history) {
   return RunChecker("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
 }
@@ -93,9 +90,6 @@ HistoryVerdict CheckContractHistory(const History& history) {
 
 HistoryVerdict CheckCounterHistory(const History& history) {
   return RunChecker("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
-}
-HistoryVerdict CheckQueueHistory(const History& history) {
-  return RunChecker("queues in any order", history, [&] { return CheckQueues(QueueOperationsOf(history)); });
 }
 HistoryVerdict CheckSerializableHistory(const History& history) {
   return RunChecker("serializable reads", history,
@@ -143,43 +137,18 @@ HistoryVerdict CheckMemberHistory(const History& history) {
   });
 }
 
-namespace {
-
-struct CheckerRow {
-  std::string_view workload;
-  std::vector<Checker> checkers;
-};
-
-const std::vector<CheckerRow>& Table() {
-  static const auto& table = *new std::vector<CheckerRow>{
-      {"register", {CheckRegister}},
-      {"list-append", {CheckListAppendHistory}},
-      {"rw-register", {CheckRegisterTransactions}},
-      {"bank", {CheckBankHistory}},
-      {"balances", {CheckBalancesHistory}},
-      {"sets", {CheckSetHistory}},
-      {"contracts", {CheckContractHistory}},
-      {"space", {CheckContractHistory}},
-      {"counter", {CheckCounterHistory}},
-      {"queue", {CheckQueueHistory}},
-      {"serializable", {CheckSerializableHistory}},
-      {"watch", {CheckWatchHistory}},
-      {"lease", {CheckLeaseHistory}},
-      {"lock", {CheckLockHistory}},
-      {"lock-unfenced", {CheckUnfencedLockHistory}},
-      {"auth", {CheckAuthHistory}},
-      {"members", {CheckMemberHistory}},
+Checker CheckerOf(std::string_view workload) {
+  static const auto& checkers = *new std::map<std::string_view, Checker>{
+      {"register", CheckRegister},         {"list-append", CheckListAppendHistory},
+      {"bank", CheckBankHistory},          {"sets", CheckSetHistory},
+      {"contracts", CheckContractHistory}, {"space", CheckContractHistory},
+      {"counter", CheckCounterHistory},    {"serializable", CheckSerializableHistory},
+      {"watch", CheckWatchHistory},        {"lease", CheckLeaseHistory},
+      {"lock", CheckLockHistory},          {"lock-unfenced", CheckUnfencedLockHistory},
+      {"auth", CheckAuthHistory},          {"members", CheckMemberHistory},
   };
-  return table;
-}
-
-}  // namespace
-
-std::vector<Checker> CheckersOf(std::string_view workload) {
-  for (const CheckerRow& row : Table()) {
-    if (row.workload == workload) return row.checkers;
-  }
-  return {};
+  const auto found = checkers.find(workload);
+  return found == checkers.end() ? nullptr : found->second;
 }
 
 }  // namespace cairn::jepsen

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <string_view>
-#include <vector>
 
 #include "jepsen/checker/analysis.h"
 #include "jepsen/history/operation.h"
@@ -13,11 +12,9 @@ namespace cairn::jepsen {
 HistoryVerdict CheckListAppendHistory(const History& history);
 HistoryVerdict CheckAuthHistory(const History& history);
 HistoryVerdict CheckBankHistory(const History& history);
-HistoryVerdict CheckBalancesHistory(const History& history);
 HistoryVerdict CheckSetHistory(const History& history);
 HistoryVerdict CheckContractHistory(const History& history);
 HistoryVerdict CheckCounterHistory(const History& history);
-HistoryVerdict CheckQueueHistory(const History& history);
 HistoryVerdict CheckSerializableHistory(const History& history);
 HistoryVerdict CheckWatchHistory(const History& history);
 HistoryVerdict CheckLeaseHistory(const History& history);
@@ -28,7 +25,7 @@ HistoryVerdict CheckMemberHistory(const History& history);
 // Checks one guarantee of a history.
 using Checker = HistoryVerdict (*)(const History& history);
 
-// The checkers of a workload; empty if it is unknown.
-std::vector<Checker> CheckersOf(std::string_view workload);
+// The checker of a workload; null if it is unknown.
+Checker CheckerOf(std::string_view workload);
 
 }  // namespace cairn::jepsen

@@ -161,17 +161,6 @@ std::vector<BankOperation> BankOperationsOf(const History& history) {
   return operations;
 }
 
-std::vector<BalancesRead> BalancesOf(const History& history) {
-  std::vector<BalancesRead> reads;
-  for (std::size_t i = 0; i < history.operations.size(); ++i) {
-    const auto& [f, fields] = std::tie(history.operations[i].f, history.operations[i].fields);
-    const Call call = CallOf(history, i);
-    if (f != "read" || !call.ok()) continue;
-    reads.push_back({.call = call, .balances = fields.at("balances").get<std::vector<std::int64_t>>()});
-  }
-  return reads;
-}
-
 std::vector<SetOperation> SetOperationsOf(const History& history) {
   std::vector<SetOperation> operations;
   for (std::size_t i = 0; i < history.operations.size(); ++i) {
@@ -290,24 +279,6 @@ std::vector<MemberOperation> MemberOperationsOf(const History& history) {
     if (next == new_clusters.end()) continue;
     operations.push_back({.call = next->second, .kind = Kind::kRemove, .member = operations[i].member});
     operations.back().call.outcome = CallOutcome::kUnknown;
-  }
-  return operations;
-}
-
-std::vector<QueueOperation> QueueOperationsOf(const History& history) {
-  using Kind = QueueOperation::Kind;
-  std::vector<QueueOperation> operations;
-  for (std::size_t i = 0; i < history.operations.size(); ++i) {
-    const auto& [f, fields] = std::tie(history.operations[i].f, history.operations[i].fields);
-    QueueOperation operation{.call = CallOf(history, i),
-                             .queue = Text(fields, "queue"),
-                             .kind = f == "enqueue"   ? Kind::kEnqueue
-                                     : f == "dequeue" ? Kind::kDequeue
-                                                      : Kind::kDrain};
-    if (operation.kind == Kind::kEnqueue || operation.call.ok()) {
-      operation.elements = fields.at("elements").get<std::vector<std::string>>();
-    }
-    operations.push_back(std::move(operation));
   }
   return operations;
 }

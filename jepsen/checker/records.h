@@ -10,7 +10,6 @@
 #include "jepsen/checker/list_append.h"
 #include "jepsen/checker/lock.h"
 #include "jepsen/checker/member_list.h"
-#include "jepsen/checker/queue.h"
 #include "jepsen/checker/serializable.h"
 #include "jepsen/checker/sets.h"
 #include "jepsen/history/operation.h"
@@ -24,13 +23,11 @@ namespace cairn::jepsen {
 std::vector<ListTransaction> ListTransactionsOf(const History& history);
 std::vector<AuthOperation> AuthOperationsOf(const History& history);
 std::vector<BankOperation> BankOperationsOf(const History& history);
-std::vector<BalancesRead> BalancesOf(const History& history);
 std::vector<SetOperation> SetOperationsOf(const History& history);
 std::vector<CounterOperation> CounterOperationsOf(const History& history);
 std::vector<LeaseOperation> LeaseOperationsOf(const History& history);
 std::vector<LockOperation> LockOperationsOf(const History& history);
 std::vector<MemberOperation> MemberOperationsOf(const History& history);
-std::vector<QueueOperation> QueueOperationsOf(const History& history);
 SerializableHistory SerializableHistoryOf(const History& history);
 WatchHistory WatchHistoryOf(const History& history);
 

@@ -54,20 +54,13 @@ class SetChecker {
     for (const auto& [rule, count] : analysis_.counts()) all += count;
     return all;
   }
-  void Add(std::string rule, std::string reason, std::initializer_list<const SetOperation*> operations) {
-    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
-    for (const SetOperation* operation : operations) {
-      if (operation != nullptr) anomaly.operations.push_back(operation->call.operation);
-    }
-    analysis_.Add(std::move(anomaly));
-  }
 
   void OnAdd(const SetOperation& add) {
     const auto number = static_cast<std::uint32_t>(elements_.size());
     if (const auto [at, is_new] = numbers_.try_emplace(add.element, number); !is_new) {
-      Add("repeated add",
-          fmt::format("{} is added to {} twice, so its writer is ambiguous", add.element, add.set),
-          {elements_[at->second].add, &add});
+      analysis_.Add("repeated add",
+                    fmt::format("{} is added to {} twice, so its writer is ambiguous", add.element, add.set),
+                    {elements_[at->second].add, &add});
       return;
     }
     elements_.push_back({.add = &add, .known = add.call.latest(), .known_by = &add});
@@ -78,15 +71,16 @@ class SetChecker {
     for (const std::int64_t value : operation.elements) {
       const auto number = numbers_.find(value);
       if (number == numbers_.end()) {
-        Add("unknown element",
-            fmt::format("{} read {} in {}, which nobody added", Describe(operation.call), value,
-                        operation.set),
-            {&operation});
+        analysis_.Add("unknown element",
+                      fmt::format("{} read {} in {}, which nobody added", Describe(operation.call), value,
+                                  operation.set),
+                      {&operation});
         continue;
       }
       SetElement& element = elements_[number->second];
       if (element.add->call.outcome == CallOutcome::kFail) {
-        Add("refused element",
+        analysis_.Add(
+            "refused element",
             fmt::format("{} read {} in {}, whose add had been refused ({})", Describe(operation.call), value,
                         operation.set, Describe(element.add->call)),
             {element.add, &operation});
@@ -101,10 +95,10 @@ class SetChecker {
     std::sort(read.elements.begin(), read.elements.end());
     const auto twice = std::adjacent_find(read.elements.begin(), read.elements.end());
     if (twice != read.elements.end()) {
-      Add("duplicate element",
-          fmt::format("{} read {} twice in {}", Describe(operation.call), elements_[*twice].add->element,
-                      operation.set),
-          {&operation});
+      analysis_.Add("duplicate element",
+                    fmt::format("{} read {} twice in {}", Describe(operation.call),
+                                elements_[*twice].add->element, operation.set),
+                    {&operation});
       read.elements.erase(std::unique(read.elements.begin(), read.elements.end()), read.elements.end());
     }
     reads_.push_back(std::move(read));
@@ -133,7 +127,8 @@ class SetChecker {
         continue;
       }
       const bool again = element.last_seen > call.start;
-      Add(again ? "stale read" : "lost element",
+      analysis_.Add(
+          again ? "stale read" : "lost element",
           fmt::format("{} was in {} at {} ({} by {}); {} did not find it{}", element.add->element,
                       read.operation->set, Seconds(element.known),
                       element.known_by->is_read ? "read" : "added", Describe(element.known_by->call),
@@ -153,11 +148,11 @@ class SetChecker {
       const Read& read = reads_[i];
       if (i > 0 && !std::includes(read.elements.begin(), read.elements.end(), reads_[i - 1].elements.begin(),
                                   reads_[i - 1].elements.end())) {
-        Add("order",
-            fmt::format("two reads of {} each have an element that the other one misses: {} and {}",
-                        read.operation->set, Describe(reads_[i - 1].operation->call),
-                        Describe(read.operation->call)),
-            {reads_[i - 1].operation, read.operation});
+        analysis_.Add("order",
+                      fmt::format("two reads of {} each have an element that the other one misses: {} and {}",
+                                  read.operation->set, Describe(reads_[i - 1].operation->call),
+                                  Describe(read.operation->call)),
+                      {reads_[i - 1].operation, read.operation});
         return;
       }
       const auto size = static_cast<std::int64_t>(read.elements.size());
@@ -174,7 +169,8 @@ class SetChecker {
     for (const auto& [first, second] : FindRealTimeViolations(std::move(ordered))) {
       const SetOperation& earlier = *operations_[first];
       const SetOperation& later = *operations_[second];
-      Add("order",
+      analysis_.Add(
+          "order",
           fmt::format("by what was read of {}, {} ({}) came before {} ({}), which had ended before",
                       earlier.set, Name(earlier), Describe(earlier.call), Name(later), Describe(later.call)),
           {&earlier, &later});

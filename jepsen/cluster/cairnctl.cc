@@ -61,9 +61,8 @@ absl::StatusOr<pb::RangeResponse> ReadAllKeys(TortureCluster& cluster, std::int6
   if (!node) return cluster.client().kv().Get(request);
   request.set_serializable(true);
   constexpr std::chrono::minutes kTimeout{1};  // A long run has a million keys.
-  return cluster.client_for(*node).caller().Call(kv::client::CallKind::kRead,
-                                                 {.timeout = kTimeout, .attempt_timeout = kTimeout}, node,
-                                                 request, &pb::KV::Stub::Range);
+  return cluster.client_for(*node).kv().GetAt(*node, request,
+                                              {.timeout = kTimeout, .attempt_timeout = kTimeout});
 }
 
 absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path) {

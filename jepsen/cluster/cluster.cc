@@ -143,6 +143,22 @@ void TortureCluster::KillAll() {
   Kill(all);
 }
 
+absl::Status TortureCluster::Stop(std::size_t node, milliseconds timeout) {
+  if (!nodes_.at(node)->running()) return absl::OkStatus();
+  const ExitStatus end = nodes_[node]->Stop(timeout);
+  if (end.graceful()) return absl::OkStatus();
+  return absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
+}
+
+absl::Status TortureCluster::TryWrite(std::size_t node, const kv::client::CallOptions& options) {
+  pb::DeleteRangeRequest request;
+  request.set_key("absent");
+  kv::client::Client& client = client_for(node);
+  return client.caller()
+      .Call(kv::client::CallKind::kWrite, options, node, request, &pb::KV::Stub::DeleteRange)
+      .status();
+}
+
 absl::Status TortureCluster::WaitServing(std::size_t node, milliseconds timeout) {
   const auto end = std::chrono::steady_clock::now() + timeout;
   absl::Status last;
@@ -303,11 +319,7 @@ absl::Status TortureCluster::AddMember(std::size_t node) {
 }
 
 absl::Status TortureCluster::ReplaceMember(std::size_t node) {
-  std::uint64_t old_member = 0;
-  CAIRN_RETURN_IF_ERROR(Retry([&]() -> absl::Status {
-    CAIRN_ASSIGN_OR_RETURN(old_member, MemberId(node));
-    return absl::OkStatus();
-  }));
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t old_member, RetryForValue([&] { return MemberId(node); }));
   // The old member gives up its URL for one on which nothing listens.
   const NodeConfig& config = nodes_[node]->config();
   CAIRN_RETURN_IF_ERROR(Retry([&] {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "jepsen/cluster/archive_destination.h"
@@ -78,12 +79,16 @@ class TortureCluster {
   // Sends SIGKILL to the members at the same time, and waits for their exits.
   void Kill(const std::vector<std::size_t>& nodes);
   void KillAll();
+  // Sends SIGTERM if the member runs. Fails unless it then exits gracefully.
+  absl::Status Stop(std::size_t node, std::chrono::milliseconds timeout);
 
   // Waits until `node` serves a linearizable read. Fails if any server exits unexpectedly.
   absl::Status WaitServing(std::size_t node, std::chrono::milliseconds timeout);
   absl::Status WaitAllServing(std::chrono::milliseconds timeout);
   // The Status RPC, with a short timeout.
   absl::StatusOr<kv::client::pb::StatusResponse> StatusOf(std::size_t node);
+  // Deletes a key that never exists: a commit that creates no revision, and that the checkers need not know.
+  absl::Status TryWrite(std::size_t node, const kv::client::CallOptions& options = {});
   // Polls all members until a majority names the same reachable leader.
   absl::StatusOr<std::size_t> FindLeader(std::chrono::milliseconds timeout);
 
@@ -113,6 +118,14 @@ class TortureCluster {
 
   // Retries for a minute, or until a server exits unexpectedly.
   absl::Status Retry(absl::FunctionRef<absl::Status()> change);
+  // The same for a `call` that returns a StatusOr.
+  template <typename Call>
+  std::invoke_result_t<Call> RetryForValue(Call call) {
+    std::invoke_result_t<Call> result;
+    absl::Status status = Retry([&]() -> absl::Status { return (result = call()).status(); });
+    if (!status.ok()) return status;
+    return result;
+  }
 
  private:
   TortureCluster() = default;

@@ -1,10 +1,7 @@
 #include "jepsen/history/key_history.h"
 
 #include <fmt/format.h>
-#include <xxhash.h>
 
-#include <algorithm>
-#include <cstring>
 #include <optional>
 
 #include "raft/base/assert.h"
@@ -13,7 +10,6 @@ namespace cairn::jepsen {
 namespace {
 
 constexpr TextId kNumeral = TextId{1} << 31;
-constexpr std::size_t kBlockBytes = 1 << 20;
 
 // The ID of a canonical decimal number: no sign and no leading zero.
 std::optional<TextId> NumeralId(std::string_view text) {
@@ -29,20 +25,13 @@ std::optional<TextId> NumeralId(std::string_view text) {
 
 }  // namespace
 
-TextPool::TextPool() : texts_(1, nullptr), slots_(1024, kNoText) {}
-
 TextId TextPool::IdOf(std::string_view text) {
   if (const std::optional<TextId> numeral = NumeralId(text)) return *numeral;
-  std::size_t slot = SlotOf(text);
-  if (slots_[slot] != kNoText) return slots_[slot];
-  if (texts_.size() * 2 > slots_.size()) {
-    Grow();
-    slot = SlotOf(text);
-  }
+  if (const auto known = ids_.find(text); known != ids_.end()) return known->second;
+  texts_.push_back(std::make_unique<std::string>(text));
   const auto id = static_cast<TextId>(texts_.size());
   CAIRN_ASSERT(id < kNumeral, "more than 2^31 different texts");
-  texts_.push_back(Store(text));
-  slots_[slot] = id;
+  ids_.emplace(std::string_view(*texts_.back()), id);
   return id;
 }
 
@@ -53,44 +42,9 @@ std::string TextPool::TextOf(TextId id) const {
 
 std::string_view TextPool::ViewOf(TextId id, std::string& scratch) const {
   CAIRN_ASSERT(id != kNoText, "kNoText has no string");
-  if (id < kNumeral) return Stored(id);
+  if (id < kNumeral) return *texts_[id - 1];
   scratch = fmt::to_string(id - kNumeral);
   return scratch;
-}
-
-// The slot that holds `text`, or the empty slot for it.
-std::size_t TextPool::SlotOf(std::string_view text) const {
-  const std::size_t mask = slots_.size() - 1;
-  std::size_t slot = XXH3_64bits(text.data(), text.size()) & mask;
-  while (slots_[slot] != kNoText && Stored(slots_[slot]) != text) slot = (slot + 1) & mask;
-  return slot;
-}
-
-std::string_view TextPool::Stored(TextId id) const {
-  std::uint32_t size = 0;
-  std::memcpy(&size, texts_[id], sizeof(size));
-  return {texts_[id] + sizeof(size), size};
-}
-
-const char* TextPool::Store(std::string_view text) {
-  const auto size = static_cast<std::uint32_t>(text.size());
-  const std::size_t bytes = sizeof(size) + text.size();
-  if (bytes > free_bytes_) {
-    free_bytes_ = std::max(bytes, kBlockBytes);
-    blocks_.push_back(std::make_unique_for_overwrite<char[]>(free_bytes_));
-    free_ = blocks_.back().get();
-  }
-  char* const begin = free_;
-  std::memcpy(begin, &size, sizeof(size));
-  std::memcpy(begin + sizeof(size), text.data(), text.size());
-  free_ += bytes;
-  free_bytes_ -= bytes;
-  return begin;
-}
-
-void TextPool::Grow() {
-  slots_.assign(slots_.size() * 2, kNoText);
-  for (TextId id = 1; id < texts_.size(); ++id) slots_[SlotOf(Stored(id))] = id;
 }
 
 namespace {

@@ -1,6 +1,7 @@
 #pragma once
 
-#include <cstddef>
+#include <absl/container/flat_hash_map.h>
+
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -25,8 +26,6 @@ constexpr TextId kOtherText = ~TextId{0};
 // numbers below 2^31 - 1, which are encoded in the ID and need no storage.
 class TextPool {
  public:
-  TextPool();
-
   TextId IdOf(std::string_view text);
   // REQUIRES: `id` comes from this pool and is not kNoText.
   std::string TextOf(TextId id) const;
@@ -34,17 +33,9 @@ class TextPool {
   std::string_view ViewOf(TextId id, std::string& scratch) const;
 
  private:
-  std::size_t SlotOf(std::string_view text) const;
-  std::string_view Stored(TextId id) const;
-  const char* Store(std::string_view text);
-  void Grow();
-
-  std::vector<const char*> texts_;  // Length-prefixed strings, by ID.
-  // An open-addressing hash table of IDs, at most half full. Its size is a power of two.
-  std::vector<TextId> slots_;
-  std::vector<std::unique_ptr<char[]>> blocks_;
-  char* free_ = nullptr;  // The rest of the last block.
-  std::size_t free_bytes_ = 0;
+  // By ID - 1. The keys of `ids_` point into the strings, so these must not move.
+  std::vector<std::unique_ptr<std::string>> texts_;
+  absl::flat_hash_map<std::string_view, TextId> ids_;
 };
 
 // The operations on a single key.

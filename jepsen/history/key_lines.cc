@@ -40,13 +40,6 @@ std::optional<KeyCall> CallNamed(std::string_view name) {
   return std::nullopt;
 }
 
-std::optional<CallOutcome> OutcomeNamed(std::string_view name) {
-  if (name == "ok") return CallOutcome::kOk;
-  if (name == "fail") return CallOutcome::kFail;
-  if (name == "unknown") return CallOutcome::kUnknown;
-  return std::nullopt;
-}
-
 // Interns a string or an integer; null becomes kNoText.
 bool TakeText(const JsonFields& field, TextPool& texts, std::optional<TextId>& id) {
   if (field.kind() == FieldKind::kString) {

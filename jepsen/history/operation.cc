@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <initializer_list>
+#include <array>
 #include <limits>
 #include <utility>
 
@@ -16,18 +16,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr int kFormat = 1;
-
-std::string_view Name(CallOutcome outcome) {
-  switch (outcome) {
-    case CallOutcome::kOk:
-      return "ok";
-    case CallOutcome::kFail:
-      return "fail";
-    case CallOutcome::kUnknown:
-      break;
-  }
-  return "unknown";
-}
+constexpr std::array<std::string_view, 3> kOutcomeNames = {"ok", "fail", "unknown"};
 
 absl::StatusOr<Json> ParseObject(std::string_view line) {
   Json json = ParseJson(line);
@@ -84,13 +73,19 @@ absl::StatusOr<std::vector<std::string>> TakeStrings(Json& json, const char* nam
 
 absl::StatusOr<CallOutcome> TakeOutcome(Json& json) {
   CAIRN_ASSIGN_OR_RETURN(const std::string name, TakeString(json, "outcome"));
-  for (const CallOutcome outcome : {CallOutcome::kOk, CallOutcome::kFail, CallOutcome::kUnknown}) {
-    if (name == Name(outcome)) return outcome;
-  }
+  if (const std::optional<CallOutcome> outcome = OutcomeNamed(name)) return *outcome;
   return absl::InvalidArgumentError(fmt::format("\"outcome\" is \"{}\", not ok, fail or unknown", name));
 }
 
 }  // namespace
+
+std::string_view OutcomeName(CallOutcome outcome) { return kOutcomeNames[static_cast<std::size_t>(outcome)]; }
+
+std::optional<CallOutcome> OutcomeNamed(std::string_view name) {
+  const auto* const found = std::ranges::find(kOutcomeNames, name);
+  if (found == kOutcomeNames.end()) return std::nullopt;
+  return static_cast<CallOutcome>(found - kOutcomeNames.begin());
+}
 
 std::string ToJson(const Header& header) {
   nlohmann::ordered_json json;
@@ -107,7 +102,7 @@ std::string ToJson(const Operation& operation) {
   std::string line = fmt::format(R"({{"process":{},"f":{},"start":{},"end":{},"outcome":"{}")",
                                  operation.process, DumpJson(Json(operation.f)), operation.start,
                                  operation.end.has_value() ? fmt::to_string(*operation.end) : "null",
-                                 Name(operation.outcome));
+                                 OutcomeName(operation.outcome));
   if (!operation.error.empty()) line += fmt::format(R"(,"error":{})", DumpJson(Json(operation.error)));
   if (operation.node.has_value()) line += fmt::format(R"(,"node":{})", *operation.node);
   if (operation.revision.has_value()) line += fmt::format(R"(,"revision":{})", *operation.revision);

@@ -20,6 +20,10 @@ enum class CallOutcome : std::uint8_t {
   kUnknown,  // Jepsen's :info: may take effect at any time after `start`, even after `end`, or never.
 };
 
+// Convert to and from "ok", "fail" and "unknown".
+std::string_view OutcomeName(CallOutcome outcome);
+std::optional<CallOutcome> OutcomeNamed(std::string_view name);
+
 // One client operation, from invocation to completion: a line of history.jsonl (docs/formats/history.md).
 struct Operation {
   std::uint32_t process = 0;

@@ -11,47 +11,34 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-class AlarmNemesis final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    CAIRN_RETURN_IF_ERROR(Send(cluster, pb::AlarmRequest::ACTIVATE).status());
-    // A graceful stop flushes the store, so the alarm is not replayed from the log.
-    if (cluster.node(node_).running()) cluster.node(node_).Stop(std::chrono::seconds(20));
-    CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
-    CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse active, Send(cluster, pb::AlarmRequest::GET));
-    if (!active.alarms().empty()) return FaultAt({node_}, "restarted under NOSPACE");
-    End(cluster).IgnoreError();
-    return absl::DataLossError(fmt::format("n{} lost the NOSPACE alarm in a restart", node_ + 1));
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    return Send(cluster, pb::AlarmRequest::DEACTIVATE).status();
-  }
-
- private:
-  absl::StatusOr<pb::AlarmResponse> Send(TortureCluster& cluster,
-                                         pb::AlarmRequest::AlarmAction action) const {
-    absl::StatusOr<pb::AlarmResponse> response;
-    const auto attempt = [&]() -> absl::Status {
-      CAIRN_ASSIGN_OR_RETURN(const std::uint64_t member, cluster.MemberId(node_));
-      pb::AlarmRequest request;
-      request.set_action(action);
-      request.set_memberid(member);
-      request.set_alarm(pb::NOSPACE);
-      response = cluster.client().caller().Call(kv::client::CallKind::kWrite, {}, node_, request,
-                                                &pb::Maintenance::Stub::Alarm);
-      return response.status();
-    };
-    CAIRN_RETURN_IF_ERROR(cluster.Retry(attempt));
-    return response;
-  }
-
-  std::size_t node_ = 0;
-};
+absl::StatusOr<pb::AlarmResponse> SendAlarm(TortureCluster& cluster, std::size_t node,
+                                            pb::AlarmRequest::AlarmAction action) {
+  return cluster.RetryForValue([&]() -> absl::StatusOr<pb::AlarmResponse> {
+    CAIRN_ASSIGN_OR_RETURN(const std::uint64_t member, cluster.MemberId(node));
+    pb::AlarmRequest request;
+    request.set_action(action);
+    request.set_memberid(member);
+    request.set_alarm(pb::NOSPACE);
+    return cluster.client().caller().Call(kv::client::CallKind::kWrite, {}, node, request,
+                                          &pb::Maintenance::Stub::Alarm);
+  });
+}
 
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeAlarm() { return std::make_unique<AlarmNemesis>(); }
+absl::StatusOr<FaultRecord> InjectAlarm(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  CAIRN_RETURN_IF_ERROR(SendAlarm(cluster, victim, pb::AlarmRequest::ACTIVATE).status());
+  // A graceful stop flushes the store, so the alarm is not replayed from the log.
+  if (cluster.node(victim).running()) cluster.node(victim).Stop(std::chrono::seconds(20));
+  CAIRN_RETURN_IF_ERROR(cluster.Start(victim));
+  CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse active, SendAlarm(cluster, victim, pb::AlarmRequest::GET));
+  const auto disarm = [&cluster, victim]() -> absl::Status {
+    return SendAlarm(cluster, victim, pb::AlarmRequest::DEACTIVATE).status();
+  };
+  if (!active.alarms().empty()) return FaultAt({victim}, "restarted under NOSPACE", disarm);
+  disarm().IgnoreError();
+  return absl::DataLossError(fmt::format("n{} lost the NOSPACE alarm in a restart", victim + 1));
+}
 
 }  // namespace cairn::jepsen

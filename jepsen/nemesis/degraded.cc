@@ -45,118 +45,66 @@ absl::Status StarveUntil(TortureCluster& cluster, const std::vector<std::size_t>
   });
 }
 
-class StarvedMember final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
-    node_ = PickVictim(cluster, rng);
-    const bool leads = !AnotherLeads(cluster);
-    health_ = FollowHealth(cluster);
-    CAIRN_RETURN_IF_ERROR(
-        StarveUntil(cluster, {node_}, fmt::format("n{} to be degraded, and another to lead", node_ + 1),
-                    [&] { return health_.Find("degraded", node_) && AnotherLeads(cluster); }));
-    return FaultAt({node_}, leads ? "starved of CPU as the leader" : "starved of CPU");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    return cluster.Await(fmt::format("n{} to recover", node_ + 1), kDisasterTimeout,
-                         [&] { return health_.Current(node_) == "recovered"; });
-  }
-
- private:
-  bool AnotherLeads(TortureCluster& cluster) const {
-    for (std::size_t other = 0; other < cluster.size(); ++other) {
-      if (other == node_) continue;
-      if (const auto status = cluster.StatusOf(other); status.ok() && IsLeader(*status)) return true;
-    }
-    return false;
-  }
-
-  std::size_t node_ = 0;
-  StepLog health_;
-};
-
-class StarvedCluster final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& /*rng*/) override {
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
-    std::vector<std::size_t> all(cluster.size());
-    std::iota(all.begin(), all.end(), 0);
-    StepLog health = FollowHealth(cluster);
-    const auto end = std::chrono::steady_clock::now() + kUntilHealthChanges;
-    CAIRN_RETURN_IF_ERROR(StarveUntil(cluster, all, "the end of the fault",
-                                      [&] { return std::chrono::steady_clock::now() >= end; }));
-    if (const std::optional<std::size_t> node = health.Find("degraded"))
-      return absl::InternalError(fmt::format("n{} is degraded, although all are equally slow", *node + 1));
-    return FaultAt(all, "starved of CPU");
-  }
-
-  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
-};
-
-// Unlike stalled-sync, it lasts until the member rejects requests, so that the history has such responses.
-class HungDisk final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    cluster.node(node_).gate().Close();
-    CAIRN_RETURN_IF_ERROR(AwaitWritesWithout(cluster, node_));
-    CAIRN_RETURN_IF_ERROR(
-        cluster.Await(fmt::format("n{} to reject requests", node_ + 1), kDisasterTimeout, [&] {
-          Pause(milliseconds(100));
-          const absl::Status read =
-              cluster.client().maintenance().Health(node_, {.timeout = milliseconds(500)});
-          return MessageOf(read).find("this member is stalled") != std::string_view::npos;
-        }));
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(milliseconds(3000)));  // Longer than the workloads retry.
-    return FaultAt({node_}, "cannot sync, and rejects requests");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.node(node_).gate().Open();
-    return absl::OkStatus();
-  }
-
- private:
-  std::size_t node_ = 0;
-};
-
-// Whether the member stalls depends on the load, since its memtables take writes for a while.
-class HungStore final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    StepLog health = FollowHealth(cluster);
-    cluster.node(node_).gate().Close("/data/store");
-    cluster.client()
-        .maintenance()
-        .Defragment(node_, {.timeout = milliseconds(500)})
-        .IgnoreError();  // Flushes.
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
-    CAIRN_RETURN_IF_ERROR(AwaitWritesWithout(cluster, node_));
-    degraded_ = health.Find("degraded", node_).has_value();
-    return FaultAt({node_}, "cannot sync its store");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.node(node_).gate().Open();
-    return absl::OkStatus();
-  }
-
-  std::string outcome() const override {
-    return degraded_ ? "hung store reported" : "hung store not reported yet";
-  }
-
- private:
-  std::size_t node_ = 0;
-  bool degraded_ = false;
-};
-
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeStarvedMember() { return std::make_unique<StarvedMember>(); }
-std::unique_ptr<Nemesis> MakeStarvedCluster() { return std::make_unique<StarvedCluster>(); }
-std::unique_ptr<Nemesis> MakeHungDisk() { return std::make_unique<HungDisk>(); }
-std::unique_ptr<Nemesis> MakeHungStore() { return std::make_unique<HungStore>(); }
+absl::StatusOr<FaultRecord> InjectStarvedMember(TortureCluster& cluster, Rng& rng) {
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
+  const std::size_t victim = PickVictim(cluster, rng);
+  const bool leads = !LeaderOtherThan(cluster, victim);
+  StepLog health = FollowHealth(cluster);
+  CAIRN_RETURN_IF_ERROR(
+      StarveUntil(cluster, {victim}, fmt::format("n{} to be degraded, and another to lead", victim + 1),
+                  [&] { return health.Find("degraded", victim) && LeaderOtherThan(cluster, victim); }));
+  const Healer await_recovery = [&cluster, victim, health]() mutable {
+    return cluster.Await(fmt::format("n{} to recover", victim + 1), kDisasterTimeout,
+                         [&] { return health.Current(victim) == "recovered"; });
+  };
+  return FaultAt({victim}, leads ? "starved of CPU as the leader" : "starved of CPU", await_recovery);
+}
+
+absl::StatusOr<FaultRecord> InjectStarvedCluster(TortureCluster& cluster, Rng& /*rng*/) {
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
+  std::vector<std::size_t> all(cluster.size());
+  std::iota(all.begin(), all.end(), 0);
+  StepLog health = FollowHealth(cluster);
+  const auto end = std::chrono::steady_clock::now() + kUntilHealthChanges;
+  CAIRN_RETURN_IF_ERROR(StarveUntil(cluster, all, "the end of the fault",
+                                    [&] { return std::chrono::steady_clock::now() >= end; }));
+  if (const std::optional<std::size_t> node = health.Find("degraded"))
+    return absl::InternalError(fmt::format("n{} is degraded, although all are equally slow", *node + 1));
+  return FaultAt(all, "starved of CPU");
+}
+
+// Unlike stalled-sync, it lasts until the member rejects requests, so that the history has such responses.
+absl::StatusOr<FaultRecord> InjectHungDisk(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  cluster.node(victim).gate().Close();
+  CAIRN_RETURN_IF_ERROR(AwaitWritesWithout(cluster, victim));
+  CAIRN_RETURN_IF_ERROR(
+      cluster.Await(fmt::format("n{} to reject requests", victim + 1), kDisasterTimeout, [&] {
+        Pause(milliseconds(100));
+        const absl::Status read =
+            cluster.client().maintenance().Health(victim, {.timeout = milliseconds(500)});
+        return MessageOf(read).find("this member is stalled") != std::string_view::npos;
+      }));
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(milliseconds(3000)));  // Longer than the workloads retry.
+  return FaultAt({victim}, "cannot sync, and rejects requests", ThenOpenGates(cluster, {victim}));
+}
+
+// Whether the member stalls depends on the load, since its memtables take writes for a while.
+absl::StatusOr<FaultRecord> InjectHungStore(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  StepLog health = FollowHealth(cluster);
+  cluster.node(victim).gate().Close("/data/store");
+  cluster.client()
+      .maintenance()
+      .Defragment(victim, {.timeout = milliseconds(500)})
+      .IgnoreError();  // Flushes.
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUntilHealthChanges));
+  CAIRN_RETURN_IF_ERROR(AwaitWritesWithout(cluster, victim));
+  FaultRecord record = FaultAt({victim}, "cannot sync its store", ThenOpenGates(cluster, {victim}));
+  record.outcome = health.Find("degraded", victim) ? "hung store reported" : "hung store not reported yet";
+  return record;
+}
 
 }  // namespace cairn::jepsen

@@ -112,104 +112,53 @@ class DiskDamage final : public Nemesis {
 
 std::unique_ptr<Nemesis> MakeDiskDamage(DamageKind kind) { return std::make_unique<DiskDamage>(kind); }
 
-namespace {
+absl::StatusOr<FaultRecord> InjectSlowSync(TortureCluster& cluster, Rng& rng) {
+  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
+  const milliseconds delay(rng.Between(2, 200));
+  for (const std::size_t node : nodes) cluster.node(node).gate().Delay(delay);
+  return FaultAt(nodes, fmt::format("take {} ms more for each sync", delay.count()),
+                 ThenOpenGates(cluster, nodes));
+}
 
-// Slow, hanging and failing fsync.
-
-class SlowSync final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    nodes_ = PickVictims(cluster, rng);
-    const milliseconds delay(rng.Between(2, 200));
-    for (const std::size_t node : nodes_) cluster.node(node).gate().Delay(delay);
-    return FaultAt(nodes_, fmt::format("take {} ms more for each sync", delay.count()));
-  }
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : nodes_) cluster.node(node).gate().Open();
-    return absl::OkStatus();
-  }
-
- private:
-  std::vector<std::size_t> nodes_;
-};
-
-class StalledSync final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    cluster.node(node_).gate().Close();
-    return FaultAt({node_}, "fsync hangs");
-  }
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.node(node_).gate().Open();
-    return absl::OkStatus();
-  }
-
- private:
-  std::size_t node_ = 0;
-};
+absl::StatusOr<FaultRecord> InjectStalledSync(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  cluster.node(victim).gate().Close();
+  return FaultAt({victim}, "fsync hangs", ThenOpenGates(cluster, {victim}));
+}
 
 // After a failed sync the disk's content is unknown, so the server must exit and recover at startup.
-class FailingSync final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    cluster.node(node_).set_may_exit(true);
-    cluster.node(node_).gate().Fail();
-    return FaultAt({node_}, "each sync fails (EIO)");
-  }
-  absl::Status End(TortureCluster& cluster) override {
-    ServerNode& node = cluster.node(node_);
+absl::StatusOr<FaultRecord> InjectFailingSync(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  cluster.node(victim).set_may_exit(true);
+  cluster.node(victim).gate().Fail();
+  return FaultAt({victim}, "each sync fails (EIO)", [&cluster, victim]() -> absl::Status {
+    ServerNode& node = cluster.node(victim);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     if (node.running()) node.Kill();
     node.gate().Open();
     node.set_may_exit(false);
-    return cluster.Start(node_);
-  }
-
- private:
-  std::size_t node_ = 0;
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakeSlowSync() { return std::make_unique<SlowSync>(); }
-std::unique_ptr<Nemesis> MakeStalledSync() { return std::make_unique<StalledSync>(); }
-std::unique_ptr<Nemesis> MakeFailingSync() { return std::make_unique<FailingSync>(); }
-
-namespace {
+    return cluster.Start(victim);
+  });
+}
 
 // Fills the disks of one or more members. A member may exit, but must recover once space is free.
-
-class FullDisk final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    nodes_ = PickVictims(cluster, rng);
-    const std::uint64_t left = rng.Chance(1, 2) ? 0 : rng.Below(16 << 20);
-    for (const std::size_t node : nodes_) {
-      cluster.node(node).set_may_exit(true);
-      CAIRN_RETURN_IF_ERROR(cluster.node(node).disk()->Fill(left));
-    }
-    return FaultAt(nodes_, "have a full disk");
+absl::StatusOr<FaultRecord> InjectFullDisk(TortureCluster& cluster, Rng& rng) {
+  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
+  const std::uint64_t left = rng.Chance(1, 2) ? 0 : rng.Below(16 << 20);
+  for (const std::size_t node : nodes) {
+    cluster.node(node).set_may_exit(true);
+    CAIRN_RETURN_IF_ERROR(cluster.node(node).disk()->Fill(left));
   }
-
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : nodes_) cluster.node(node).disk()->Free();
+  return FaultAt(nodes, "have a full disk", [&cluster, nodes]() -> absl::Status {
+    for (const std::size_t node : nodes) cluster.node(node).disk()->Free();
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
-    for (const std::size_t node : nodes_) {
+    for (const std::size_t node : nodes) {
       cluster.node(node).set_may_exit(false);
       if (!cluster.node(node).running()) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     }
     return absl::OkStatus();
-  }
-
- private:
-  std::vector<std::size_t> nodes_;
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakeFullDisk() { return std::make_unique<FullDisk>(); }
+  });
+}
 
 namespace {
 
@@ -239,42 +188,29 @@ absl::Status CheckNoElection(TortureCluster& cluster, std::size_t leader, std::s
       fmt::format("n{} won term {} while no majority could sync a vote", candidate + 1, status->raftterm()));
 }
 
-class StalledMajority final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const auto leader = cluster.FindLeader(kAttempt);
-    if (!leader.ok()) return FaultAt({}, "there was no leader");
-    const std::size_t spared = PickOther(cluster, *leader, rng);
-    nodes_ = {*leader};
-    for (std::size_t node = 0; 2 * nodes_.size() < cluster.size(); ++node) {
-      if (node != *leader && node != spared) nodes_.push_back(node);
-    }
-    Stall(cluster);
-    CAIRN_RETURN_IF_ERROR(CheckNoCommit(cluster, spared));
-    // A member that has detected its stall abstains from elections, so the second check needs a new stall.
-    CAIRN_RETURN_IF_ERROR(End(cluster));
-    Pause(kAttempt);
-    const auto next = cluster.FindLeader(kAttempt);
-    Stall(cluster);
-    if (next.ok()) CAIRN_RETURN_IF_ERROR(CheckNoElection(cluster, *next, spared));
-    return FaultAt(nodes_, "cannot sync");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : nodes_) cluster.node(node).gate().Open();
-    return absl::OkStatus();
-  }
-
- private:
-  void Stall(TortureCluster& cluster) const {
-    for (const std::size_t node : nodes_) cluster.node(node).gate().Close();
-  }
-
-  std::vector<std::size_t> nodes_;
-};
-
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeStalledMajority() { return std::make_unique<StalledMajority>(); }
+absl::StatusOr<FaultRecord> InjectStalledMajority(TortureCluster& cluster, Rng& rng) {
+  const auto leader = cluster.FindLeader(kAttempt);
+  if (!leader.ok()) return FaultAt({}, "there was no leader");
+  const std::size_t spared = PickOther(cluster, *leader, rng);
+  std::vector<std::size_t> nodes = {*leader};
+  for (std::size_t node = 0; 2 * nodes.size() < cluster.size(); ++node) {
+    if (node != *leader && node != spared) nodes.push_back(node);
+  }
+  const auto stall = [&] {
+    for (const std::size_t node : nodes) cluster.node(node).gate().Close();
+  };
+  const Healer release = ThenOpenGates(cluster, nodes);
+  stall();
+  CAIRN_RETURN_IF_ERROR(CheckNoCommit(cluster, spared));
+  // A member that has detected its stall abstains from elections, so the second check needs a new stall.
+  CAIRN_RETURN_IF_ERROR(release());
+  Pause(kAttempt);
+  const auto next = cluster.FindLeader(kAttempt);
+  stall();
+  if (next.ok()) CAIRN_RETURN_IF_ERROR(CheckNoElection(cluster, *next, spared));
+  return FaultAt(nodes, "cannot sync", release);
+}
 
 }  // namespace cairn::jepsen

@@ -5,58 +5,58 @@
 
 namespace cairn::jepsen {
 
-// Factories of all nemeses. registry.cc has their names and descriptions.
-std::unique_ptr<Nemesis> MakeKill();
-std::unique_ptr<Nemesis> MakePause();
-std::unique_ptr<Nemesis> MakeRestart();
-std::unique_ptr<Nemesis> MakeUpgrade();
+// All nemeses, each as a FaultFunction or a NemesisFactory. registry.cc has their names and descriptions.
+absl::StatusOr<FaultRecord> InjectKill(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPause(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectRestart(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectUpgrade(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakePartitionHalves();
-std::unique_ptr<Nemesis> MakePartitionLeader();
-std::unique_ptr<Nemesis> MakePartitionOneWay();
-std::unique_ptr<Nemesis> MakePartitionBridge();
-std::unique_ptr<Nemesis> MakePartitionRing();
-std::unique_ptr<Nemesis> MakeSlowLinks();
-std::unique_ptr<Nemesis> MakeLossyLinks();
-std::unique_ptr<Nemesis> MakeNarrowLinks();
-std::unique_ptr<Nemesis> MakeThinLinks();
-std::unique_ptr<Nemesis> MakeResetLinks();
+absl::StatusOr<FaultRecord> InjectPartitionHalves(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPartitionLeader(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPartitionOneWay(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPartitionBridge(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPartitionRing(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectSlowLinks(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectLossyLinks(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectNarrowLinks(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectThinLinks(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectResetLinks(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeSlowSync();
-std::unique_ptr<Nemesis> MakeStalledSync();
-std::unique_ptr<Nemesis> MakeFailingSync();
-std::unique_ptr<Nemesis> MakeFullDisk();
-std::unique_ptr<Nemesis> MakePowerLoss();
+absl::StatusOr<FaultRecord> InjectSlowSync(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectStalledSync(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectFailingSync(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectFullDisk(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectPowerLoss(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeClockJump();
-std::unique_ptr<Nemesis> MakeClockDrift();
+absl::StatusOr<FaultRecord> InjectClockJump(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectClockDrift(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeTransfer();
+absl::StatusOr<FaultRecord> InjectTransfer(TortureCluster& cluster, Rng& rng);
 std::unique_ptr<Nemesis> MakeDiskDamage(DamageKind kind);
-std::unique_ptr<Nemesis> MakeLostDisk();
-std::unique_ptr<Nemesis> MakeChurn();
+absl::StatusOr<FaultRecord> InjectLostDisk(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectChurn(TortureCluster& cluster, Rng& rng);
 
 std::unique_ptr<Nemesis> MakeAimedVote();
 std::unique_ptr<Nemesis> MakeAimedLeader();
 std::unique_ptr<Nemesis> MakeAimedSnapshot();
 std::unique_ptr<Nemesis> MakeAimedFlush();
 
-std::unique_ptr<Nemesis> MakeStalledMajority();
-std::unique_ptr<Nemesis> MakeDeposedLeader();
-std::unique_ptr<Nemesis> MakeStaleLeader();
-std::unique_ptr<Nemesis> MakeAlarm();
+absl::StatusOr<FaultRecord> InjectStalledMajority(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectDeposedLeader(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectStaleLeader(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectAlarm(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeTakeSnapshot();
+absl::StatusOr<FaultRecord> InjectTakeSnapshot(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeTotalCrash();
+absl::StatusOr<FaultRecord> InjectTotalCrash(TortureCluster& cluster, Rng& rng);
 std::unique_ptr<Nemesis> MakeLostQuorum();
 std::unique_ptr<Nemesis> MakeLostDisks();
 std::unique_ptr<Nemesis> MakeSplitHistory();
 std::unique_ptr<Nemesis> MakeOldVolume();
-std::unique_ptr<Nemesis> MakeOldMajority();
+absl::StatusOr<FaultRecord> InjectOldMajority(TortureCluster& cluster, Rng& rng);
 
-std::unique_ptr<Nemesis> MakeArchiveOutage();
-std::unique_ptr<Nemesis> MakeArchiveFlapping();
+absl::StatusOr<FaultRecord> InjectArchiveOutage(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectArchiveFlapping(TortureCluster& cluster, Rng& rng);
 
 std::unique_ptr<Nemesis> MakeManagedWipe();
 std::unique_ptr<Nemesis> MakeManagedIdentity();
@@ -65,8 +65,8 @@ std::unique_ptr<Nemesis> MakeManagedResize();
 std::unique_ptr<Nemesis> MakeManagedShrink();
 std::unique_ptr<Nemesis> MakeManagedReturn();
 std::unique_ptr<Nemesis> MakeManagedQuorum();
-std::unique_ptr<Nemesis> MakeManagedDuplicate();
-std::unique_ptr<Nemesis> MakeManagedSecret();
+absl::StatusOr<FaultRecord> InjectManagedDuplicate(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectManagedSecret(TortureCluster& cluster, Rng& rng);
 
 std::unique_ptr<Nemesis> MakeOperatorLateMount();
 std::unique_ptr<Nemesis> MakeOperatorMountRace();
@@ -82,14 +82,14 @@ std::unique_ptr<Nemesis> MakeOperatorRemove();
 std::unique_ptr<Nemesis> MakeOperatorReplace();
 std::unique_ptr<Nemesis> MakeOperatorForce();
 
-std::unique_ptr<Nemesis> MakeStarvedMember();
-std::unique_ptr<Nemesis> MakeStarvedCluster();
-std::unique_ptr<Nemesis> MakeHungDisk();
-std::unique_ptr<Nemesis> MakeHungStore();
+absl::StatusOr<FaultRecord> InjectStarvedMember(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectStarvedCluster(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectHungDisk(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectHungStore(TortureCluster& cluster, Rng& rng);
 
 std::unique_ptr<Nemesis> MakeLastingSyncs();
 std::unique_ptr<Nemesis> MakeLastingBacklog();
 std::unique_ptr<Nemesis> MakeLastingMix();
-std::unique_ptr<Nemesis> MakeUnloggedRenewal();
+absl::StatusOr<FaultRecord> InjectUnloggedRenewal(TortureCluster& cluster, Rng& rng);
 
 }  // namespace cairn::jepsen

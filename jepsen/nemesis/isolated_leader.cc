@@ -20,50 +20,41 @@ using std::chrono::milliseconds;
 constexpr std::chrono::seconds kStepDown{20};
 constexpr milliseconds kElection{1000};
 
-class DeposedLeader final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const auto old = cluster.FindLeader(kElection);
-    if (!old.ok()) return FaultAt({}, "there was no leader");
-    const bool delivers = rng.Chance(1, 2);
-    StallLinksOf(cluster, *old);
-    Prober(cluster, Prober::Only{*old}).FirstAcknowledgement(milliseconds(400)).IgnoreError();
-    const bool stepped_down = PollUntil(kStepDown, [&] {
-      const auto status = cluster.StatusOf(*old);
-      return !status.ok() || !IsLeader(*status);
-    });
-    if (!stepped_down && !interrupted) {
-      return absl::InternalError(
-          fmt::format("n{} still leads after {} s without a quorum", *old + 1, kStepDown.count()));
-    }
-    // After a second leader change, the first probe is at an index where the old leader has a conflicting
-    // entry.
-    if (const auto next = cluster.FindLeader(kElection); next.ok()) {
-      std::size_t third = 0;
-      while (third == *old || third == *next) ++third;
-      TransferLeadership(cluster, *next, third, kElection);
-    }
-    if (delivers) {
-      // Isolate all members, so that they have no leader when the delayed messages arrive.
-      for (std::size_t node = 0; node < cluster.size(); ++node) StallLinksOf(cluster, node);
-      Pause(kElection);
-    } else {
-      SetLinksOf(cluster, *old, {.reset = true});
-      Pause(milliseconds(50));
-    }
-    SetLinksOf(cluster, *old, {});
-    return FaultAt({*old}, delivers ? "deposed; its messages arrive late" : "deposed; its messages are lost");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.network().Heal();
-    return absl::OkStatus();
-  }
-};
-
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeDeposedLeader() { return std::make_unique<DeposedLeader>(); }
+absl::StatusOr<FaultRecord> InjectDeposedLeader(TortureCluster& cluster, Rng& rng) {
+  const auto old = cluster.FindLeader(kElection);
+  if (!old.ok()) return FaultAt({}, "there was no leader", ThenHealLinks(cluster));
+  const bool delivers = rng.Chance(1, 2);
+  StallLinksOf(cluster, *old);
+  Prober(cluster, Prober::Only{*old}).FirstAcknowledgement(milliseconds(400)).IgnoreError();
+  const bool stepped_down = PollUntil(kStepDown, [&] {
+    const auto status = cluster.StatusOf(*old);
+    return !status.ok() || !IsLeader(*status);
+  });
+  if (!stepped_down && !interrupted) {
+    return absl::InternalError(
+        fmt::format("n{} still leads after {} s without a quorum", *old + 1, kStepDown.count()));
+  }
+  // After a second leader change, the first probe is at an index where the old leader has a conflicting
+  // entry.
+  if (const auto next = cluster.FindLeader(kElection); next.ok()) {
+    std::size_t third = 0;
+    while (third == *old || third == *next) ++third;
+    TransferLeadership(cluster, *next, third, kElection);
+  }
+  if (delivers) {
+    // Isolate all members, so that they have no leader when the delayed messages arrive.
+    for (std::size_t node = 0; node < cluster.size(); ++node) StallLinksOf(cluster, node);
+    Pause(kElection);
+  } else {
+    SetLinksOf(cluster, *old, {.reset = true});
+    Pause(milliseconds(50));
+  }
+  SetLinksOf(cluster, *old, {});
+  return FaultAt({*old}, delivers ? "deposed; its messages arrive late" : "deposed; its messages are lost",
+                 ThenHealLinks(cluster));
+}
 
 namespace {
 
@@ -110,34 +101,27 @@ absl::Status IsolateAndReadAtOthers(TortureCluster& cluster, std::size_t old) {
   return status;
 }
 
-class StaleLeader final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const auto old = cluster.FindLeader(milliseconds(1000));
-    if (!old.ok()) return FaultAt({}, "there was no leader");
-    SetLinksOf(cluster, *old, {.delay = kInFlight});
-    Pause(milliseconds(rng.Between(300, 600)));
-    cluster.clock_gain().Begin(kSlowRate, std::chrono::steady_clock::now());
-    absl::Status status = IsolateAndReadAtOthers(cluster, *old);
-    Pause(milliseconds(300));  // For the clients to write.
-    const std::size_t other = PickOther(cluster, *old, rng);
-    std::future<absl::Status> read = StartCheckedRead(cluster, *old, AppliedRevision(cluster, other));
-    Pause(kInFlight);
-    cluster.network().SetLink(other, *old, {});
-    Pause(kInFlight);
-    cluster.network().Heal();
-    status.Update(cluster.node(*old).clock().SetRate(1000));
-    cluster.clock_gain().End(std::chrono::steady_clock::now());
-    status.Update(read.get());
-    CAIRN_RETURN_IF_ERROR(status);
-    return FaultAt({*old}, "isolated as leader, with a slow clock");
-  }
-
-  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
-};
-
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeStaleLeader() { return std::make_unique<StaleLeader>(); }
+absl::StatusOr<FaultRecord> InjectStaleLeader(TortureCluster& cluster, Rng& rng) {
+  const auto old = cluster.FindLeader(milliseconds(1000));
+  if (!old.ok()) return FaultAt({}, "there was no leader");
+  SetLinksOf(cluster, *old, {.delay = kInFlight});
+  Pause(milliseconds(rng.Between(300, 600)));
+  cluster.clock_gain().Begin(kSlowRate, std::chrono::steady_clock::now());
+  absl::Status status = IsolateAndReadAtOthers(cluster, *old);
+  Pause(milliseconds(300));  // For the clients to write.
+  const std::size_t other = PickOther(cluster, *old, rng);
+  std::future<absl::Status> read = StartCheckedRead(cluster, *old, AppliedRevision(cluster, other));
+  Pause(kInFlight);
+  cluster.network().SetLink(other, *old, {});
+  Pause(kInFlight);
+  cluster.network().Heal();
+  status.Update(cluster.node(*old).clock().SetRate(1000));
+  cluster.clock_gain().End(std::chrono::steady_clock::now());
+  status.Update(read.get());
+  CAIRN_RETURN_IF_ERROR(status);
+  return FaultAt({*old}, "isolated as leader, with a slow clock");
+}
 
 }  // namespace cairn::jepsen

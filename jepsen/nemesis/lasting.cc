@@ -200,7 +200,7 @@ class LastingFault final : public Nemesis {
     const milliseconds commit = kStepsPerCommit * step + kBusyMachine;
     const milliseconds expiry = ttl_ + kExpiryDelay + kStepsPerExpiry * step + kBusyMachine;
     // Without the first leader, a majority may need the lagging member.
-    const milliseconds backlog = IsEnded(first_leader_) ? catch_up_ : milliseconds(0);
+    const milliseconds backlog = LeaderEnded() ? catch_up_ : milliseconds(0);
     std::vector<std::string> times;
     const auto require = [&](const std::string& what, milliseconds bound, absl::FunctionRef<bool()> holds) {
       const auto began = steady_clock::now();
@@ -217,16 +217,10 @@ class LastingFault final : public Nemesis {
     return JoinText(times, ", ");
   }
 
-  bool IsEnded(std::size_t node) const {
-    return node == first_leader_ && conditions_.leader_end != LeaderEnd::kNone;
-  }
+  bool LeaderEnded() const { return conditions_.leader_end != LeaderEnd::kNone; }
 
   std::optional<std::size_t> Leader(TortureCluster& cluster) const {
-    for (std::size_t node = 0; node < cluster.size(); ++node) {
-      if (IsEnded(node)) continue;
-      if (const auto status = cluster.StatusOf(node); status.ok() && IsLeader(*status)) return node;
-    }
-    return std::nullopt;
+    return LeaderOtherThan(cluster, LeaderEnded() ? std::optional(first_leader_) : std::nullopt);
   }
 
   bool Commits(TortureCluster& cluster, milliseconds timeout) const {

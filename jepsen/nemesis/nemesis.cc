@@ -4,9 +4,39 @@
 
 #include <algorithm>
 #include <future>
+#include <utility>
 #include <vector>
 
+#include "raft/base/status.h"
+
 namespace cairn::jepsen {
+namespace {
+
+class FunctionNemesis final : public Nemesis {
+ public:
+  explicit FunctionNemesis(FaultFunction inject) : inject_(inject) {}
+
+  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
+    CAIRN_ASSIGN_OR_RETURN(FaultRecord record, inject_(cluster, rng));
+    heal_ = std::exchange(record.heal, nullptr);
+    outcome_ = std::exchange(record.outcome, "");  // It counts only if End() succeeds.
+    return record;
+  }
+  absl::Status End(TortureCluster& /*cluster*/) override { return heal_ ? heal_() : absl::OkStatus(); }
+  std::string outcome() const override { return outcome_; }
+
+ private:
+  const FaultFunction inject_;
+  Healer heal_;
+  std::string outcome_;
+};
+
+}  // namespace
+
+std::unique_ptr<Nemesis> MakeNemesis(const NemesisKind& kind) {
+  if (const NemesisFactory* const make = std::get_if<NemesisFactory>(&kind.fault)) return (*make)();
+  return std::make_unique<FunctionNemesis>(std::get<FaultFunction>(kind.fault));
+}
 
 std::size_t PickVictim(TortureCluster& cluster, Rng& rng) {
   if (rng.Chance(1, 2)) {
@@ -38,11 +68,33 @@ std::string NamesOf(const std::vector<std::size_t>& nodes) {
   return names;
 }
 
-FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action) {
+FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action, Healer heal) {
   FaultRecord record{.node = std::nullopt,
-                     .detail = fmt::format("{}{}{}", NamesOf(nodes), nodes.empty() ? "" : " ", action)};
+                     .detail = fmt::format("{}{}{}", NamesOf(nodes), nodes.empty() ? "" : " ", action),
+                     .heal = std::move(heal)};
   if (nodes.size() == 1) record.node = nodes.front();
   return record;
+}
+
+Healer ThenStart(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
+  return [&cluster, nodes]() -> absl::Status {
+    for (const std::size_t node : nodes) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+    return absl::OkStatus();
+  };
+}
+
+Healer ThenOpenGates(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
+  return [&cluster, nodes] {
+    for (const std::size_t node : nodes) cluster.node(node).gate().Open();
+    return absl::OkStatus();
+  };
+}
+
+Healer ThenHealLinks(TortureCluster& cluster) {
+  return [&cluster] {
+    cluster.network().Heal();
+    return absl::OkStatus();
+  };
 }
 
 std::string WriteBurst(TortureCluster& cluster, std::size_t bytes, Rng& rng) {

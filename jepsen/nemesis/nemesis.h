@@ -5,10 +5,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "jepsen/cluster/cairnctl.h"
@@ -20,12 +22,16 @@ namespace cairn::jepsen {
 // cairnd takes a snapshot and releases its log at most every 5 s.
 inline constexpr std::chrono::milliseconds kUntilLogIsReleased{6000};
 
+// Ends a fault. It may refer to the cluster, but not to the Rng.
+using Healer = std::function<absl::Status()>;
+
 // The description of an injected fault, for faults.jsonl.
 struct FaultRecord {
   std::optional<std::size_t> node;  // Unset unless exactly one member is affected.
   std::string detail;
   std::string outcome = {};                   // See Nemesis::outcome().
   std::vector<SavedSnapshot> snapshots = {};  // Taken during the fault; the run restores and checks them.
+  Healer heal = {};                           // A FaultFunction's End(); may be empty.
 };
 
 // Injects one fault: Begin() and End() are each called once, on the main thread. An error means that the
@@ -50,6 +56,11 @@ class Nemesis {
  private:
   std::optional<std::int64_t> first_revision_;
 };
+
+// The usual form of a nemesis: its Begin(), whose record has the outcome and the End(). A class is for a
+// fault whose steps share much state, or whose End() decides the outcome.
+using FaultFunction = absl::StatusOr<FaultRecord> (*)(TortureCluster& cluster, Rng& rng);
+using NemesisFactory = std::unique_ptr<Nemesis> (*)();
 
 // At most one fault per layer is active; faults of different layers may overlap.
 enum class Layer : std::uint8_t {
@@ -89,11 +100,12 @@ struct NemesisKind {
   std::string_view summary;
   Layer layer;
   std::vector<Prerequisite> needs;
-  std::unique_ptr<Nemesis> (*make)();
+  std::variant<FaultFunction, NemesisFactory> fault;
   // If false, `all` includes it only with --self-managed, so that other runs keep the schedule of their seed.
   bool in_all = true;
 };
 const std::vector<NemesisKind>& NemesisKinds();
+std::unique_ptr<Nemesis> MakeNemesis(const NemesisKind& kind);
 
 // Picks the running members that a fault targets: usually one, biased towards the leader; sometimes several
 // or all.
@@ -109,7 +121,12 @@ std::size_t PickOther(const TortureCluster& cluster, std::size_t node, Rng& rng)
 std::string NamesOf(const std::vector<std::size_t>& nodes);
 
 // Describes a fault such as "n1, n3 killed".
-FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action);
+FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action, Healer heal = {});
+
+// Healers that start the members, let their syncs pass, or restore all links.
+Healer ThenStart(TortureCluster& cluster, const std::vector<std::size_t>& nodes);
+Healer ThenOpenGates(TortureCluster& cluster, const std::vector<std::size_t>& nodes);
+Healer ThenHealLinks(TortureCluster& cluster);
 
 // Puts `bytes` at once, as 1 to 16 values, since the small values of the workloads fill no link. Waits a few
 // seconds for the responses and describes the result. A put may fail, as other faults can be active.

@@ -10,9 +10,11 @@
 namespace cairn::jepsen {
 namespace {
 
-// Slow, lossy, rate-limited and reset links.
-
 using std::chrono::milliseconds;
+
+FaultRecord LinkFault(TortureCluster& cluster, std::optional<std::size_t> node, std::string detail) {
+  return {.node = node, .detail = std::move(detail), .heal = ThenHealLinks(cluster)};
+}
 
 // Applies `rules` to all links, or to those of one member.
 FaultRecord Degrade(TortureCluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
@@ -23,29 +25,40 @@ FaultRecord Degrade(TortureCluster& cluster, Rng& rng, const LinkRules& rules, s
       if (!only || from == *only || to == *only) cluster.network().SetLink(from, to, rules);
     }
   }
-  return {.node = only,
-          .detail = fmt::format("{}: {}", only ? fmt::format("n{}", *only + 1) : "all links", how)};
+  return LinkFault(cluster, only,
+                   fmt::format("{}: {}", only ? fmt::format("n{}", *only + 1) : "all links", how));
 }
 
-FaultRecord Slow(TortureCluster& cluster, Rng& rng) {
+std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
+  std::vector<std::size_t> nodes(count);
+  std::iota(nodes.begin(), nodes.end(), std::size_t{0});
+  for (std::size_t i = count; i > 1; --i) std::swap(nodes[i - 1], nodes[rng.Below(i)]);
+  return nodes;
+}
+
+}  // namespace
+
+// Slow, lossy, rate-limited and reset links.
+
+absl::StatusOr<FaultRecord> InjectSlowLinks(TortureCluster& cluster, Rng& rng) {
   const auto delay = static_cast<std::int64_t>(rng.Between(5, 150));
   return Degrade(cluster, rng, {.delay = milliseconds(delay), .jitter = milliseconds(delay)},
                  fmt::format("{} to {} ms each way", delay, 2 * delay));
 }
 
-FaultRecord Lossy(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectLossyLinks(TortureCluster& cluster, Rng& rng) {
   const std::uint64_t lost = rng.Between(5, 100);
   return Degrade(cluster, rng, {.delay = milliseconds(1), .loss = static_cast<double>(lost) / 1000},
                  fmt::format("{} of 1000 packets lost", lost));
 }
 
-FaultRecord Narrow(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectNarrowLinks(TortureCluster& cluster, Rng& rng) {
   const auto kilobytes = static_cast<std::int64_t>(rng.Between(20, 500));
   return Degrade(cluster, rng, {.bytes_per_second = kilobytes * 1000, .queue = milliseconds(500)},
                  fmt::format("{} kB/s", kilobytes));
 }
 
-FaultRecord Thin(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectThinLinks(TortureCluster& cluster, Rng& rng) {
   const auto megabits = static_cast<std::int64_t>(rng.Between(5, 20));
   const milliseconds delay(rng.Between(10, 40));
   FaultRecord record =
@@ -56,7 +69,7 @@ FaultRecord Thin(TortureCluster& cluster, Rng& rng) {
 }
 
 // The delay keeps messages in flight, so that a request can arrive while its response is lost.
-FaultRecord Resets(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectResetLinks(TortureCluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const std::uint64_t times = rng.Between(1, 5);
   for (std::uint64_t i = 0; i < times; ++i) {
@@ -65,46 +78,16 @@ FaultRecord Resets(TortureCluster& cluster, Rng& rng) {
     SetLinksOf(cluster, node, {.reset = true});
     Pause(milliseconds(20));
   }
-  if (rng.Chance(1, 2)) return FaultAt({node}, fmt::format("has {} resets, then no connections", times));
+  if (rng.Chance(1, 2))
+    return FaultAt({node}, fmt::format("has {} resets, then no connections", times), ThenHealLinks(cluster));
   SetLinksOf(cluster, node, {});
-  return FaultAt({node}, fmt::format("has {} resets", times));
+  return FaultAt({node}, fmt::format("has {} resets", times), ThenHealLinks(cluster));
 }
-
-template <FaultRecord (*degrade)(TortureCluster&, Rng&)>
-class BadLinks final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    return degrade(cluster, rng);
-  }
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.network().Heal();
-    return absl::OkStatus();
-  }
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakeSlowLinks() { return std::make_unique<BadLinks<Slow>>(); }
-std::unique_ptr<Nemesis> MakeLossyLinks() { return std::make_unique<BadLinks<Lossy>>(); }
-std::unique_ptr<Nemesis> MakeNarrowLinks() { return std::make_unique<BadLinks<Narrow>>(); }
-std::unique_ptr<Nemesis> MakeThinLinks() { return std::make_unique<BadLinks<Thin>>(); }
-std::unique_ptr<Nemesis> MakeResetLinks() { return std::make_unique<BadLinks<Resets>>(); }
-
-namespace {
 
 // Network partitions of several shapes. A cut link stops traffic silently.
 
-std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
-  std::vector<std::size_t> nodes(count);
-  std::iota(nodes.begin(), nodes.end(), std::size_t{0});
-  for (std::size_t i = count; i > 1; --i) std::swap(nodes[i - 1], nodes[rng.Below(i)]);
-  return nodes;
-}
-
-FaultRecord MultiNodeFault(std::string detail) { return {.node = std::nullopt, .detail = std::move(detail)}; }
-
 // A majority and a minority.
-FaultRecord Halves(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectPartitionHalves(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const auto middle = nodes.begin() + static_cast<std::ptrdiff_t>(nodes.size() / 2);
   const std::vector<std::size_t> few(nodes.begin(), middle);
@@ -112,19 +95,19 @@ FaultRecord Halves(TortureCluster& cluster, Rng& rng) {
   for (const std::size_t a : few) {
     for (const std::size_t b : many) CutBothWays(cluster, a, b);
   }
-  return MultiNodeFault(fmt::format("{} | {}", NamesOf(few), NamesOf(many)));
+  return LinkFault(cluster, std::nullopt, fmt::format("{} | {}", NamesOf(few), NamesOf(many)));
 }
 
-FaultRecord LeaderAlone(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectPartitionLeader(TortureCluster& cluster, Rng& rng) {
   const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
   const std::size_t alone = leader.ok() ? *leader : rng.Below(cluster.size());
   Isolate(cluster, alone);
-  return {.node = alone,
-          .detail = fmt::format("n{}, {}, alone", alone + 1, leader.ok() ? "the leader" : "no leader")};
+  return LinkFault(cluster, alone,
+                   fmt::format("n{}, {}, alone", alone + 1, leader.ok() ? "the leader" : "no leader"));
 }
 
 // One member can send but not receive, or the reverse.
-FaultRecord OneWay(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectPartitionOneWay(TortureCluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const bool inbound = rng.Chance(1, 2);
   for (std::size_t other = 0; other < cluster.size(); ++other) {
@@ -135,22 +118,22 @@ FaultRecord OneWay(TortureCluster& cluster, Rng& rng) {
       Cut(cluster, node, other);
     }
   }
-  return {.node = node,
-          .detail = fmt::format("n{} {}", node + 1, inbound ? "cannot receive" : "cannot send")};
+  return LinkFault(cluster, node,
+                   fmt::format("n{} {}", node + 1, inbound ? "cannot receive" : "cannot send"));
 }
 
 // Two separated halves, and one member that reaches both.
-FaultRecord Bridge(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectPartitionBridge(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t middle = nodes.size() / 2;  // The bridge.
   for (std::size_t a = 0; a < middle; ++a) {
     for (std::size_t b = middle + 1; b < nodes.size(); ++b) CutBothWays(cluster, nodes[a], nodes[b]);
   }
-  return MultiNodeFault(fmt::format("n{} bridges the two sides", nodes[middle] + 1));
+  return LinkFault(cluster, std::nullopt, fmt::format("n{} bridges the two sides", nodes[middle] + 1));
 }
 
 // Each of five members reaches only its two neighbours in a ring, and so a different majority.
-FaultRecord Ring(TortureCluster& cluster, Rng& rng) {
+absl::StatusOr<FaultRecord> InjectPartitionRing(TortureCluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t size = nodes.size();
   for (std::size_t a = 0; a < size; ++a) {
@@ -159,27 +142,7 @@ FaultRecord Ring(TortureCluster& cluster, Rng& rng) {
       if (!neighbours) CutBothWays(cluster, nodes[a], nodes[b]);
     }
   }
-  return MultiNodeFault(fmt::format("a ring of {}", NamesOf(nodes)));
+  return LinkFault(cluster, std::nullopt, fmt::format("a ring of {}", NamesOf(nodes)));
 }
-
-template <FaultRecord (*shape)(TortureCluster&, Rng&)>
-class Partition final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    return shape(cluster, rng);
-  }
-  absl::Status End(TortureCluster& cluster) override {
-    cluster.network().Heal();
-    return absl::OkStatus();
-  }
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakePartitionHalves() { return std::make_unique<Partition<Halves>>(); }
-std::unique_ptr<Nemesis> MakePartitionLeader() { return std::make_unique<Partition<LeaderAlone>>(); }
-std::unique_ptr<Nemesis> MakePartitionOneWay() { return std::make_unique<Partition<OneWay>>(); }
-std::unique_ptr<Nemesis> MakePartitionBridge() { return std::make_unique<Partition<Bridge>>(); }
-std::unique_ptr<Nemesis> MakePartitionRing() { return std::make_unique<Partition<Ring>>(); }
 
 }  // namespace cairn::jepsen

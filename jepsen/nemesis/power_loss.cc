@@ -15,22 +15,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kDrainTime{20};  // Lets system calls in flight finish.
 
-class PowerLoss final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    nodes_ = PickVictims(cluster, rng);
-    return CutPower(cluster, nodes_, rng);
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : nodes_) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-    return absl::OkStatus();
-  }
-
- private:
-  std::vector<std::size_t> nodes_;
-};
-
 }  // namespace
 
 absl::StatusOr<FaultRecord> CutPower(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
@@ -57,9 +41,12 @@ absl::StatusOr<FaultRecord> CutPower(TortureCluster& cluster, const std::vector<
     CAIRN_ASSIGN_OR_RETURN(const std::size_t here, writes[i]->DropSectors(rng));
     lost += here;
   }
-  return FaultAt(nodes, fmt::format("without power; {} unsynced sectors lost", lost));
+  return FaultAt(nodes, fmt::format("without power; {} unsynced sectors lost", lost),
+                 ThenStart(cluster, nodes));
 }
 
-std::unique_ptr<Nemesis> MakePowerLoss() { return std::make_unique<PowerLoss>(); }
+absl::StatusOr<FaultRecord> InjectPowerLoss(TortureCluster& cluster, Rng& rng) {
+  return CutPower(cluster, PickVictims(cluster, rng), rng);
+}
 
 }  // namespace cairn::jepsen

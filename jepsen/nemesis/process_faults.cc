@@ -8,55 +8,23 @@
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
-namespace {
 
 // Crashes members with SIGKILL.
-
-class Kill final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    killed_ = PickVictims(cluster, rng);
-    cluster.Kill(killed_);
-    return FaultAt(killed_, "killed");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : killed_) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-    return absl::OkStatus();
-  }
-
- private:
-  std::vector<std::size_t> killed_;
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakeKill() { return std::make_unique<Kill>(); }
-
-namespace {
+absl::StatusOr<FaultRecord> InjectKill(TortureCluster& cluster, Rng& rng) {
+  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
+  cluster.Kill(nodes);
+  return FaultAt(nodes, "killed", ThenStart(cluster, nodes));
+}
 
 // Pauses members with SIGSTOP, and resumes them with SIGCONT.
-
-class PauseProcess final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    paused_ = PickVictims(cluster, rng);
-    for (const std::size_t node : paused_) cluster.node(node).Signal(SIGSTOP);
-    return FaultAt(paused_, "paused");
-  }
-
-  absl::Status End(TortureCluster& cluster) override {
-    for (const std::size_t node : paused_) cluster.node(node).Signal(SIGCONT);
+absl::StatusOr<FaultRecord> InjectPause(TortureCluster& cluster, Rng& rng) {
+  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
+  for (const std::size_t node : nodes) cluster.node(node).Signal(SIGSTOP);
+  return FaultAt(nodes, "paused", [&cluster, nodes] {
+    for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
     return absl::OkStatus();
-  }
-
- private:
-  std::vector<std::size_t> paused_;
-};
-
-}  // namespace
-
-std::unique_ptr<Nemesis> MakePause() { return std::make_unique<PauseProcess>(); }
+  });
+}
 
 namespace {
 
@@ -75,62 +43,44 @@ absl::Status StopGracefully(ServerNode& node) {
                                          end.description(), kRestartTimeout.count()));
 }
 
-class Restart final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    node_ = PickVictim(cluster, rng);
-    ServerNode& node = cluster.node(node_);
-    if (!node.running()) return FaultAt({}, "no node to stop");
-    CAIRN_RETURN_IF_ERROR(StopGracefully(node));
-    return FaultAt({node_}, "stopped gracefully");
+absl::Status ReplaceServer(TortureCluster& cluster, std::size_t node, const std::string& server) {
+  CAIRN_RETURN_IF_ERROR(StopGracefully(cluster.node(node)));
+  // The first member should need a snapshot, because every possible sender runs the other binary.
+  if (node == 0) CAIRN_RETURN_IF_ERROR(cluster.RunFor(2 * kUntilLogIsReleased));
+  cluster.node(node).program().server = server;
+  CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+  return cluster.WaitAllServing(kRejoinTimeout);
+}
+
+// Returns what happened, for the fault's record.
+absl::StatusOr<std::string> ReplaceAll(TortureCluster& cluster, const std::string& server, Rng& rng) {
+  std::string detail;
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    CAIRN_RETURN_IF_ERROR(ReplaceServer(cluster, node, server));
+    // Each binary should lead the other one.
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kRejoinTimeout));
+    TransferLeadership(cluster, leader, node, kUpgradeStep);
+    detail += fmt::format("; after n{}, {}", node + 1, WriteBurst(cluster, 256 << 10, rng));
+    CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUpgradeStep));
+    CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kRejoinTimeout));
   }
-
-  absl::Status End(TortureCluster& cluster) override { return cluster.Start(node_); }
-
- private:
-  std::size_t node_ = 0;
-};
-
-class Upgrade final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    CAIRN_ASSIGN_OR_RETURN(const std::string up, ReplaceAll(cluster, cluster.options().upgrade_to, rng));
-    CAIRN_ASSIGN_OR_RETURN(const std::string back, ReplaceAll(cluster, cluster.options().server, rng));
-    return FaultRecord{.node = {}, .detail = fmt::format("upgraded{}; downgraded{}", up, back)};
-  }
-
-  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
-
- private:
-  // Returns what happened, for the fault's record.
-  static absl::StatusOr<std::string> ReplaceAll(TortureCluster& cluster, const std::string& server,
-                                                Rng& rng) {
-    std::string detail;
-    for (std::size_t node = 0; node < cluster.size(); ++node) {
-      CAIRN_RETURN_IF_ERROR(ReplaceServer(cluster, node, server));
-      // Each binary should lead the other one.
-      CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kRejoinTimeout));
-      TransferLeadership(cluster, leader, node, kUpgradeStep);
-      detail += fmt::format("; after n{}, {}", node + 1, WriteBurst(cluster, 256 << 10, rng));
-      CAIRN_RETURN_IF_ERROR(cluster.RunFor(kUpgradeStep));
-      CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kRejoinTimeout));
-    }
-    return detail;
-  }
-
-  static absl::Status ReplaceServer(TortureCluster& cluster, std::size_t node, const std::string& server) {
-    CAIRN_RETURN_IF_ERROR(StopGracefully(cluster.node(node)));
-    // The first member should need a snapshot, because every possible sender runs the other binary.
-    if (node == 0) CAIRN_RETURN_IF_ERROR(cluster.RunFor(2 * kUntilLogIsReleased));
-    cluster.node(node).program().server = server;
-    CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-    return cluster.WaitAllServing(kRejoinTimeout);
-  }
-};
+  return detail;
+}
 
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeRestart() { return std::make_unique<Restart>(); }
-std::unique_ptr<Nemesis> MakeUpgrade() { return std::make_unique<Upgrade>(); }
+absl::StatusOr<FaultRecord> InjectRestart(TortureCluster& cluster, Rng& rng) {
+  const std::size_t victim = PickVictim(cluster, rng);
+  ServerNode& node = cluster.node(victim);
+  if (!node.running()) return FaultAt({}, "no node to stop", ThenStart(cluster, {victim}));
+  CAIRN_RETURN_IF_ERROR(StopGracefully(node));
+  return FaultAt({victim}, "stopped gracefully", ThenStart(cluster, {victim}));
+}
+
+absl::StatusOr<FaultRecord> InjectUpgrade(TortureCluster& cluster, Rng& rng) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string up, ReplaceAll(cluster, cluster.options().upgrade_to, rng));
+  CAIRN_ASSIGN_OR_RETURN(const std::string back, ReplaceAll(cluster, cluster.options().server, rng));
+  return FaultRecord{.node = {}, .detail = fmt::format("upgraded{}; downgraded{}", up, back)};
+}
 
 }  // namespace cairn::jepsen

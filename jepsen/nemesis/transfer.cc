@@ -7,24 +7,6 @@
 #include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {
-namespace {
-
-class TransferNemesis final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
-    if (!leader.ok()) return FaultRecord{.node = std::nullopt, .detail = "there was no leader"};
-    const std::size_t to = PickOther(cluster, *leader, rng);
-    const bool moved = TransferLeadership(cluster, *leader, to, std::chrono::seconds(5));
-    return FaultRecord{.node = *leader,
-                       .detail = fmt::format(
-                           "n{} {} n{}", *leader + 1,
-                           moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
-  }
-  absl::Status End(TortureCluster& /*cluster*/) override { return absl::OkStatus(); }
-};
-
-}  // namespace
 
 bool TransferLeadership(TortureCluster& cluster, std::size_t from, std::size_t to,
                         std::chrono::milliseconds timeout) {
@@ -35,6 +17,23 @@ bool TransferLeadership(TortureCluster& cluster, std::size_t from, std::size_t t
                             .ok();
 }
 
-std::unique_ptr<Nemesis> MakeTransfer() { return std::make_unique<TransferNemesis>(); }
+std::optional<std::size_t> LeaderOtherThan(TortureCluster& cluster, std::optional<std::size_t> skipped) {
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    if (node == skipped) continue;
+    if (const auto status = cluster.StatusOf(node); status.ok() && IsLeader(*status)) return node;
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<FaultRecord> InjectTransfer(TortureCluster& cluster, Rng& rng) {
+  const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
+  if (!leader.ok()) return FaultRecord{.node = std::nullopt, .detail = "there was no leader"};
+  const std::size_t to = PickOther(cluster, *leader, rng);
+  const bool moved = TransferLeadership(cluster, *leader, to, std::chrono::seconds(5));
+  return FaultRecord{.node = *leader,
+                     .detail = fmt::format(
+                         "n{} {} n{}", *leader + 1,
+                         moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
+}
 
 }  // namespace cairn::jepsen

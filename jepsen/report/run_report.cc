@@ -61,7 +61,7 @@ bool ParseSummary(std::string_view line, OperationSummary& summary) {
   summary.error.clear();
   summary.end.reset();
   std::optional<Nanoseconds> start;
-  bool has_outcome = false;
+  std::optional<CallOutcome> outcome;
   JsonFields fields(line);
   while (fields.Next()) {
     const std::string_view name = fields.name();
@@ -70,14 +70,12 @@ bool ParseSummary(std::string_view line, OperationSummary& summary) {
     if (fields.kind() != JsonFields::Kind::kString) continue;
     if (name == "f") summary.f = fields.text();
     if (name == "error") summary.error = fields.text();
-    if (name != "outcome") continue;
-    has_outcome = fields.text() == "ok" || fields.text() == "fail" || fields.text() == "unknown";
-    summary.outcome = fields.text() == "ok"     ? CallOutcome::kOk
-                      : fields.text() == "fail" ? CallOutcome::kFail
-                                                : CallOutcome::kUnknown;
+    if (name == "outcome") outcome = OutcomeNamed(fields.text());
   }
-  if (!fields.error().empty() || summary.f.empty() || !start.has_value() || !has_outcome) return false;
+  if (!fields.error().empty() || summary.f.empty() || !start.has_value() || !outcome.has_value())
+    return false;
   summary.start = *start;
+  summary.outcome = *outcome;
   return !summary.end.has_value() || *summary.end >= summary.start;
 }
 

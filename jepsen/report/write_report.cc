@@ -33,11 +33,6 @@ std::string_view Name(CheckVerdict verdict) {
   return kNames[static_cast<std::size_t>(verdict)];
 }
 
-std::string_view Name(CallOutcome outcome) {
-  constexpr std::array<std::string_view, 3> kNames = {"ok", "fail", "unknown"};
-  return kNames[static_cast<std::size_t>(outcome)];
-}
-
 OrderedJson Micros(std::optional<Nanoseconds> time) {
   return time.has_value() ? OrderedJson((*time + 500) / 1000) : OrderedJson(nullptr);
 }
@@ -57,7 +52,7 @@ OrderedJson WitnessData(const Witness& witness) {
     operations.push_back({{"process", operation.process},
                           {"start", Micros(operation.start)},
                           {"end", Micros(operation.end)},
-                          {"outcome", Name(operation.outcome)},
+                          {"outcome", OutcomeName(operation.outcome)},
                           {"label", Label(operation, naming)},
                           {"words", DescribeOperation(operation)}});
   }

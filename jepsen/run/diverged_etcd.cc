@@ -18,14 +18,9 @@ constexpr std::chrono::milliseconds kDivergeTimeout{60'000};
 absl::Status ExpectDivergedKey(TortureCluster& cluster, std::size_t node, std::string_view expected) {
   kv::client::pb::RangeRequest request;
   request.set_key(kDivergedKey);
-  std::string value;
-  CAIRN_RETURN_IF_ERROR(cluster.Retry([&]() -> absl::Status {
-    CAIRN_ASSIGN_OR_RETURN(const auto response,
-                           cluster.client().caller().Call(kv::client::CallKind::kRead, {}, node, request,
-                                                          &kv::client::pb::KV::Stub::Range));
-    if (!response.kvs().empty()) value = response.kvs(0).value();
-    return absl::OkStatus();
-  }));
+  const auto read = [&] { return cluster.client().kv().GetAt(node, request); };
+  CAIRN_ASSIGN_OR_RETURN(const kv::client::pb::RangeResponse response, cluster.RetryForValue(read));
+  const std::string value = response.kvs().empty() ? "" : response.kvs(0).value();
   if (value == expected) return absl::OkStatus();
   return absl::InternalError(
       fmt::format("{} has \"{}\", not \"{}\"", cluster.node(node).config().name, value, expected));

@@ -109,7 +109,7 @@ absl::Status FaultSchedule::Begin(const NemesisKind& kind) {
   if (kind.layer == Layer::kDamage || kind.layer == Layer::kOldData) parts_.monitor.set_damage_expected(true);
   if (kind.layer == Layer::kNewCluster) parts_.monitor.SetNewClusterExpected(true);
   Rng rng(rng_.Next());  // How much a fault draws depends on timing, and must not shift the schedule.
-  Fault fault{.kind = &kind, .nemesis = kind.make(), .record = {}, .start = parts_.recorder.Now()};
+  Fault fault{.kind = &kind, .nemesis = MakeNemesis(kind), .record = {}, .start = parts_.recorder.Now()};
   absl::StatusOr<FaultRecord> record = fault.nemesis->Begin(parts_.cluster, rng);
   if (!record.ok()) {
     parts_.log.Write(kind.name, {.node = {}, .detail = std::string(MessageOf(record.status()))}, fault.start,

@@ -55,13 +55,7 @@ absl::Status FollowedEtcd::CompactNewWrites(Recorder& recorder) {
 }
 
 absl::Status FollowedEtcd::TryWrite(std::size_t node) {
-  kv::client::pb::DeleteRangeRequest request;
-  request.set_key("fence-probe");
-  return cluster_->client()
-      .caller()
-      .Call(kv::client::CallKind::kWrite, {.timeout = std::chrono::seconds(1)}, node, request,
-            &kv::client::pb::KV::Stub::DeleteRange)
-      .status();
+  return cluster_->TryWrite(node, {.timeout = std::chrono::seconds(1)});
 }
 
 absl::Status FollowedEtcd::WaitWritable() {

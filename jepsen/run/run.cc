@@ -16,7 +16,6 @@
 
 #include "jepsen/checker/analysis.h"
 #include "jepsen/checker/check_file.h"
-#include "jepsen/cluster/command.h"
 #include "jepsen/nemesis/managed/membership_observer.h"
 #include "jepsen/report/write_report.h"
 #include "jepsen/run/diverged_etcd.h"
@@ -68,7 +67,7 @@ class Torture {
  private:
   absl::StatusOr<std::unique_ptr<TortureCluster>> MakeCluster();
   void ChooseLinks();
-  absl::StatusOr<ServerSizes> ChooseSizes() const;
+  ServerSizes ChooseSizes() const;
   absl::Status StartCluster();
   absl::Status EnableAuth();
   absl::Status ReadVersion();
@@ -124,12 +123,9 @@ void Torture::ChooseLinks() {
   fmt::print(stderr, "links: {}\n", links_);
 }
 
-absl::StatusOr<ServerSizes> Torture::ChooseSizes() const {
+ServerSizes Torture::ChooseSizes() const {
   if (options_.fixed_sizes || options_.failover) return ServerSizes();
-  const ProcessOptions command{.command = {options_.server, "--help"}, .log = PathOf("help.txt")};
-  CAIRN_ASSIGN_OR_RETURN(const CommandResult help, RunCommand(command, kStartUp));
-  std::remove(command.log.c_str());
-  ServerSizes sizes = DrawServerSizes(options_.seed, help.output);
+  ServerSizes sizes = DrawServerSizes(options_.seed);
   // A server fits its files to a small volume, and tables of a few KiB would fill it with 100,000 files.
   if (fills_mib() > 0) sizes.environment.clear();
   return sizes;
@@ -167,7 +163,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
       .self_managed = options_.self_managed,
       .upgrade_to = options_.upgrade_to};
   if (options_.target == "cairn" && !cluster.bare) {
-    CAIRN_ASSIGN_OR_RETURN(const ServerSizes sizes, ChooseSizes());
+    const ServerSizes sizes = ChooseSizes();
     cluster.flags = sizes.flags;
     cluster.environment = sizes.environment;
     sizes_ = Describe(sizes);

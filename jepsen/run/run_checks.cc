@@ -39,25 +39,12 @@ void RunChecks::Add(std::string name, const absl::Status& status) {
   Add(std::move(name), status.ok() ? RunVerdict::kPass : bad, std::string(MessageOf(status)));
 }
 
-namespace {
-
-nlohmann::ordered_json WitnessOf(const HistoryVerdict& verdict) {
-  if (verdict.operations.empty()) return nullptr;
-  nlohmann::ordered_json operations = nlohmann::ordered_json::array();
-  for (const Operation& operation : verdict.operations) {
-    operations.push_back(ParseJson<nlohmann::ordered_json>(ToJson(operation)));
-  }
-  return {{"reason", verdict.explanation}, {"operations", std::move(operations)}, {"blame", verdict.blame}};
-}
-
-}  // namespace
-
 void RunChecks::Add(const HistoryVerdict& verdict) {
   RunVerdict run_verdict = RunVerdict::kVoid;
   if (verdict.validity == Validity::kValid) run_verdict = RunVerdict::kPass;
   if (verdict.validity == Validity::kInvalid) run_verdict = RunVerdict::kFail;
   Add(verdict.check, run_verdict, verdict.reason);
-  checks_.back().witness = WitnessOf(verdict);
+  checks_.back().witness = WitnessToJson(verdict);
 }
 
 RunVerdict RunChecks::run_verdict() const {
@@ -153,13 +140,7 @@ absl::Status CheckEqualDigests(TortureCluster& cluster) {
 
 absl::Status StopAll(TortureCluster& cluster) {
   absl::Status first;
-  for (std::size_t node = 0; node < cluster.servers(); ++node) {
-    if (!cluster.node(node).running()) continue;
-    const ExitStatus end = cluster.node(node).Stop(kStop);
-    if (!end.graceful() && first.ok()) {
-      first = absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
-    }
-  }
+  for (std::size_t node = 0; node < cluster.servers(); ++node) first.Update(cluster.Stop(node, kStop));
   return first;
 }
 

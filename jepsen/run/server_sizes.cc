@@ -9,7 +9,7 @@
 
 namespace cairn::jepsen {
 
-ServerSizes DrawServerSizes(std::uint64_t seed, std::string_view help) {
+ServerSizes DrawServerSizes(std::uint64_t seed) {
   Rng rng(~seed);  // Independent of the fault schedule.
   const auto draw = [&](std::initializer_list<int> values) {
     return values.begin()[rng.Below(values.size())];
@@ -22,8 +22,7 @@ ServerSizes DrawServerSizes(std::uint64_t seed, std::string_view help) {
     sizes.environment.push_back(fmt::format("CAIRN_TEST_TABLE_KIB={}", kib));
   if (const int kib = draw({0, 16, 64, 256, 1024}))
     sizes.environment.push_back(fmt::format("CAIRN_TEST_SEGMENT_KIB={}", kib));
-  if (help.find("--cores") != std::string_view::npos)
-    sizes.flags.push_back(fmt::format("--cores={}", rng.Between(1, 16)));
+  sizes.flags.push_back(fmt::format("--cores={}", rng.Between(1, 16)));
   return sizes;
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace cairn::jepsen {
@@ -13,8 +12,7 @@ struct ServerSizes {
   std::vector<std::string> environment = {};  // NAME=value
 };
 
-// `help` is the output of the server's --help. Flags that an older release lacks are left out.
-ServerSizes DrawServerSizes(std::uint64_t seed, std::string_view help);
+ServerSizes DrawServerSizes(std::uint64_t seed);
 
 // Formats the variables and flags in shell syntax.
 std::string Describe(const ServerSizes& sizes);

@@ -200,7 +200,7 @@ std::size_t LastCompleted(const std::vector<KeyOperation>& operations) {
                                   operations.begin());
 }
 
-// Checks one key for linearizability with the cheapest method that decides (docs/internals/checkers.md).
+// Checks one key for linearizability with the cheapest method that decides (docs/internals/torture.md).
 // Spends up to `shrink_time` minimizing a witness. An empty string as `initial` selects the append model.
 // REQUIRES: sorted by revision, if HasRevisions().
 KeyVerdict CheckKey(Operations operations, TextId initial, const TextPool& texts, Budget& budget,

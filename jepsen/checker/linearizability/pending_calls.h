@@ -81,8 +81,6 @@ class PendingCalls {
   // Required calls that must find a matching value before they complete.
   const Set& needing() const { return needing_; }
   const Set& optional() const { return optional_; }
-  // The calls invoked before `event`.
-  Set BegunBefore(std::uint32_t event) const;
   // The blind writes invoked before `event`.
   Set BlindBefore(std::uint32_t event) const;
 
@@ -135,17 +133,6 @@ SlotSet<kWords> PendingCalls<kWords>::BlindBefore(std::uint32_t event) const {
   Set set;
   for (const Pending& pending : blind_writes_) {
     if (pending.begun < event) set.Add(pending.slot);
-  }
-  return set;
-}
-
-template <std::size_t kWords>
-SlotSet<kWords> PendingCalls<kWords>::BegunBefore(std::uint32_t event) const {
-  Set set = BlindBefore(event);
-  for (const std::vector<Pending>* const list : {&observers_, &transitions_}) {
-    for (const Pending& pending : *list) {
-      if (pending.begun < event) set.Add(pending.slot);
-    }
   }
   return set;
 }

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t kNoGoal = ~std::uint32_t{0};
 
-// docs/internals/checkers.md defines states, covered writes and hidden writes.
+// docs/internals/torture.md defines states, covered writes and hidden writes.
 template <std::size_t kWords>
 class RegisterSearch {
  public:

@@ -22,7 +22,7 @@ struct RegisterResult {
 // Checks the calls for linearizability on a register that starts with any value of `initial`.
 //
 // Uses just-in-time linearization (Lowe, "Testing for linearizability", 2017): it keeps all possible states
-// and advances from completion to completion. docs/internals/checkers.md lists the reductions.
+// and advances from completion to completion. docs/internals/torture.md lists the reductions.
 //
 // Beyond `max_states`, the least promising states are discarded. Finding an order still proves validity, but
 // finding none is then kUndecided.

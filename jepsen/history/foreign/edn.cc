@@ -12,6 +12,21 @@ char Closing(char open) {
   return '}';
 }
 
+std::string EdnQuoted(std::string_view text) {
+  std::string quoted = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    if (c == '\n') {
+      quoted += "\\n";
+    } else if (c == '\r') {
+      quoted += "\\r";
+    } else {
+      quoted += c;
+    }
+  }
+  return quoted + '"';
+}
+
 }  // namespace
 
 const EdnValue* EdnValue::Find(std::string_view keyword) const {
@@ -159,21 +174,6 @@ bool EdnReader::ReadAfterHash(EdnValue& value, std::size_t depth) {
     return true;
   }
   return Read(value, depth + 1);
-}
-
-std::string EdnQuoted(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    if (c == '\n') {
-      quoted += "\\n";
-    } else if (c == '\r') {
-      quoted += "\\r";
-    } else {
-      quoted += c;
-    }
-  }
-  return quoted + '"';
 }
 
 std::string ToEdn(const EdnValue& value) {

@@ -71,6 +71,5 @@ class EdnReader {
 std::string ToEdn(const EdnValue& value);
 // Like ToEdn(), but a scalar has no quotes or colon.
 std::string TextOf(const EdnValue& value);
-std::string EdnQuoted(std::string_view text);
 
 }  // namespace cairn::jepsen

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <initializer_list>
 #include <utility>
@@ -16,58 +15,45 @@ namespace {
 
 using Kind = EdnValue::Kind;
 
-constexpr std::array<std::pair<std::string_view, JepsenModel>, 11> kNames = {{
-    {"etcd-register", JepsenModel::kEtcdRegister},
-    {"cas-register-0", JepsenModel::kCasRegister},
-    {"versioned-register", JepsenModel::kVersionedRegister},
-    {"kv-append", JepsenModel::kAppend},
-    {"mutex", JepsenModel::kMutex},
-    {"set", JepsenModel::kSet},
-    {"unordered-queue", JepsenModel::kQueue},
-    {"bank", JepsenModel::kBank},
-    {"list-append", JepsenModel::kListAppend},
-    {"rw-register", JepsenModel::kRegisterTxns},
-    {"multi-register-0", JepsenModel::kCasRegisterTxns},
-}};
+// A client invokes with [nil value], since only the response has the version.
+bool IsVersioned(const EdnValue& value) { return value.IsPair() && value.items[0].kind == Kind::kNil; }
 
 }  // namespace
 
 std::optional<JepsenModel> JepsenModelNamed(std::string_view name) {
-  for (const auto& [known, model] : kNames) {
-    if (known == name) return model;
-  }
+  if (name == "etcd-register") return JepsenModel::kEtcdRegister;
+  if (name == "cas-register-0") return JepsenModel::kCasRegister;
+  if (name == "kv-append") return JepsenModel::kAppend;
   return std::nullopt;
 }
 
 void JepsenShape::Observe(const JepsenEvent& event) {
+  f_.insert(event.f);
+  const EdnValue& value = event.value;
   if (event.type != "invoke") {
     ++completions_;
-    if (event.f == "read" && event.type == "ok") {
-      const EdnValue& value = has_tuples() && event.value.IsPair() ? event.value.items[1] : event.value;
-      reads_lists_ = reads_lists_ || value.kind == Kind::kList;
-    }
-  } else {
-    has_invocations_ = true;
-    tuples_ = tuples_ && event.value.IsPair();
-    // In a tuple the key precedes the argument: [k nil], or [k [from to]].
-    if (tuples_ && event.f != "write" && event.f != "add") {
-      const EdnValue& argument = event.value.items[1];
-      versions_ =
-          versions_ || (event.f == "read" && argument.IsPair() && argument.items[0].kind == Kind::kNil);
-      needs_key_ = needs_key_ || (event.f == "cas" ? argument.IsPair() : argument.kind == Kind::kNil);
-    }
+    const Kind kind = has_tuples() && value.IsPair() ? value.items[1].kind : value.kind;
+    if (event.f == "read" && event.type == "ok" && (kind == Kind::kList || kind == Kind::kMap))
+      reads_collections_ = true;
+    return;
   }
-  if (event.f == "txn") {
-    ObserveTransaction(event.value);
-  } else {
-    f_.insert(event.f);
+  has_invocations_ = true;
+  if (event.f == "read" || event.f == "write")
+    versions_ = versions_ || IsVersioned(value) || (value.IsPair() && IsVersioned(value.items[1]));
+  tuples_ = tuples_ && value.IsPair();
+  // In a tuple the key precedes the argument: [k nil], or [k [from to]].
+  if (tuples_ && event.f != "write") {
+    const EdnValue& argument = value.items[1];
+    needs_key_ = needs_key_ || (event.f == "cas" ? argument.IsPair() : argument.kind == Kind::kNil);
   }
 }
 
-void JepsenShape::ObserveTransaction(const EdnValue& ops) {
-  for (const EdnValue& op : ops.items) {
-    f_.insert("txn " + (op.items.empty() ? ToEdn(op) : op.items[0].text));
-  }
+absl::Status JepsenShape::CheckValues() const {
+  if (versions_) return absl::InvalidArgumentError("no model fits a history of [version value] pairs");
+  // A register holds a collection only after a write of one.
+  if (reads_collections_ && f_.size() == 1)
+    return absl::InvalidArgumentError("no model fits a history that only reads sets, lists or maps");
+  return absl::OkStatus();
 }
 
 absl::StatusOr<JepsenModel> JepsenShape::model() const {
@@ -76,22 +62,12 @@ absl::StatusOr<JepsenModel> JepsenShape::model() const {
       return std::find(names.begin(), names.end(), f) != names.end();
     });
   };
-  if (only({"add", "read"}) && reads_lists_ && !versions_) return JepsenModel::kSet;
-  if (only({"read", "write", "cas"}) && versions_) return JepsenModel::kVersionedRegister;
   if (only({"read", "write", "cas", "delete"})) return JepsenModel::kCasRegister;
   if (only({"get", "put", "append"})) return JepsenModel::kAppend;
   if (only({"get", "put", "cas", "delete"})) return JepsenModel::kCasRegister;
-  if (only({"acquire", "release"})) return JepsenModel::kMutex;
-  if (only({"enqueue", "dequeue", "drain"})) return JepsenModel::kQueue;
-  if (only({"transfer", "read"})) return JepsenModel::kBank;
-  if (only({"txn r", "txn w"})) return JepsenModel::kRegisterTxns;
-  if (only({"txn r", "txn append"})) return JepsenModel::kListAppend;
-  if (only({"txn read", "txn write"})) return JepsenModel::kCasRegisterTxns;
   return absl::InvalidArgumentError(
       fmt::format("no model fits a history of {}; supported are registers (read, write, cas, "
-                  "delete), texts (get, put, append), a mutex (acquire, release), sets (add, read), a bank "
-                  "(transfer, read), queues (enqueue, "
-                  "dequeue, drain) and transactions (txn) of [:r :w] or [:r :append]",
+                  "delete) and texts (get, put, append)",
                   JoinText(f_, ", ")));
 }
 

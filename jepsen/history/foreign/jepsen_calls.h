@@ -17,17 +17,9 @@ namespace cairn::jepsen {
 
 // The model under test. It defines the meaning of the events, but Jepsen's files do not record it.
 enum class JepsenModel : std::uint8_t {
-  kEtcdRegister,       // Starts empty. A failed CAS found another value; a nil read found none.
-  kCasRegister,        // Starts at 0. Failed operations and nil reads are ignored.
-  kVersionedRegister,  // Starts empty. Values are [version value]; nil reads are ignored.
-  kAppend,             // Keys start as empty strings; get, put, append.
-  kMutex,              // acquire and release, which must alternate.
-  kSet,                // add an element, read all.
-  kQueue,              // enqueue, dequeue, drain; in any order.
-  kBank,               // transfer, and read all accounts.
-  kListAppend,         // txn: [:append k v] and [:r k [v ...]]. Lists start empty.
-  kRegisterTxns,       // txn: [:w k v] and [:r k v]. Registers start empty.
-  kCasRegisterTxns,    // txn: [:write k v] and [:read k v]. Registers are as in kCasRegister.
+  kEtcdRegister,  // Starts empty. A failed CAS found another value; a nil read found none.
+  kCasRegister,   // Starts at 0. Failed operations and nil reads are ignored.
+  kAppend,        // Keys start as empty strings; get, put, append.
 };
 
 // Parses the value of --model.
@@ -38,23 +30,23 @@ class JepsenShape {
  public:
   void Observe(const JepsenEvent& event);
 
+  // Rejects the values of versioned registers, sets and banks, which the models would misread.
+  absl::Status CheckValues() const;
   // Returns InvalidArgument if no model fits.
   absl::StatusOr<JepsenModel> model() const;
   // Whether values are the [key value] tuples of jepsen.independent.
-  bool has_tuples() const { return tuples_ && (needs_key_ || versions_); }
+  bool has_tuples() const { return tuples_ && needs_key_; }
   // Whether the history lacks invocations.
   bool only_completions() const { return completions_ > 0 && !has_invocations_; }
   std::int64_t completions() const { return completions_; }
   bool is_empty() const { return f_.empty(); }
 
  private:
-  void ObserveTransaction(const EdnValue& ops);
-
-  std::set<std::string> f_;  // All :f names; "txn r" and the like for transaction steps.
-  bool reads_lists_ = false;
+  std::set<std::string> f_;  // All :f names.
+  bool reads_collections_ = false;
   bool tuples_ = true;      // Every invocation's value is a pair.
   bool needs_key_ = false;  // Some pair can only be a [key value] tuple.
-  bool versions_ = false;   // A read was invoked with [key [nil nil]].
+  bool versions_ = false;   // A read or write was invoked with [nil value], alone or in a tuple.
   bool has_invocations_ = false;
   std::int64_t completions_ = 0;
 };

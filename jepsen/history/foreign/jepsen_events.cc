@@ -104,7 +104,7 @@ absl::StatusOr<JepsenEvent> EventOf(const EdnValue& item) {
   std::from_chars(time.data(), time.data() + time.size(), event.time);
   const EdnValue* const error = item.Find("error");
   event.error = error != nullptr && error->kind != EdnValue::Kind::kNil;
-  // Transaction histories sometimes omit :f.
+  // Transaction histories sometimes omit :f, and their rejection should name it.
   if (event.f.empty() && event.value.kind == EdnValue::Kind::kList) event.f = "txn";
   return event;
 }

@@ -109,10 +109,8 @@ absl::StatusOr<pb::RangeResponse> ReadMarker(TortureCluster& cluster, std::size_
   pb::RangeRequest request;
   request.set_key(kSecondHistoryKey);
   request.set_serializable(true);
-  return cluster.client_for(node).caller().Call(
-      kv::client::CallKind::kRead,
-      {.timeout = std::chrono::seconds(1), .dial_timeout = std::chrono::milliseconds(200)}, node, request,
-      &pb::KV::Stub::Range);
+  return cluster.client_for(node).kv().GetAt(
+      node, request, {.timeout = std::chrono::seconds(1), .dial_timeout = std::chrono::milliseconds(200)});
 }
 
 // The survivors are reachable, so the empty members must refuse to serve.
@@ -240,16 +238,13 @@ class SplitHistory final : public LostMajority {
   // Returns the side's cluster ID.
   static absl::StatusOr<std::uint64_t> CheckSide(TortureCluster& cluster,
                                                  const std::vector<std::size_t>& nodes, int markers) {
-    absl::StatusOr<pb::RangeResponse> marker;
+    pb::RangeResponse marker;
     for (const std::size_t node : nodes) {
-      CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
-        marker = ReadMarker(cluster, node);
-        return marker.status();
-      }));
-      if (marker->kvs_size() != markers)
+      CAIRN_ASSIGN_OR_RETURN(marker, cluster.RetryForValue([&] { return ReadMarker(cluster, node); }));
+      if (marker.kvs_size() != markers)
         return absl::DataLossError(fmt::format("n{} has taken the data of the other history", node + 1));
     }
-    return marker->header().cluster_id();
+    return marker.header().cluster_id();
   }
 
   bool old_copies_ = false;
@@ -264,21 +259,6 @@ namespace {
 
 // All members crash, and a minority returns. It must serve what it had applied, from its own files.
 
-// The majority returns later.
-class TotalCrash final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const Casualties casualties = DrawCasualties(cluster, rng);
-    // A member that has just started may lose all that it has applied since.
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(kMaxRollback));
-    CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));
-    FaultRecord record = FaultAt(casualties.survivors, "returned first after a crash of all");
-    CAIRN_ASSIGN_OR_RETURN(record.snapshots, SnapshotSurvivors(cluster, casualties));
-    return record;
-  }
-  absl::Status End(TortureCluster& cluster) override { return cluster.StartAll(); }
-};
-
 class LostQuorum final : public LostMajority {
   absl::StatusOr<FaultRecord> Inject(TortureCluster& cluster, const Casualties& casualties,
                                      Rng& rng) override {
@@ -289,7 +269,18 @@ class LostQuorum final : public LostMajority {
 
 }  // namespace
 
-std::unique_ptr<Nemesis> MakeTotalCrash() { return std::make_unique<TotalCrash>(); }
 std::unique_ptr<Nemesis> MakeLostQuorum() { return std::make_unique<LostQuorum>(); }
+
+// As LostQuorum, but the majority returns later.
+absl::StatusOr<FaultRecord> InjectTotalCrash(TortureCluster& cluster, Rng& rng) {
+  const Casualties casualties = DrawCasualties(cluster, rng);
+  // A member that has just started may lose all that it has applied since.
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(kMaxRollback));
+  CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));
+  FaultRecord record = FaultAt(casualties.survivors, "returned first after a crash of all",
+                               [&cluster] { return cluster.StartAll(); });
+  CAIRN_ASSIGN_OR_RETURN(record.snapshots, SnapshotSurvivors(cluster, casualties));
+  return record;
+}
 
 }  // namespace cairn::jepsen

@@ -60,31 +60,27 @@ class OldVolume final : public Nemesis {
   bool replace_ = false;
 };
 
-// A majority returns on old copies while the rest is reachable. Nothing that the rest had applied may be
-// lost.
-class OldMajority final : public Nemesis {
- public:
-  absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
-    const Casualties casualties = DrawCasualties(cluster, rng);
-    for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node));
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(std::chrono::milliseconds(rng.Below(3000))));
-    CAIRN_RETURN_IF_ERROR(HideAll(cluster));
-    CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));
-    CAIRN_RETURN_IF_ERROR(StopAndUnhideAll(cluster));
-    for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(PutVolumeBack(cluster.node(node)));
-    for (const std::size_t node : casualties.survivors) {
-      CAIRN_RETURN_IF_ERROR(cluster.Start(node));
-      CAIRN_RETURN_IF_ERROR(cluster.Retry([&] { return cluster.StatusOf(node).status(); }));
-    }
-    CAIRN_RETURN_IF_ERROR(cluster.StartAll());
-    return FaultAt(casualties.lost, "run on older copies of their volumes");
-  }
-  absl::Status End(TortureCluster& cluster) override { return cluster.WaitAllServing(kDisasterTimeout); }
-};
-
 }  // namespace
 
 std::unique_ptr<Nemesis> MakeOldVolume() { return std::make_unique<OldVolume>(); }
-std::unique_ptr<Nemesis> MakeOldMajority() { return std::make_unique<OldMajority>(); }
+
+// A majority returns on old copies while the rest is reachable. Nothing that the rest had applied may be
+// lost.
+absl::StatusOr<FaultRecord> InjectOldMajority(TortureCluster& cluster, Rng& rng) {
+  const Casualties casualties = DrawCasualties(cluster, rng);
+  for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(SaveVolume(cluster, node));
+  CAIRN_RETURN_IF_ERROR(cluster.RunFor(std::chrono::milliseconds(rng.Below(3000))));
+  CAIRN_RETURN_IF_ERROR(HideAll(cluster));
+  CAIRN_RETURN_IF_ERROR(CrashAll(cluster, rng));
+  CAIRN_RETURN_IF_ERROR(StopAndUnhideAll(cluster));
+  for (const std::size_t node : casualties.lost) CAIRN_RETURN_IF_ERROR(PutVolumeBack(cluster.node(node)));
+  for (const std::size_t node : casualties.survivors) {
+    CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+    CAIRN_RETURN_IF_ERROR(cluster.Retry([&] { return cluster.StatusOf(node).status(); }));
+  }
+  CAIRN_RETURN_IF_ERROR(cluster.StartAll());
+  return FaultAt(casualties.lost, "run on older copies of their volumes",
+                 [&cluster] { return cluster.WaitAllServing(kDisasterTimeout); });
+}
 
 }  // namespace cairn::jepsen

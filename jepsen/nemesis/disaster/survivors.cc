@@ -11,16 +11,6 @@
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
-namespace {
-
-absl::Status StopMember(TortureCluster& cluster, std::size_t node) {
-  if (!cluster.node(node).running()) return absl::OkStatus();
-  const ExitStatus end = cluster.node(node).Stop(kDisasterTimeout);
-  if (end.graceful()) return absl::OkStatus();
-  return absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
-}
-
-}  // namespace
 
 Casualties DrawCasualties(TortureCluster& cluster, Rng& rng) {
   Casualties casualties;
@@ -33,7 +23,7 @@ Casualties DrawCasualties(TortureCluster& cluster, Rng& rng) {
 
 absl::Status HideAll(TortureCluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
-    CAIRN_RETURN_IF_ERROR(StopMember(cluster, node));
+    CAIRN_RETURN_IF_ERROR(cluster.Stop(node, kDisasterTimeout));
     cluster.node(node).set_hidden(true);
     CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     CAIRN_RETURN_IF_ERROR(cluster.WaitServing(node, kDisasterTimeout));
@@ -44,7 +34,7 @@ absl::Status HideAll(TortureCluster& cluster) {
 
 absl::Status StopAndUnhideAll(TortureCluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
-    CAIRN_RETURN_IF_ERROR(StopMember(cluster, node));
+    CAIRN_RETURN_IF_ERROR(cluster.Stop(node, kDisasterTimeout));
     cluster.node(node).set_hidden(false);
   }
   return absl::OkStatus();
@@ -77,13 +67,8 @@ absl::StatusOr<std::vector<SavedSnapshot>> SnapshotSurvivors(TortureCluster& clu
 }
 
 absl::StatusOr<std::int64_t> RevisionAt(TortureCluster& cluster, std::size_t node) {
-  std::int64_t revision = 0;
-  CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
-    const auto status = cluster.StatusOf(node);
-    if (status.ok()) revision = status->header().revision();
-    return status.status();
-  }));
-  return revision;
+  CAIRN_ASSIGN_OR_RETURN(const auto status, cluster.RetryForValue([&] { return cluster.StatusOf(node); }));
+  return status.header().revision();
 }
 
 absl::StatusOr<std::int64_t> StartAsNewCluster(TortureCluster& cluster, std::size_t survivor) {
@@ -99,14 +84,7 @@ absl::StatusOr<std::int64_t> StartAsNewCluster(TortureCluster& cluster, std::siz
 }
 
 absl::Status AwaitWrite(TortureCluster& cluster, std::size_t node) {
-  kv::client::pb::DeleteRangeRequest request;
-  request.set_key("absent");  // So it creates no revision.
-  return cluster.Retry([&] {
-    return cluster.client_for(node)
-        .caller()
-        .Call(kv::client::CallKind::kWrite, {}, node, request, &kv::client::pb::KV::Stub::DeleteRange)
-        .status();
-  });
+  return cluster.Retry([&] { return cluster.TryWrite(node); });
 }
 
 absl::Status AwaitWritesWithout(TortureCluster& cluster, std::size_t node) {

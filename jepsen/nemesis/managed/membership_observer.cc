@@ -150,11 +150,9 @@ void MembershipObserver::KeepOnly(std::size_t survivor) {
 
 absl::Status MembershipObserver::Resize(std::size_t size) {
   size_ = size;
-  absl::StatusOr<v1::ResizeResponse> response;
-  CAIRN_RETURN_IF_ERROR(cluster_.Retry([&] {
-    response = cluster_.client().cluster().Resize(static_cast<std::uint32_t>(size));
-    return Annotate(response.status(), fmt::format("cannot resize to {}", size));
-  }));
+  const auto response = cluster_.RetryForValue(
+      [&] { return cluster_.client().cluster().Resize(static_cast<std::uint32_t>(size)); });
+  CAIRN_RETURN_IF_ERROR(Annotate(response.status(), fmt::format("cannot resize to {}", size)));
   return AddSample(*response);
 }
 

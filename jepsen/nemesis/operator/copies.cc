@@ -103,16 +103,13 @@ class RestoredBackup final : public OperatorFault {
   }
 
   static absl::StatusOr<Outsider> StartDrill(TortureCluster& cluster, std::size_t source) {
-    absl::StatusOr<SavedSnapshot> backup;
-    CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
-      backup = SaveSnapshot(cluster, source);
-      return backup.status();
-    }));
+    const auto save = [&] { return SaveSnapshot(cluster, source); };
+    CAIRN_ASSIGN_OR_RETURN(const SavedSnapshot backup, cluster.RetryForValue(save));
     CAIRN_ASSIGN_OR_RETURN(Outsider drill, MakeOutsider(cluster, source, "drill", "drill"));
     const std::string url = drill.node->config().peer_url();
     const std::vector<std::string> restore = {"snapshot",
                                               "restore",
-                                              backup->path,
+                                              backup.path,
                                               "--data-dir=" + drill.node->data(),
                                               "--name=drill",
                                               "--initial-cluster=drill=" + url,
@@ -124,11 +121,8 @@ class RestoredBackup final : public OperatorFault {
   }
 
   static absl::Status CheckDrillIsAlone(TortureCluster& cluster, const Outsider& drill) {
-    absl::StatusOr<kv::client::pb::MemberListResponse> list;
-    CAIRN_RETURN_IF_ERROR(cluster.Retry([&] {
-      list = drill.client->cluster().MemberList();
-      return Annotate(list.status(), "the drill does not serve");
-    }));
+    const auto list = cluster.RetryForValue([&] { return drill.client->cluster().MemberList(); });
+    CAIRN_RETURN_IF_ERROR(Annotate(list.status(), "the drill does not serve"));
     if (list->members_size() == 1) return absl::OkStatus();
     return absl::DataLossError("the drill has admitted a member: " + list->ShortDebugString());
   }

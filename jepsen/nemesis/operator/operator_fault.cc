@@ -233,14 +233,10 @@ absl::Status OperatorFault::AwaitOwnDirectory(std::size_t node) {
 absl::Status OperatorFault::CheckServesOwnCluster(std::size_t node) {
   pb::RangeRequest request;
   request.set_key(kOutsiderKey);
-  absl::StatusOr<pb::RangeResponse> found;
-  CAIRN_RETURN_IF_ERROR(cluster_->Retry([&] {
-    found = cluster_->client().caller().Call(kv::client::CallKind::kRead, {}, node, request,
-                                             &pb::KV::Stub::Range);
-    return found.status();
-  }));
-  CAIRN_RETURN_IF_ERROR(CheckClusterId(node, found->header().cluster_id()));  // Poll() may have missed it.
-  if (found->kvs().empty()) return absl::OkStatus();
+  const auto read = [&] { return cluster_->client().kv().GetAt(node, request); };
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found, cluster_->RetryForValue(read));
+  CAIRN_RETURN_IF_ERROR(CheckClusterId(node, found.header().cluster_id()));  // Poll() may have missed it.
+  if (found.kvs().empty()) return absl::OkStatus();
   return absl::DataLossError(fmt::format("n{} has a key that an outsider's client wrote", node + 1));
 }
 

@@ -12,7 +12,6 @@ namespace cairn::torture {
 namespace {
 
 using ::testing::HasSubstr;
-using ::testing::Not;
 
 struct Outcome {
   int code;
@@ -142,13 +141,6 @@ TEST(Check, SavedFormsGetTheVerdictOfTheCleanFile) {
   }
 }
 
-TEST(Convert, SavedFormsGiveTheSameOutput) {
-  const std::string expected = Execute(Convert, {Path(Lines({kPut}))}).out;
-  ASSERT_NE(expected, "");
-  for (const std::string& form : SavedForms(Lines({kPut})))
-    EXPECT_EQ(Execute(Convert, {Path(form)}).out, expected);
-}
-
 TEST(Check, ACrlfAcrossTwoReadsIsOneLineEnd) {
   EXPECT_THAT(CheckContent(std::string((1 << 20) - 1, ' ').append("\r\nhello")).err, HasSubstr("line 2: "));
 }
@@ -202,6 +194,13 @@ TEST(Check, AnEdnRegisterStartsAtZeroByDefault) {
   EXPECT_EQ(CheckContent("[]").code, kPassed);
 }
 
+TEST(Check, NamingAModelDoesNotMakeAnotherKindARegister) {
+  for (const char* history :
+       {"[0 :invoke :read [8 [nil nil]]]\n[0 :ok :read [8 [2 3]]]", "[0 :invoke :acquire nil]"}) {
+    EXPECT_EQ(CheckContent(history, {"--model", "cas-register-0"}).code, kUndecided) << history;
+  }
+}
+
 TEST(Check, AppendsConcatenate) {
   const auto both = [](const std::string& f, const std::string& key, const std::string& value) {
     const std::string begin = "{:process 0, :type :";
@@ -214,19 +213,6 @@ TEST(Check, AppendsConcatenate) {
   EXPECT_EQ(CheckContent(append + both("get", "1", "xx")).code, kFailed);
 }
 
-TEST(Convert, PreservesTheVerdict) {
-  for (const bool right : {true, false}) {
-    const std::string lost =
-        R"({"process":3,"f":"put","start":1,"end":null,"outcome":"unknown","key":"a","value":"5"})";
-    const Outcome converted =
-        Execute(Convert, {Path(Lines({kPut, GetOf(right ? "\"5\"" : "\"7\"", 3), lost}))});
-    ASSERT_EQ(converted.code, kPassed) << converted.err;
-    EXPECT_THAT(converted.out,
-                HasSubstr("{:process 0, :type :invoke, :f :write, :value 1, :time 0, :key \"a\"}"));
-    EXPECT_EQ(CheckContent(converted.out, {"--model", "etcd-register"}).code, right ? kPassed : kFailed);
-  }
-}
-
 TEST(Check, HeaderRevisionsAreComparedAcrossWorkloads) {
   const std::string mixed = R"({"cairn_history":1,"workload":"mixed","nodes":3,"seed":7}
 {"process":0,"f":"put","start":1,"end":2,"outcome":"ok","node":1,"revision":2,"workload":"register","key":"a","value":"1"}
@@ -237,37 +223,6 @@ TEST(Check, HeaderRevisionsAreComparedAcrossWorkloads) {
       R"({"process":2,"f":"rollback","start":3,"end":3,"outcome":"ok","node":1,"since":0,"workload":"serializable"})";
   EXPECT_EQ(CheckContent(mixed + crash).code, kPassed);
   EXPECT_THAT(CheckContent(mixed + kPut).err, HasSubstr("line 4: an operation of a mixed history needs"));
-}
-
-TEST(Convert, AMixedHistoryNeedsAWorkloadName) {
-  const std::string mixed =
-      "{\"cairn_history\":1,\"workload\":\"mixed\",\"nodes\":3,\"seed\":7}\n"
-      R"({"process":0,"f":"put","start":0,"end":2,"outcome":"ok","workload":"register","key":"a","value":"1"})"
-      "\n"
-      R"({"process":1,"f":"txn","start":0,"end":2,"outcome":"ok","workload":"list-append","ops":[["append","x",1]]})"
-      "\n";
-  const std::string path = Path(mixed);
-  const Outcome rejected = Execute(Convert, {path});
-  EXPECT_EQ(rejected.code, kUndecided);
-  EXPECT_THAT(rejected.err, HasSubstr("--workload: list-append, register"));
-  const Outcome converted = Execute(Convert, {path, "--workload", "register"});
-  EXPECT_EQ(converted.code, kPassed) << converted.err;
-  EXPECT_THAT(converted.out, HasSubstr(":f :write"));
-  EXPECT_THAT(converted.out, Not(HasSubstr(":txn")));
-}
-
-TEST(Convert, TransactionsUseEllesNotation) {
-  const std::string append =
-      "{\"cairn_history\":1,\"workload\":\"list-append\",\"nodes\":3,\"seed\":7}\n"
-      R"({"process":0,"f":"txn","start":0,"end":2,"outcome":"ok","ops":[["append","x",1],["read","y",[]]]})"
-      "\n"
-      R"({"process":1,"f":"txn","start":5,"end":7,"outcome":"ok","ops":[["read","x",)";
-  for (const bool right : {true, false}) {
-    const Outcome converted = Execute(Convert, {Path(append + (right ? "[1]" : "null") + "]]}\n")});
-    EXPECT_THAT(converted.out,
-                HasSubstr(":type :invoke, :f :txn, :value [[:append \"x\" 1] [:r \"y\" nil]]"));
-    EXPECT_EQ(CheckContent(converted.out).code, right ? kPassed : kFailed) << converted.out;
-  }
 }
 
 }  // namespace

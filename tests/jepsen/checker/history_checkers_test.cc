@@ -220,6 +220,17 @@ TEST(HistoryCheckers, ReadMembers) {
   EXPECT_EQ(CheckMemberHistory(of_etcd).validity, Validity::kValid);
 }
 
+TEST(HistoryCheckers, AValidVerdictNamesWhatWasNotChecked) {
+  const std::string_view add =
+      R"({"process":1,"f":"add","start":1,"end":2,"outcome":"ok","set":"s","element":7})";
+  const std::string_view read =
+      R"({"process":1,"f":"read","start":3,"end":4,"outcome":"ok","set":"s","elements":[7]})";
+  const HistoryVerdict unread = CheckSetHistory(Lines({add}));
+  EXPECT_EQ(unread.validity, Validity::kValid);
+  EXPECT_THAT(unread.reason, HasSubstr("added after the last read"));
+  EXPECT_EQ(CheckSetHistory(Lines({add, read})).reason, "");
+}
+
 TEST(HistoryCheckers, AHistoryWithoutItsFieldsIsNotDecided) {
   const HistoryVerdict verdict =
       CheckSetHistory(Lines({R"({"process":1,"f":"add","start":0,"end":2,"outcome":"ok","set":"s"})"}));

@@ -107,67 +107,26 @@ TEST(JepsenHistories, OperationsMayBeRecordsOrLists) {
   EXPECT_EQ(VerdictFor(list + "2]"), "illegal");
 }
 
-TEST(JepsenHistories, AValueMayComeWithItsVersion) {
-  const std::string written =
-      "0 invoke write [8 [nil 1]]\n0 ok write [8 [1 1]]\n0 invoke cas [8 [nil [1 3]]]\n0 ok cas [8 [2 [1 "
-      "3]]]\n"
-      "1 invoke read [8 [nil nil]]\n1 ok read ";
-  EXPECT_EQ(VerdictFor(Maps(written + "[8 [2 3]]")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(written + "[8 [3 3]]")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(written + "[8 [2 1]]")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(written + "[8 [nil nil]]\n0 invoke write [8 [nil 1]]\n0 ok write [8 [4 1]]")),
-            "illegal");
+TEST(JepsenHistories, OtherKindsAreNotReadAsRegisters) {
+  for (const char* events : {
+           "0 invoke read [8 [nil nil]]\n0 ok read [8 [2 3]]",
+           "0 invoke write [8 [nil 1]]\n0 ok write [8 [1 1]]",
+           "0 invoke read [nil nil]\n0 ok read [2 3]",
+           "0 invoke acquire nil\n0 ok acquire nil",
+           "0 invoke add 4\n0 ok add 4\n0 invoke read nil\n0 ok read #{4}",
+           "0 invoke read nil\n0 ok read #{}",
+           "0 invoke read nil\n0 ok read {0 10, 1 10}",
+           "0 invoke enqueue 1\n0 ok enqueue 1",
+           "0 invoke txn [[:r 8 nil]]\n0 ok txn [[:r 8 [1]]]",
+       }) {
+    EXPECT_THAT(VerdictFor(Maps(events)), HasSubstr("no model fits a history")) << events;
+  }
 }
 
 TEST(JepsenHistories, ADeleteMayFindNoKey) {
   EXPECT_EQ(VerdictFor(
                 "0\t:invoke\t:delete\tnil\n0\t:ok\t:delete\tnil\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\tnil"),
             "legal");
-}
-
-TEST(JepsenHistories, AMutexHasOneHolder) {
-  const std::string held = "0 invoke acquire nil\n0 ok acquire nil\n1 invoke acquire nil\n";
-  EXPECT_EQ(VerdictFor(Maps(held + "1 fail acquire nil")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(held + "1 info acquire nil")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(held + "1 ok acquire nil")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(held + "0 invoke release nil\n1 ok acquire nil")), "legal");
-  EXPECT_EQ(VerdictFor(Maps("0 invoke release nil\n0 ok release nil")), "illegal");
-}
-
-TEST(JepsenHistories, ASetContainsItsAddedElements) {
-  const std::string added =
-      "0 invoke add 4\n0 ok add 4\n1 invoke add 5\n1 info add 5\n2 invoke read nil\n2 ok read ";
-  EXPECT_EQ(VerdictFor(Maps(added + "#{4}")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(added + "#{5 4}")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(added + "#{5}")), "illegal");
-}
-
-TEST(JepsenHistories, AQueueGivesEachElementOnce) {
-  const std::string two =
-      "0 invoke enqueue 1\n0 ok enqueue 1\n0 invoke enqueue 2\n0 info enqueue 2\n1 invoke dequeue nil\n";
-  EXPECT_EQ(VerdictFor(Maps(two + "1 ok dequeue 2")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(two + "1 ok dequeue 3")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(two + "1 ok dequeue 1\n1 invoke drain nil\n1 ok drain [1]")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(two + "1 ok dequeue 1\n1 invoke drain nil\n1 ok drain []")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(two + "1 ok dequeue 2\n1 invoke drain nil\n1 ok drain []")), "illegal");
-}
-
-TEST(JepsenHistories, ABankKeepsItsTotal) {
-  const std::string read =
-      "0 invoke transfer {:from 0, :to 1, :amount 5}\n0 info transfer :timeout\n1 invoke read nil\n"
-      "1 ok read {0 10, 1 10}\n1 invoke read nil\n1 ok read ";
-  EXPECT_EQ(VerdictFor(Maps(read + "{0 5, 1 15}")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(read + "{0 5, 1 10}")), "illegal");
-  EXPECT_EQ(VerdictFor(Maps(read + "{0 -5, 1 25}")), "illegal");
-}
-
-TEST(JepsenHistories, TransactionsOnLists) {
-  const std::string append = "0 invoke txn [[:append 8 1] [:r 9 nil]]\n0 ok txn [[:append 8 1] [:r 9 nil]]\n";
-  const std::string read = "1 invoke txn [[:r 8 nil]]\n1 ok txn [[:r 8 ";
-  EXPECT_EQ(VerdictFor(Maps(append + read + "[1]]]")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(append + read + "nil]]")), "illegal");
-  // Neither who nor what is told: they came one after the other, and all of them are transactions.
-  EXPECT_EQ(VerdictFor("{:type :invoke :value [[:r 8 nil]]}\n{:type :ok :value [[:r 8 [1]]]}"), "illegal");
 }
 
 TEST(JepsenHistories, ATrailingNulByteIsAnError) {
@@ -186,30 +145,14 @@ TEST(JepsenHistories, AnExplanationUsesTheFilesTimestamps) {
   EXPECT_EQ(verdicts->front().operations[0].start, 1500000000);
 }
 
-TEST(JepsenHistories, TransactionsOnRegisters) {
-  const std::string write = "0 invoke txn [[:w :x 1] [:w :y 1]]\n0 ok txn [[:w :x 1] [:w :y 1]]\n";
-  EXPECT_EQ(
-      VerdictFor(Maps(write + "1 invoke txn [[:r :x nil] [:r :y nil]]\n1 ok txn [[:r :x 1] [:r :y 1]]")),
-      "legal");
-  EXPECT_EQ(
-      VerdictFor(Maps(write + "1 invoke txn [[:r :x nil] [:r :y nil]]\n1 ok txn [[:r :x 1] [:r :y nil]]")),
-      "illegal");
-  // With these names they begin with 0, and nil says nothing.
-  const std::string read = "1 invoke txn [[:read :x nil] [:read :y nil]]\n1 ok txn ";
-  EXPECT_EQ(VerdictFor(Maps(read + "[[:read :x 0] [:read :y nil]]")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(read + "[[:read :x 1] [:read :y nil]]")), "illegal");
-}
-
 TEST(JepsenHistories, OperationsWithoutInvocationsAreConcurrent) {
-  const std::string skew = "0 ok txn [[:r :x nil] [:w :y 1]]\n0 ok txn ";
-  EXPECT_EQ(VerdictFor(Maps("0 ok txn [[:r :x 1]]\n0 ok txn [[:w :x 1]]")), "legal");
-  EXPECT_EQ(VerdictFor(Maps(skew + "[[:r :y nil] [:w :x 1]]")), "illegal");
+  EXPECT_EQ(VerdictFor(Maps("0 ok read 1\n0 ok write 1")), "legal");
+  EXPECT_EQ(VerdictFor(Maps("0 ok read 2\n0 ok write 1")), "illegal");
 }
 
 TEST(JepsenHistories, UnknownOperationsAreNamed) {
   EXPECT_THAT(VerdictFor(Maps("0 invoke poll 1\n0 ok poll 1")), HasSubstr("no model fits a history of poll"));
-  EXPECT_THAT(VerdictFor(Maps("0 invoke txn [[:append 8 :a]]")),
-              HasSubstr("an element has to be an integer, not :a"));
+  EXPECT_THAT(VerdictFor("{:type :invoke :value [[:r 8 nil]]}"), HasSubstr("no model fits a history of txn"));
 }
 
 }  // namespace

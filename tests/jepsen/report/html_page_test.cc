@@ -26,6 +26,11 @@ TEST(HtmlPage, EscapesAllContent) {
   }
 }
 
+TEST(HtmlPage, FillsEveryPlaceholder) {
+  const PageFiles files{.html = kPageFiles.html, .css = "css", .js = "js"};
+  EXPECT_EQ(Count(HtmlPage(files, "title", "text", nlohmann::ordered_json::object()), "{{"), 0U);
+}
+
 TEST(HtmlPage, EmbeddedDataRoundTrips) {
   const nlohmann::ordered_json data = {{"key", "</script> \xe2\x80\xa8 {{title}}"}};
   const std::string page = HtmlPage(kPageFiles, "title", "text", data);

@@ -7,13 +7,10 @@
 namespace cairn::jepsen {
 namespace {
 
-TEST(ServerSizes, CoresAreDrawnOnlyForAServerThatHasTheFlag) {
+TEST(ServerSizes, EveryNumberOfCoresIsDrawn) {
   std::set<std::string> drawn;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    ServerSizes sizes = DrawServerSizes(seed, "  --cores N");
-    drawn.insert(sizes.flags.back());
-    sizes.flags.pop_back();
-    EXPECT_EQ(Describe(sizes), Describe(DrawServerSizes(seed, "  --name NAME")));
+    drawn.insert(DrawServerSizes(seed).flags.back());
   }
   EXPECT_EQ(drawn.size(), 16U);
   EXPECT_TRUE(drawn.contains("--cores=1"));
