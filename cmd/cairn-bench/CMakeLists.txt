@@ -4,7 +4,7 @@ cairn_page_files(cmd/cairn-bench/report/page_files.h cairn::bench
   cmd/cairn-bench/report/latency_chart.js cmd/cairn-bench/report/page.js)
 
 cairn_library(cairn_bench_parts
-  SOURCES compare/bench_target.cc compare/compare_report.cc compare/comparison.cc compare/goals.cc compare/load_driver.cc
+  SOURCES compare/bench_target.cc compare/compare_report.cc compare/comparison.cc compare/load_driver.cc
           compare/loads.cc compare/run_compare.cc compare/runner.cc compare/scoped_directory.cc
           compare/trials/failover.cc compare/trials/go_client.cc compare/trials/kubernetes.cc compare/trials/lease_expiry.cc
           compare/trials/maintenance.cc compare/trials/neighbors.cc compare/trials/restart.cc compare/trials/secure.cc
@@ -12,7 +12,6 @@ cairn_library(cairn_bench_parts
           load/connections.cc load/grant_leases.cc load/load_loop.cc load/load_options.cc load/load_stats.cc load/load_thread.cc
           load/measure.cc load/process_usage.cc load/rate_search.cc load/watcher_group.cc load/workload.cc
           kubernetes/control_plane.cc
-          echo/echo_server.cc
           operation/kinds.cc operation/kubernetes.cc operation/kv.cc operation/lease.cc operation/put_pipeline.cc
           operation/watch.cc
           report/html_report.cc report/json_report.cc report/text_report.cc

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <openssl/crypto.h>
 
-#include <array>
 #include <cstdio>
 #include <string_view>
 
@@ -16,24 +15,11 @@
 namespace cairn::bench {
 namespace {
 
-struct Subcommand {
-  std::string_view name;
-  std::string_view summary;
-  int (*run)(int argc, char** argv);
-};
-
-// Subcommands other than the operations in kinds.h.
-constexpr std::array kSubcommands = {
-    Subcommand{"echo", "run the echo baseline: a gRPC server that stores nothing", RunEcho},
-    Subcommand{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
-};
-
 void PrintHelp(std::FILE* out) {
   fmt::print(out, "cairn-bench VERB [OPTIONS]; 'cairn-bench VERB --help' says more.\n\n");
   for (const OperationKind& kind : OperationKinds())
     fmt::print(out, "  {:<10} {}\n", kind.name, kind.summary);
-  for (const Subcommand& subcommand : kSubcommands)
-    fmt::print(out, "  {:<10} {}\n", subcommand.name, subcommand.summary);
+  fmt::print(out, "  {:<10} {}\n", "compare", "measure cairn and etcd side by side");
 }
 
 int Main(int argc, char** argv) {
@@ -46,9 +32,7 @@ int Main(int argc, char** argv) {
   for (const OperationKind& kind : OperationKinds()) {
     if (kind.name == name) return RunLoad(kind, argc - 1, argv + 1);
   }
-  for (const Subcommand& subcommand : kSubcommands) {
-    if (subcommand.name == name) return subcommand.run(argc - 1, argv + 1);
-  }
+  if (name == "compare") return RunCompare(argc - 1, argv + 1);
   if (name == "--version") {
     fmt::print("cairn-bench {} ({})\n", CAIRN_VERSION, cairn::BuildCommit());
     return kOk;

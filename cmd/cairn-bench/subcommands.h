@@ -11,7 +11,6 @@ inline constexpr int kUsage = 2;
 
 // Entry points of the subcommands. argv[0] is the subcommand's name.
 int RunLoad(const OperationKind& kind, int argc, char** argv);
-int RunEcho(int argc, char** argv);
 int RunCompare(int argc, char** argv);
 
 }  // namespace cairn::bench

@@ -3,44 +3,52 @@
 #include <absl/status/statusor.h>
 
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "cmd/cairn-bench/compare/compare_options.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/operation/operation.h"
 #include "jepsen/cluster/cluster.h"
 #include "kv/client/endpoint.h"
 
 namespace cairn::bench {
 
-enum class BenchTarget { kEcho, kCairnSingle, kEtcdSingle, kCairn, kEtcd };
+enum class BenchTarget { kCairnSingle, kEtcdSingle, kCairn, kEtcd };
 
-// The systems under test, in measurement order.
-std::span<const BenchTarget> BenchTargets();
 std::string_view NameOf(BenchTarget target);
+std::size_t MembersOf(BenchTarget target);
 
 // The first line of `server --version`; of etcd only the number. Leaves a file in `directory`.
 absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory);
 
-// Owns the server processes of one target, which start without data.
+// Owns the server processes of one target and their data.
 class Servers {
  public:
-  virtual ~Servers() = default;
+  Servers(ScopedDirectory data, std::unique_ptr<jepsen::TortureCluster> cluster, std::size_t leader);
+
   // The leader comes first, so that it gets the same number of connections in every target.
-  virtual const std::vector<kv::client::Endpoint>& endpoints() const = 0;
-  // Restarts the leader gracefully. Returns the time from its start to the first linearizable read. REQUIRES:
-  // the target stores data.
-  virtual absl::StatusOr<Clock::duration> Restart() = 0;
+  const std::vector<kv::client::Endpoint>& endpoints() const { return endpoints_; }
+  jepsen::TortureCluster& cluster() { return *cluster_; }
+  const std::string& directory() const { return data_.path(); }
+  // Restarts the leader gracefully. Returns the time from its start to the first linearizable read.
+  absl::StatusOr<Clock::duration> Restart();
+
+ private:
+  const ScopedDirectory data_;  // Declared first, so that it is removed after the servers have ended.
+  const std::unique_ptr<jepsen::TortureCluster> cluster_;
+  const std::size_t leader_;
+  std::vector<kv::client::Endpoint> endpoints_;
 };
 
-// Returns once all servers are serving. REQUIRES: `directory` exists and is empty. Main thread only: the
-// processes die with the thread that started them.
+// Starts servers without data in a new subdirectory of `directory`, and returns once all are serving. Main
+// thread only: the processes die with the thread that started them.
 absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const CompareOptions& options,
                                                       const std::string& directory);
 
-// Like StartServers(), but exposes the cluster. Its quota does not limit any load.
+// Like StartServers(), but of any size and in `directory` itself. The cluster's quota does not limit any
+// load.
 absl::StatusOr<std::unique_ptr<jepsen::TortureCluster>> StartCluster(const std::string& server,
                                                                      std::size_t nodes,
                                                                      const CompareOptions& options,

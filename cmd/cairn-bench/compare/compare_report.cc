@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <string_view>
 #include <vector>
 
 #include "cmd/cairn-bench/compare/comparison.h"
-#include "cmd/cairn-bench/compare/goals.h"
 #include "cmd/cairn-bench/report/html_report.h"
 #include "cmd/cairn-bench/report/text_report.h"
 #include "raft/base/status.h"
@@ -17,6 +18,12 @@ namespace {
 
 constexpr double kMaxExternalCpu = 0.1;
 constexpr double kMaxSpread = 0.2;
+
+// False if the target fell behind the request rate in any round. Its latency then reflects the queue length
+// and is not comparable.
+bool ReachedRate(const std::vector<Measurement>& rounds) {
+  return std::ranges::all_of(rounds, &Measurement::ReachedRate);
+}
 
 // Describes the load whose rate varies most between rounds; empty if within the limit.
 std::string VarianceWarning(const BenchComparison& comparison) {
@@ -57,11 +64,6 @@ std::vector<std::string> ComparisonWarnings(const BenchComparison& comparison) {
         fmt::format("there are fewer rounds than wanted: {}", MessageOf(comparison.rounds_status)));
   }
   for (const absl::Status& status : comparison.failed_trials) warnings.emplace_back(MessageOf(status));
-  if (comparison.secure) {
-    warnings.emplace_back(
-        "cairn and etcd used mutual TLS and authentication, but the echo baseline and the goals are those "
-        "for plaintext");
-  }
   if (comparison.in_memory) {
     warnings.push_back(
         "the data were in memory, where a write is durable at once: name a folder on a disk with --data");
@@ -101,61 +103,113 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array kLoads = {ComparedLoad::kPut,
-                               ComparedLoad::kPutOneClient,
-                               ComparedLoad::kPutPaced,
-                               ComparedLoad::kPipeline,
-                               ComparedLoad::kTxn,
-                               ComparedLoad::kPutTxnBaseline,
-                               ComparedLoad::kGet,
-                               ComparedLoad::kGetSerializable,
-                               ComparedLoad::kRange,
-                               ComparedLoad::kWatchMany,
-                               ComparedLoad::kWatchOften,
-                               ComparedLoad::kFillMany,
-                               ComparedLoad::kPutWithoutMaintenance,
-                               ComparedLoad::kPutDuringMaintenance,
-                               ComparedLoad::kPutSmall,
-                               ComparedLoad::kPutGrown,
-                               ComparedLoad::kKubernetes,
-                               ComparedLoad::kNodeLeases,
-                               ComparedLoad::kPutInSession,
-                               ComparedLoad::kPutWithoutSession,
-                               ComparedLoad::kPutSecure,
-                               ComparedLoad::kPutPlain,
-                               ComparedLoad::kQuietBesideLargePuts,
-                               ComparedLoad::kQuietBesideSmallPuts,
-                               ComparedLoad::kQuietBesideRanges,
-                               ComparedLoad::kPutPeak,
-                               ComparedLoad::kGetPeak,
-                               ComparedLoad::kPutLowRate,
-                               ComparedLoad::kNodeLeasesSustained,
-                               ComparedLoad::kPutFirstPart,
-                               ComparedLoad::kPutLastPart,
-                               ComparedLoad::kPutLargeStore};
-
-std::string FormatMetric(double value, Metric metric) {
-  switch (metric) {
-    case Metric::kRate:
-      return fmt::format("{:.0f}/s", value);
-    case Metric::kP50:
-    case Metric::kP99:
-    case Metric::kP999:
-      return fmt::format("{:.2f} ms", value);
-    case Metric::kServerCpu:
-      return fmt::format("{:.1f} µs", value);
-    case Metric::kPeakMemory:
-      return fmt::format("{:.0f} MiB", value);
-    case Metric::kDiskRatio:
-    case Metric::kClientShare:
-      return fmt::format("{:.2f}", value);
-    case Metric::kMemory:
-      break;
-  }
-  return fmt::format("{:.0f} MB", value);
+double MillisAt(const Measurement& round, double quantile) {
+  return MicrosAt(round.total.latencies, quantile) / 1000;
 }
 
-std::string FormatRatio(double value) { return fmt::format("{:.{}f}", value, value < 100 ? 2 : 0); }
+double MemoryMegabytes(const Measurement& round) {
+  double megabytes = 0;
+  for (const ServerUsage& server : round.servers)
+    megabytes += static_cast<double>(server.anonymous_bytes) / 1e6;
+  return megabytes;
+}
+
+double PeakMebibytes(const Measurement& round) {
+  std::int64_t bytes = 0;
+  for (const ServerUsage& server : round.servers) bytes = std::max(bytes, server.peak_bytes);
+  return static_cast<double>(bytes) / (1 << 20);
+}
+
+struct Metric {
+  std::string_view name;
+  std::string_view format;
+  double (*of)(const Measurement& round);  // Returns 0 if unknown, as for a process that cannot be inspected.
+};
+
+constexpr Metric kRateMetric{"throughput", "{:.0f}/s",
+                             [](const Measurement& round) { return round.PerSecond(); }};
+constexpr Metric kP50Metric{"p50", "{:.2f} ms",
+                            [](const Measurement& round) { return MillisAt(round, 0.5); }};
+constexpr Metric kP99Metric{"p99", "{:.2f} ms",
+                            [](const Measurement& round) { return MillisAt(round, 0.99); }};
+constexpr Metric kCpuMetric{"server CPU", "{:.1f} µs", [](const Measurement& round) {
+                              return round.CpuPerOperation(round.ServerCpuSeconds());
+                            }};
+constexpr Metric kMemoryMetric{"memory", "{:.0f} MB", MemoryMegabytes};
+constexpr Metric kPeakMetric{"peak memory", "{:.0f} MiB", PeakMebibytes};
+constexpr Metric kDiskMetric{"disk ÷ live data", "{:.2f}",
+                             [](const Measurement& round) { return round.disk_per_live_byte; }};
+
+std::vector<Metric> MetricsOf(ComparedLoad load) {
+  switch (load) {
+    case ComparedLoad::kFillMany:
+      return {kRateMetric, kP50Metric, kP99Metric, kCpuMetric, kMemoryMetric};
+    case ComparedLoad::kPutLargeStore:
+      return {kRateMetric, kP50Metric, kP99Metric, kCpuMetric, kPeakMetric, kDiskMetric};
+    case ComparedLoad::kFirstRead:
+      return {kP50Metric, kMemoryMetric};
+    case ComparedLoad::kFirstPage:
+    case ComparedLoad::kLeasesExpired:
+      return {kP50Metric};
+    case ComparedLoad::kLeaderKilled:
+    case ComparedLoad::kLeaderFrozen:
+      return {kP50Metric, kP99Metric};
+    case ComparedLoad::kGoClient:  // etcdctl reports only its rate.
+      return {kRateMetric};
+    default:
+      return {kRateMetric, kP50Metric, kP99Metric, kCpuMetric};
+  }
+}
+
+// One value for each round; empty unless every round has one.
+std::vector<double> RoundValues(const BenchComparison& comparison, const BenchComparison::Key& key,
+                                const Metric& metric) {
+  const auto found = comparison.measurements.find(key);
+  if (found == comparison.measurements.end()) return {};
+  std::vector<double> values;
+  for (const Measurement& round : found->second) {
+    if (values.emplace_back(metric.of(round)) <= 0) return {};
+  }
+  return values;
+}
+
+std::string MedianText(const std::vector<double>& values, const Metric& metric) {
+  if (values.empty()) return "–";
+  return fmt::format(fmt::runtime(metric.format), Summarize(values).median);
+}
+
+// Appends a row for each metric that either server has. `setup` completes the row's label.
+void AddFigures(const BenchComparison& comparison, const BenchComparison::Key& of_cairn,
+                const BenchComparison::Key& of_etcd, std::string_view setup, Json& figures) {
+  for (const Metric& metric : MetricsOf(of_cairn.second)) {
+    const std::vector<double> ours = RoundValues(comparison, of_cairn, metric);
+    const std::vector<double> theirs = RoundValues(comparison, of_etcd, metric);
+    if (ours.empty() && theirs.empty()) continue;
+    std::string ratio = "–";
+    // A failed trial can leave one server with fewer rounds.
+    if (ours.size() == theirs.size() && ReachedRate(comparison.measurements.at(of_etcd))) {
+      const RoundStats rounds = Ratio(ours, theirs);
+      ratio = fmt::format("{:.2f} ({:.2f} to {:.2f})", rounds.median, rounds.lowest, rounds.highest);
+    }
+    figures.push_back({{"label", fmt::format("{}, {}", metric.name, setup)},
+                       {"cairn", MedianText(ours, metric)},
+                       {"etcd", MedianText(theirs, metric)},
+                       {"ratio", ratio}});
+  }
+}
+
+Json FiguresOf(const BenchComparison& comparison, ComparedLoad load) {
+  Json figures = Json::array();
+  if (load == ComparedLoad::kPipeline) {  // etcd has no pipelining.
+    AddFigures(comparison, {BenchTarget::kCairn, load}, {BenchTarget::kEtcd, ComparedLoad::kPut},
+               "etcd’s are unary", figures);
+    return figures;
+  }
+  AddFigures(comparison, {BenchTarget::kCairn, load}, {BenchTarget::kEtcd, load}, "three nodes", figures);
+  AddFigures(comparison, {BenchTarget::kCairnSingle, load}, {BenchTarget::kEtcdSingle, load}, "one node",
+             figures);
+  return figures;
+}
 
 // Returns the round with the median rate. Per-metric medians would mix values of different rounds.
 const Measurement& MedianRound(const std::vector<Measurement>& measurements) {
@@ -167,55 +221,14 @@ const Measurement& MedianRound(const std::vector<Measurement>& measurements) {
 
 std::vector<NamedRun> RunsOf(const BenchComparison& comparison, ComparedLoad load) {
   std::vector<NamedRun> runs;
-  for (const BenchTarget target : {BenchTarget::kCairn, BenchTarget::kEtcd, BenchTarget::kEcho,
-                                   BenchTarget::kCairnSingle, BenchTarget::kEtcdSingle}) {
+  for (const BenchTarget target :
+       {BenchTarget::kCairn, BenchTarget::kEtcd, BenchTarget::kCairnSingle, BenchTarget::kEtcdSingle}) {
     const auto found = comparison.measurements.find({target, load});
     if (found == comparison.measurements.end()) continue;
+    if (found->second.front().options.operation.empty()) continue;  // Only a load has curves.
     runs.push_back({.name = std::string(NameOf(target)), .measurement = &MedianRound(found->second)});
   }
   return runs;
-}
-
-std::string LoadText(const BenchComparison& comparison, ComparedLoad load) {
-  const std::vector<NamedRun> runs = RunsOf(comparison, load);
-  if (runs.empty()) return {};
-  std::string text = fmt::format("{}\n", NameOf(load));
-  for (const NamedRun& run : runs) {
-    const auto value = [&run](Metric metric) {
-      return FormatMetric(ValueOf(*run.measurement, metric), metric);
-    };
-    text += fmt::format("  {:<20} {:>10}   p50 {:>10}   p99 {:>10}   server CPU {:>9}\n", run.name,
-                        value(Metric::kRate), value(Metric::kP50), value(Metric::kP99),
-                        value(Metric::kServerCpu));
-  }
-  return text + "\n";
-}
-
-std::string Headline(const std::vector<GoalResult>& results) {
-  if (results.empty()) return "Nothing could be compared";
-  const auto reached = std::ranges::count(results, true, &GoalResult::reached);
-  std::string goals = fmt::format("{} of {} goals are reached", reached, results.size());
-  const GoalResult& puts = results.front();
-  if (puts.goal != &Goals().front()) return goals;
-  return fmt::format("cairn writes {:.2f} times as much as etcd; {}", puts.ratio.median, goals);
-}
-
-Json GoalResultData(const GoalResult& result) {
-  const Goal& goal = *result.goal;
-  const RoundStats& ratio = result.ratio;
-  const char* const sign = goal.aim < goal.threshold ? "≤" : "≥";
-  return {{"name", goal.name},
-          {"label", goal.name},
-          {"ours", FormatMetric(result.ours, goal.metric)},
-          {"theirs", goal.theirs ? FormatMetric(result.theirs, goal.metric) : "–"},
-          {"ratio", ratio.median},
-          {"ratio_text", FormatRatio(ratio.median)},
-          {"range", fmt::format("{} – {}", FormatRatio(ratio.lowest), FormatRatio(ratio.highest))},
-          {"least", goal.threshold},
-          {"least_text", fmt::format("{} {}", sign, goal.threshold)},
-          {"aim", goal.aim},
-          {"aim_text", fmt::format("{} {}", sign, goal.aim)},
-          {"reached", result.reached}};
 }
 
 // Every measurement as numbers, by load and target, for scripts that compute their own statistics.
@@ -224,16 +237,17 @@ Json RoundsData(const BenchComparison& comparison) {
   for (const auto& [key, measurements] : comparison.measurements) {
     Json& rounds = data[std::string(NameOf(key.second))][std::string(NameOf(key.first))];
     for (const Measurement& round : measurements) {
+      const double server_cpu = round.ServerCpuSeconds();
       rounds.push_back({{"per_second", round.PerSecond()},
                         {"reached_rate", round.ReachedRate()},
                         {"errors", round.total.errors},
-                        {"p50_ms", ValueOf(round, Metric::kP50)},
-                        {"p99_ms", ValueOf(round, Metric::kP99)},
+                        {"p50_ms", kP50Metric.of(round)},
+                        {"p99_ms", kP99Metric.of(round)},
                         {"max_ms", static_cast<double>(round.total.latencies.max()) / 1e6},
-                        {"server_cpu_us", ValueOf(round, Metric::kServerCpu)},
-                        {"client_cpu_share", ValueOf(round, Metric::kClientShare)},
-                        {"memory_mb", ValueOf(round, Metric::kMemory)},
-                        {"peak_memory_mib", ValueOf(round, Metric::kPeakMemory)},
+                        {"server_cpu_us", kCpuMetric.of(round)},
+                        {"client_cpu_share", server_cpu > 0 ? round.cpu_seconds / server_cpu : 0.0},
+                        {"memory_mb", MemoryMegabytes(round)},
+                        {"peak_memory_mib", PeakMebibytes(round)},
                         {"disk_per_live_byte", round.disk_per_live_byte}});
     }
   }
@@ -242,50 +256,48 @@ Json RoundsData(const BenchComparison& comparison) {
 
 }  // namespace
 
-std::string CompareText(const BenchComparison& comparison) {
-  std::string text;
-  for (const ComparedLoad load : kLoads) text += LoadText(comparison, load);
-  text += fmt::format("etcd version: {}\n\n", comparison.etcd_version);
-  text += fmt::format("{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}\n", "", "cairn", "baseline", "ratio",
-                      "rounds", "at least", "aim");
-  for (const GoalResult& result : EvaluateGoals(comparison)) {
-    const Goal& goal = *result.goal;
-    text += fmt::format(
-        "{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}  {}\n", goal.name,
-        FormatMetric(result.ours, goal.metric), goal.theirs ? FormatMetric(result.theirs, goal.metric) : "",
-        FormatRatio(result.ratio.median),
-        fmt::format("{} to {}", FormatRatio(result.ratio.lowest), FormatRatio(result.ratio.highest)),
-        goal.threshold, goal.aim, result.reached ? "reached" : "missed");
+std::string CompareText(const Json& data) {
+  const auto field = [](const Json& object, const char* key) { return object.at(key).get<std::string>(); };
+  std::string text = fmt::format("{}\n\n{:<32} {:>12} {:>12}   cairn ÷ etcd (range of rounds)\n",
+                                 field(data, "headline"), "", "cairn", "etcd");
+  for (const Json& load : data.at("loads")) {
+    text += fmt::format("{}\n", field(load, "name"));
+    for (const Json& row : load.at("figures")) {
+      text += fmt::format("  {:<30} {:>12} {:>12}   {}\n", field(row, "label"), field(row, "cairn"),
+                          field(row, "etcd"), field(row, "ratio"));
+    }
+    text += '\n';
   }
-  for (const std::string& warning : ComparisonWarnings(comparison))
-    text += fmt::format("\nWarning: {}.\n", warning);
+  text += fmt::format("etcd version: {}\n", field(data, "etcd_version"));
+  for (const Json& warning : data.at("warnings"))
+    text += fmt::format("\nWarning: {}.\n", warning.get<std::string>());
   return text;
 }
 
 Json CompareData(const BenchComparison& comparison) {
-  const std::vector<GoalResult> results = EvaluateGoals(comparison);
-  Json goals = Json::array();
-  for (const GoalResult& result : results) goals.push_back(GoalResultData(result));
+  std::set<ComparedLoad> measured;
+  for (const auto& [key, measurements] : comparison.measurements) measured.insert(key.second);
   Json loads = Json::array();
-  for (const ComparedLoad load : kLoads) {
-    const std::vector<NamedRun> runs = RunsOf(comparison, load);
-    if (!runs.empty()) loads.push_back(LoadData(std::string(NameOf(load)), runs));
+  for (const ComparedLoad load : measured) {
+    loads.push_back(LoadData(std::string(NameOf(load)), RunsOf(comparison, load)));
+    loads.back()["figures"] = FiguresOf(comparison, load);
   }
   std::vector<std::string> failures;
   for (const absl::Status& status : comparison.failed_trials) failures.emplace_back(MessageOf(status));
-  return {{"headline", Headline(results)},
-          {"ran",
-           "The same client, machine and disk for all, one after the other in several rounds; every write is "
-           "durable before it is acknowledged. “echo” responds at once and stores nothing: the cost of a "
-           "call to a server of the gRPC library. etcd version: " +
-               comparison.etcd_version + "."},
-          {"etcd_version", comparison.etcd_version},
-          {"secure", comparison.secure},
-          {"warnings", ComparisonWarnings(comparison)},
-          {"goals", goals},
-          {"loads", loads},
-          {"rounds", RoundsData(comparison)},
-          {"failed_trials", failures}};
+  return {
+      {"headline",
+       comparison.secure ? "cairn beside etcd, with mutual TLS and authentication" : "cairn beside etcd"},
+      {"ran",
+       "The same client, machine and disk for all, one after the other in several rounds; every write is "
+       "durable before it is acknowledged. A figure is the median of the rounds, and a ratio is taken within "
+       "each round. A curve shows the round with the median throughput. etcd version: " +
+           comparison.etcd_version + "."},
+      {"etcd_version", comparison.etcd_version},
+      {"secure", comparison.secure},
+      {"warnings", ComparisonWarnings(comparison)},
+      {"loads", loads},
+      {"rounds", RoundsData(comparison)},
+      {"failed_trials", failures}};
 }
 
 }  // namespace cairn::bench

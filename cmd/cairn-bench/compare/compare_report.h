@@ -8,11 +8,11 @@
 
 namespace cairn::bench {
 
-// Formats each target's results, the goals and the warnings for a terminal.
-std::string CompareText(const BenchComparison& comparison);
-
-// The same results as JSON, for the HTML report and --json.
+// The results as JSON, for the HTML report and --json.
 nlohmann::ordered_json CompareData(const BenchComparison& comparison);
+
+// Formats the figures and warnings of CompareData() for a terminal.
+std::string CompareText(const nlohmann::ordered_json& data);
 
 // Returns one sentence per reason to distrust the results: a noisy machine, variance between rounds, or a
 // load that did not run as configured.

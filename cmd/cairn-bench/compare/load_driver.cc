@@ -71,7 +71,7 @@ absl::StatusOr<Measurement> LoadDriver::Run(std::string_view what, LoadOptions o
   const std::string title = fmt::format("{}, {}: {}", stage_, NameOf(target_), what);
   ProgressLine progress(title);
   options.endpoints = endpoints_;
-  if (comparison_.secure && target_ != BenchTarget::kEcho) {
+  if (comparison_.secure) {
     options.user = kLoadUser;
     options.password = kLoadPassword;
   }
@@ -110,13 +110,9 @@ void LoadDriver::Record(ComparedLoad load, Measurement measurement) {
   comparison_.measurements[{target_, load}].push_back(std::move(measurement));
 }
 
-double ShareOfRate(const Measurement& measurement, double share) {
-  constexpr double kMinRate = 10;
-  return std::max(measurement.PerSecond() * share, kMinRate);
-}
-
 Measurement MeasurementOf(std::span<const Clock::duration> times) {
   Measurement measurement;
+  measurement.options.operation.clear();
   for (const Clock::duration time : times) {
     measurement.stats.RecordSuccess({}, time, /*found=*/true);
     measurement.seconds += std::chrono::duration<double>(time).count();

@@ -35,10 +35,7 @@ class LoadDriver {
   BenchComparison& comparison_;
 };
 
-// A rate for a paced load; never 0.
-double ShareOfRate(const Measurement& measurement, double share);
-
-// Builds a Measurement from durations that were timed sequentially, without a load.
+// Builds a Measurement from durations that were timed sequentially, without a load. Its operation is empty.
 Measurement MeasurementOf(std::span<const Clock::duration> times);
 
 // Measures the CPU used since construction by processes unrelated to the benchmark.

@@ -9,15 +9,6 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::array kEchoLoads = {ComparedLoad::kPut, ComparedLoad::kGet};  // It needs no prefill.
-constexpr std::array kEmptyStoreLoads = {ComparedLoad::kTxn, ComparedLoad::kPutTxnBaseline};
-constexpr std::array kSingleMemberLoads = {ComparedLoad::kPut};
-constexpr std::array kClusterLoads = {ComparedLoad::kPut,          ComparedLoad::kPutPeak,
-                                      ComparedLoad::kPutOneClient, ComparedLoad::kPutPaced,
-                                      ComparedLoad::kGetPeak,      ComparedLoad::kGet,
-                                      ComparedLoad::kRange,        ComparedLoad::kGetSerializable,
-                                      ComparedLoad::kWatchMany,    ComparedLoad::kWatchOften};
-
 // How a load differs from puts of 256 clients.
 struct LoadSpec {
   ComparedLoad load;
@@ -27,7 +18,6 @@ struct LoadSpec {
   int channels = 8;  // Three to the leader; three and two to the followers.
   EndpointFilter target = EndpointFilter::kAll;
   std::optional<double> rate = {};
-  int watchers = 0;
   KeyOrder keys = KeyOrder::kUniform;
   std::int64_t CompareOptions::* key_space = &CompareOptions::key_space;
   std::size_t value_size = 256;
@@ -39,13 +29,10 @@ using enum ComparedLoad;
 constexpr std::array kLoadSpecs = {
     LoadSpec{
         .load = kTxn, .name = "Transactions of one put, 100 clients", .operation = "txn", .clients = 100},
-    LoadSpec{.load = kPutTxnBaseline, .name = "Puts, 100 clients", .clients = 100},
     LoadSpec{.load = kPut, .name = "Puts, 256 clients"},
     // Sent to the leader, so that the result does not depend on the election's outcome.
     LoadSpec{
         .load = kPutOneClient, .name = "Puts, one client", .clients = 1, .target = EndpointFilter::kLeader},
-    LoadSpec{
-        .load = kPutPaced, .name = "Puts at half of cairn’s highest rate", .clients = 1024, .channels = 3},
     LoadSpec{.load = kPutPeak, .name = "Puts, 1,024 in flight", .clients = 1024, .channels = 3},
     LoadSpec{.load = kGetPeak,
              .name = "Linearizable gets, 1,024 in flight",
@@ -54,8 +41,6 @@ constexpr std::array kLoadSpecs = {
              .channels = 3},
     LoadSpec{.load = kPutLowRate, .name = "200 puts a second over TLS", .channels = 3, .rate = 200},
     LoadSpec{.load = kNodeLeasesSustained, .name = "Node Leases over TLS, through two compactions"},
-    LoadSpec{.load = kPutFirstPart, .name = "Sustained puts with compaction, first tenth"},
-    LoadSpec{.load = kPutLastPart, .name = "Sustained puts with compaction, last tenth"},
     LoadSpec{.load = kPutEachPart, .name = "Sustained puts with compaction, each tenth"},
     LoadSpec{.load = kPutLargeStore,
              .name = "Updates of 4 KB in a large store",
@@ -65,14 +50,6 @@ constexpr std::array kLoadSpecs = {
     LoadSpec{.load = kGet, .name = "Linearizable gets, 256 clients", .operation = "get"},
     LoadSpec{.load = kGetSerializable, .name = "Serializable gets, 256 clients", .operation = "get"},
     LoadSpec{.load = kRange, .name = "Ranges of 1,000 keys, 16 clients", .operation = "range", .clients = 16},
-    LoadSpec{.load = kWatchMany,
-             .name = "Events of 10,000 watchers, 5 puts a second",
-             .rate = 5,
-             .watchers = 10'000},
-    LoadSpec{.load = kWatchOften,
-             .name = "Events of 100 watchers, 500 puts a second",
-             .rate = 500,
-             .watchers = 100},
     LoadSpec{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
     LoadSpec{.load = kNodeLeases,
              .name = "Node Leases over TLS, highest rate with p99 under 100 ms",
@@ -117,8 +94,7 @@ constexpr std::array kLoadSpecs = {
 };
 
 // The others need the gRPC library, or are compared with a load that does.
-constexpr std::array kLeanLoads = {kPutPeak,    kGetPeak,       kPutPaced, kPutLowRate,
-                                   kNodeLeases, kPutLargeStore, kFillMany};
+constexpr std::array kLeanLoads = {kPutPeak, kGetPeak, kPutLowRate, kNodeLeases, kPutLargeStore, kFillMany};
 
 const LoadSpec& LoadSpecOf(ComparedLoad load) {
   const auto* const spec = std::ranges::find(kLoadSpecs, load, &LoadSpec::load);
@@ -129,34 +105,6 @@ const LoadSpec& LoadSpecOf(ComparedLoad load) {
 }  // namespace
 
 std::string_view NameOf(ComparedLoad load) { return LoadSpecOf(load).name; }
-
-std::span<const ComparedLoad> EmptyStoreLoadsOf(BenchTarget target) {
-  switch (target) {
-    case BenchTarget::kEcho:
-      return kEchoLoads;
-    case BenchTarget::kCairnSingle:
-    case BenchTarget::kEtcdSingle:
-      return {};
-    case BenchTarget::kCairn:
-    case BenchTarget::kEtcd:
-      break;
-  }
-  return kEmptyStoreLoads;
-}
-
-std::span<const ComparedLoad> LoadsOf(BenchTarget target) {
-  switch (target) {
-    case BenchTarget::kEcho:
-      return {};
-    case BenchTarget::kCairnSingle:
-    case BenchTarget::kEtcdSingle:
-      return kSingleMemberLoads;
-    case BenchTarget::kCairn:
-    case BenchTarget::kEtcd:
-      break;
-  }
-  return kClusterLoads;
-}
 
 LoadOptions Pipelined(LoadOptions puts) {
   puts.pipeline = 100;
@@ -181,7 +129,6 @@ LoadOptions OptionsOf(ComparedLoad load, const CompareOptions& options) {
                      .serializable = load == kGetSerializable,
                      .range_size = spec.range_size,
                      .session = load == kPutInSession,
-                     .watchers = spec.watchers,
                      .lean = !options.secure && std::ranges::count(kLeanLoads, load) > 0};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);
   if (load == kNodeLeases) return WithNodeLeases(wanted, options.kubernetes_nodes);

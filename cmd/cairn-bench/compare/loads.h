@@ -1,29 +1,23 @@
 #pragma once
 
-#include <span>
 #include <string_view>
-#include <vector>
 
-#include "cmd/cairn-bench/compare/bench_target.h"
 #include "cmd/cairn-bench/compare/compare_options.h"
 #include "cmd/cairn-bench/load/load_options.h"
 
 namespace cairn::bench {
 
+// In the order of the report.
 enum class ComparedLoad {
-  kTxn,
-  kPutTxnBaseline,  // With as many clients as kTxn.
   kPut,
+  kPutPeak,
   kPutOneClient,
-  kPutPaced,  // At half of the rate that cairn reached with kPutPeak.
+  kPipeline,  // cairn only.
+  kTxn,
   kGet,
+  kGetPeak,
   kGetSerializable,
   kRange,
-  kWatchMany,
-  kWatchOften,
-  kPipeline,  // cairn only.
-  kPutPeak,
-  kGetPeak,
 
   // Loads of the trials.
   kKubernetes,
@@ -52,18 +46,12 @@ enum class ComparedLoad {
   kQuietBesideRanges,
   kPutLowRate,
   kNodeLeasesSustained,
-  kPutFirstPart,
-  kPutLastPart,
   kPutLargeStore,
   kGoClient,
   kPutEachPart,
 };
 
 std::string_view NameOf(ComparedLoad load);
-
-// The loads of a target: those that run on an empty store, and those that run after all keys are written.
-std::span<const ComparedLoad> EmptyStoreLoadsOf(BenchTarget target);
-std::span<const ComparedLoad> LoadsOf(BenchTarget target);
 
 // Converts a put load to pipelined sessions.
 LoadOptions Pipelined(LoadOptions puts);

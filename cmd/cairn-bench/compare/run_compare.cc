@@ -1,4 +1,4 @@
-// cairn-bench compare: measures cairn, etcd and the echo baseline.
+// cairn-bench compare: measures cairn and etcd.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -148,8 +148,8 @@ absl::Status CheckPrograms(const CompareOptions& options) {
 absl::Status CompareAndReport(const CompareOptions& options, const std::string& html, bool json) {
   CAIRN_RETURN_IF_ERROR(CheckPrograms(options));
   CAIRN_ASSIGN_OR_RETURN(const BenchComparison comparison, Compare(options));
-  const std::string text = CompareText(comparison);
   const nlohmann::ordered_json data = CompareData(comparison);
+  const std::string text = CompareText(data);
   fmt::print("{}", json ? JsonLine(data) : text);
   if (html.empty()) return comparison.rounds_status;
   CAIRN_RETURN_IF_ERROR(WritePage(html, data, text));
@@ -164,8 +164,7 @@ int RunCompare(int argc, char** argv) {
   std::string html = "cairn-bench.html";
   bool json = false;
   CLI::App app(
-      "Starts an echo baseline, cairn and etcd in turn on this machine, puts the same loads on\n"
-      "each, and compares the results with cairn's goals.",
+      "Starts cairn and etcd in turn on this machine, puts the same loads on each, and compares the results.",
       "cairn-bench compare");
   AddSizeFlags(app, options);
   AddTrialFlags(app, options);

@@ -3,14 +3,13 @@
 #include <fmt/format.h>
 #include <linux/magic.h>
 #include <sys/vfs.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/scoped_directory.h"
@@ -29,66 +28,48 @@ bool IsInMemory(const std::string& path) {
 
 // Reverses the order in even rounds, to cancel any bias from running first or last.
 template <typename Item>
-std::vector<Item> OrderForRound(std::span<const Item> items, int round) {
-  std::vector<Item> order(items.begin(), items.end());
-  if (round % 2 == 0) std::ranges::reverse(order);
-  return order;
+std::vector<Item> OrderForRound(std::vector<Item> items, int round) {
+  if (round % 2 == 0) std::ranges::reverse(items);
+  return items;
 }
 
-// Measures each target once with all its loads.
-class Round {
- public:
-  // `number` counts from 1. `directory` holds the servers' data.
-  Round(int number, const CompareOptions& options, std::string directory, BenchComparison& comparison)
-      : number_(number), options_(options), directory_(std::move(directory)), comparison_(comparison) {}
-
-  absl::Status Run() {
-    for (const BenchTarget target : OrderForRound(BenchTargets(), number_)) {
-      CAIRN_RETURN_IF_ERROR(MeasureTarget(target));
-    }
-    return absl::OkStatus();
+// Measures one target with all its loads. `round` counts from 1.
+absl::Status MeasureTarget(BenchTarget target, int round, const TrialContext& context) {
+  const CompareOptions& options = context.options;
+  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, options, context.directory));
+  LoadDriver driver(fmt::format("round {} of {}", round, options.rounds), target, servers->endpoints(),
+                    context.comparison);
+  std::vector<ComparedLoad> loads = {
+      ComparedLoad::kPut, ComparedLoad::kPutPeak, ComparedLoad::kPutOneClient,   ComparedLoad::kGetPeak,
+      ComparedLoad::kGet, ComparedLoad::kRange,   ComparedLoad::kGetSerializable};
+  if (MembersOf(target) > 1) {
+    // Transactions run on the empty store, and all other loads after every key is written.
+    CAIRN_RETURN_IF_ERROR(driver.Measure(ComparedLoad::kTxn, OptionsOf(ComparedLoad::kTxn, options)));
+  } else {
+    loads.resize(1);  // A single member is measured only with puts.
   }
-
- private:
-  absl::Status MeasureTarget(BenchTarget target) {
-    sync();  // The previous target's dirty pages must not slow this one.
-    CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(directory_));
-    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                           StartServers(target, options_, data.path()));
-    LoadDriver driver(fmt::format("round {} of {}", number_, options_.rounds), target, servers->endpoints(),
-                      comparison_);
-    CAIRN_RETURN_IF_ERROR(MeasureLoads(EmptyStoreLoadsOf(target), driver));
-    const std::span<const ComparedLoad> loads = LoadsOf(target);
-    if (loads.empty()) return absl::OkStatus();
-    CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(ComparedLoad::kPut, options_)).status());
-    CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, driver));
-    // Runs last: it writes as much as all other loads together, and they need a store as large as etcd's.
-    if (target != BenchTarget::kCairn) return absl::OkStatus();
-    LoadOptions pipelined = OptionsOf(ComparedLoad::kPipeline, options_);
-    pipelined.duration *= options_.pipeline_duration_factor;
-    return driver.Measure(ComparedLoad::kPipeline, std::move(pipelined));
+  CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(ComparedLoad::kPut, options)).status());
+  for (const ComparedLoad load : OrderForRound(std::move(loads), round)) {
+    LoadOptions wanted = OptionsOf(load, options);
+    if (load == ComparedLoad::kPut || load == ComparedLoad::kPutPeak)
+      wanted.duration *= options.put_duration_factor;
+    CAIRN_RETURN_IF_ERROR(driver.Measure(load, std::move(wanted)));
   }
+  // Runs last: it writes as much as all other loads together, and they need a store as large as etcd's.
+  if (target != BenchTarget::kCairn) return absl::OkStatus();
+  LoadOptions pipelined = OptionsOf(ComparedLoad::kPipeline, options);
+  pipelined.duration *= options.pipeline_duration_factor;
+  return driver.Measure(ComparedLoad::kPipeline, std::move(pipelined));
+}
 
-  absl::Status MeasureLoads(std::span<const ComparedLoad> loads, LoadDriver& driver) {
-    for (const ComparedLoad load : OrderForRound(loads, number_)) {
-      LoadOptions wanted = OptionsOf(load, options_);
-      if (load == ComparedLoad::kPut || load == ComparedLoad::kPutPeak)
-        wanted.duration *= options_.put_duration_factor;
-      if (load == ComparedLoad::kPutPaced) {
-        // All targets use cairn's rate: from this round, or in reversed order from the previous one.
-        wanted.rate = ShareOfRate(
-            comparison_.measurements.at({BenchTarget::kCairn, ComparedLoad::kPutPeak}).back(), 0.5);
-      }
-      CAIRN_RETURN_IF_ERROR(driver.Measure(load, std::move(wanted)));
-    }
-    return absl::OkStatus();
+absl::Status RunRound(int round, const TrialContext& context) {
+  const std::vector<BenchTarget> targets = {BenchTarget::kCairnSingle, BenchTarget::kEtcdSingle,
+                                            BenchTarget::kCairn, BenchTarget::kEtcd};
+  for (const BenchTarget target : OrderForRound(targets, round)) {
+    CAIRN_RETURN_IF_ERROR(MeasureTarget(target, round, context));
   }
-
-  const int number_;
-  const CompareOptions& options_;
-  const std::string directory_;
-  BenchComparison& comparison_;
-};
+  return absl::OkStatus();
+}
 
 struct Trial {
   std::string_view what;
@@ -115,7 +96,6 @@ constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", RunKub
 void RunTrials(const TrialContext& context) {
   for (const Trial& trial : kTrials) {
     if (jepsen::interrupted) return;
-    sync();
     const absl::StatusOr<ScopedDirectory> data = ScopedDirectory::Make(context.directory);
     const absl::Status status = data.ok() ? trial.run(context) : data.status();
     if (status.ok()) continue;
@@ -132,8 +112,10 @@ absl::StatusOr<BenchComparison> Compare(const CompareOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(comparison.etcd_version, VersionOf(options.etcd, folder.path()));
   comparison.secure = options.secure;
   comparison.in_memory = IsInMemory(folder.path());
+  const TrialContext context{
+      .options = options, .directory = folder.path() + "/servers", .comparison = comparison};
   for (int round = 1; round <= options.rounds; ++round) {
-    comparison.rounds_status = Round(round, options, folder.path() + "/servers", comparison).Run();
+    comparison.rounds_status = RunRound(round, context);
     if (comparison.rounds_status.ok()) continue;
     if (round == 1) return comparison.rounds_status;
     // Drop the incomplete round: ratios need both sides.
@@ -141,7 +123,7 @@ absl::StatusOr<BenchComparison> Compare(const CompareOptions& options) {
     for (auto& [key, measurements] : comparison.measurements) measurements.resize(whole);
     return comparison;
   }
-  RunTrials({.options = options, .directory = folder.path() + "/servers", .comparison = comparison});
+  RunTrials(context);
   return comparison;
 }
 

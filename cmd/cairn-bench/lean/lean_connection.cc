@@ -70,7 +70,7 @@ absl::Status DialledSocket::StartTls(const kv::client::Endpoint& endpoint, Clock
   const auto* const loaded = std::get_deleter<kv::client::LoadedTls>(endpoint.tls);
   if (loaded == nullptr || !loaded->check_server)
     return absl::InvalidArgumentError("its TLS credentials cannot verify a server");
-  session_ = kv::tls::NewHttp2ClientSession(loaded->identity.get());
+  session_ = kv::tls::NewHttp2ClientSession(loaded->identity().get());
   if (session_ == nullptr) return TlsError();
   std::string host = kv::tls::HostOfTarget(endpoint.target);
   if (!kv::tls::IsIpAddress(host))

@@ -15,10 +15,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-double MicrosAt(const Histogram& latencies, double quantile) {
-  return Micros(static_cast<double>(latencies.Percentile(quantile)));
-}
-
 // The latency CDF, with twenty points per nine (90 %, 99 %, ...), up to the second slowest request.
 Json Curve(const Histogram& latencies) {
   constexpr double kPerNine = 20;
@@ -96,7 +92,6 @@ Json PageData(const Measurement& measurement) {
                        measurement.PerSecond(), MicrosAt(measurement.total.latencies, 0.5) / 1000)},
           {"ran", fmt::format("Measured for {:.1f} s by cairn-bench.", measurement.seconds)},
           {"warnings", WarningsOf(measurement)},
-          {"goals", Json::array()},
           {"loads", Json::array({LoadData("Latency", {{.name = label, .measurement = &measurement}})})}};
 }
 

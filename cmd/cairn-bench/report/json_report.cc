@@ -47,14 +47,11 @@ Json Series(const LoadStats::Series& series) {
   Json json = Json::array();
   for (std::size_t i = 0; i < series.values().size(); ++i) {
     const IntervalStats& interval = series.values()[i];
-    const auto micros = [&interval](double quantile) {
-      return Micros(static_cast<double>(interval.latencies.Percentile(quantile)));
-    };
     json.push_back({{"second", seconds * static_cast<double>(i)},
                     {"operations", interval.latencies.count()},
-                    {"p50_us", micros(0.5)},
-                    {"p99_us", micros(0.99)},
-                    {"max_us", micros(1)},
+                    {"p50_us", MicrosAt(interval.latencies, 0.5)},
+                    {"p99_us", MicrosAt(interval.latencies, 0.99)},
+                    {"max_us", MicrosAt(interval.latencies, 1)},
                     {"errors", interval.errors}});
   }
   return json;
@@ -74,14 +71,13 @@ Json JsonReport(const Measurement& measurement) {
   json["unsent"] = measurement.stats.unsent();
   json["mean_us"] = Micros(latencies.mean());
   for (const Percentile& percentile : kPercentiles) {
-    json[fmt::format("{}_us", percentile.name)] =
-        Micros(static_cast<double>(latencies.Percentile(percentile.quantile)));
+    json[fmt::format("{}_us", percentile.name)] = MicrosAt(latencies, percentile.quantile);
   }
   json["max_us"] = Micros(static_cast<double>(latencies.max()));
   // With these, a script can compute the percentiles of several runs together.
   Json& permilles = json["permilles_us"];
   for (int permille = 1; permille <= 1000; ++permille)
-    permilles.push_back(Micros(static_cast<double>(latencies.Percentile(permille / 1000.0))));
+    permilles.push_back(MicrosAt(latencies, permille / 1000.0));
   json["client_cpu_us_per_op"] = measurement.CpuPerOperation(measurement.cpu_seconds);
   json["client_peak_bytes"] = measurement.peak_bytes;
   json["client_busiest_thread"] = measurement.busiest_thread;

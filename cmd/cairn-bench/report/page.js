@@ -15,35 +15,21 @@ function sample(place) {
   return make("svg", {class: "sample", viewBox: "0 0 26 10", "aria-hidden": "true"}, make("path", {class: `run run-${place}`, d: "M0 5H26"}));
 }
 
-function showLoad({name, description, runs}) {
+function showLoad({name, description, runs, figures = []}) {
   const section = make("section", {class: "load"}, make("h2", {}, name), make("p", {class: "note"}, description));
   find("#loads").append(section);
-  new LatencyChart(section, runs);
   const cell = (text) => make("td", number, text);
+  if (figures.length > 0) {
+    section.append(make("div", {class: "wide"}, table(["", "cairn", "etcd", "cairn ÷ etcd (range of rounds)"],
+      figures.map((row) => make("tr", {}, make("td", {}, row.label), cell(row.cairn), cell(row.etcd), cell(row.ratio))))));
+  }
+  if (runs.length === 0) return;  // A trial that times single events has no curves.
+  new LatencyChart(section, runs);
   const micros = (value) => cell(value === null ? "–" : `${threeDigits(value)} µs`);
   section.append(make("div", {class: "wide"}, table(
     ["", "Operations/s", "p50", "p99", "p99.9", "p99.99", "max", "errors", "server CPU", "client CPU"],
     runs.map((run, i) => make("tr", {}, make("td", {}, sample(i), run.name), cell(count(run.per_second)),
       ...run.percentiles.map((value) => cell(duration(value))), cell(count(run.errors)), micros(run.server_cpu), micros(run.client_cpu))))));
-}
-
-// From 0 to a little beyond the aim, or the ratio if that is more.
-function bar({ratio, least, aim}) {
-  const end = 1.08 * Math.max(ratio, least, aim);
-  const at = (value) => `${(100 * value) / end}%`;
-  const mark = (kind, value) => make("line", {class: kind, x1: at(value), x2: at(value), y1: 1, y2: 19});
-  return make("svg", {class: "bar", "aria-hidden": "true"}, make("rect", {class: "track", width: "100%", y: 4, height: 12, rx: 3}),
-    make("rect", {class: "value", width: at(ratio), y: 4, height: 12, rx: 3}), mark("least", least), mark("aim", aim));
-}
-
-function showGoals() {
-  find("#goals").hidden = result.goals.length === 0;
-  find("#goals .wide").append(table(["Measure", "cairn", "baseline", "ratio", "rounds", "at least", "aim", "", ""],
-    result.goals.map((goal) => make("tr", {class: goal.reached ? "reached" : "missed"},
-      make("td", {}, goal.label), make("td", number, goal.ours), make("td", number, goal.theirs),
-      make("td", number, goal.ratio_text), make("td", number, goal.range), make("td", number, goal.least_text),
-      make("td", number, goal.aim_text), make("td", {class: "verdict"}, goal.reached ? "✓ reached" : "✕ missed"),
-      make("td", {class: "ratio"}, bar(goal))))));
 }
 
 // One chart, and a button for each run where there are several.
@@ -75,6 +61,5 @@ find("main").hidden = false;
 find("#result h1").textContent = result.headline;
 find("#result .ran").textContent = result.ran;
 find("#warnings").append(...result.warnings.map((warning) => make("li", {}, `${warning[0].toUpperCase()}${warning.slice(1)}.`)));
-showGoals();
 result.loads.forEach(showLoad);
 showTime();

@@ -112,7 +112,7 @@ std::string TextReport(const Measurement& measurement) {
   out += fmt::format("  latency mean    {:>12.1f} us\n", Micros(latencies.mean()));
   for (const Percentile& percentile : kPercentiles) {
     out += fmt::format("          {:<7} {:>12.1f} us\n", percentile.name,
-                       Micros(static_cast<double>(latencies.Percentile(percentile.quantile))));
+                       MicrosAt(latencies, percentile.quantile));
   }
   out += fmt::format("          max     {:>12.1f} us\n\n", Micros(static_cast<double>(latencies.max())));
   for (const ServerUsage& server : measurement.servers) {

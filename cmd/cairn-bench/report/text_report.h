@@ -26,6 +26,9 @@ inline constexpr std::array kPercentiles = {
 };
 
 inline double Micros(double nanoseconds) { return nanoseconds / 1000; }
+inline double MicrosAt(const Histogram& latencies, double quantile) {
+  return Micros(static_cast<double>(latencies.Percentile(quantile)));
+}
 
 // Returns one warning, with a remedy, for each condition that makes the results misleading.
 std::vector<std::string> WarningsOf(const Measurement& measurement);

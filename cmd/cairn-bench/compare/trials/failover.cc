@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/prober.h"
 #include "raft/base/status.h"
@@ -33,20 +32,18 @@ absl::Status MeasureFailovers(jepsen::TortureCluster& cluster, BenchTarget targe
   return absl::OkStatus();
 }
 
-absl::Status MeasureBothFaults(BenchTarget target, const std::string& server, const TrialContext& context) {
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::TortureCluster> cluster,
-                         StartCluster(server, 3, context.options, data.path()));
-  CAIRN_RETURN_IF_ERROR(MeasureFailovers(*cluster, target, jepsen::LeaderFault::kKill, context));
-  return MeasureFailovers(*cluster, target, jepsen::LeaderFault::kPause, context);
+absl::Status MeasureBothFaults(BenchTarget target, const TrialContext& context) {
+  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, context.options, context.directory));
+  CAIRN_RETURN_IF_ERROR(MeasureFailovers(servers->cluster(), target, jepsen::LeaderFault::kKill, context));
+  return MeasureFailovers(servers->cluster(), target, jepsen::LeaderFault::kPause, context);
 }
 
 }  // namespace
 
 absl::Status RunFailoverTrial(const TrialContext& context) {
   if (context.options.failovers == 0) return absl::OkStatus();
-  CAIRN_RETURN_IF_ERROR(MeasureBothFaults(BenchTarget::kCairn, context.options.cairn, context));
-  return MeasureBothFaults(BenchTarget::kEtcd, context.options.etcd, context);
+  CAIRN_RETURN_IF_ERROR(MeasureBothFaults(BenchTarget::kCairn, context));
+  return MeasureBothFaults(BenchTarget::kEtcd, context);
 }
 
 }  // namespace cairn::bench

@@ -1,6 +1,5 @@
 #include <absl/strings/numbers.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <fstream>
 #include <string>
@@ -8,7 +7,6 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/process.h"
 #include "raft/base/join_text.h"
@@ -18,15 +16,13 @@ namespace cairn::bench {
 namespace {
 
 absl::Status MeasureCheckPerf(BenchTarget target, const TrialContext& context) {
-  sync();
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
-  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, context.options, data.path()));
+  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, context.options, context.directory));
   std::vector<std::string> addresses;
   for (const kv::client::Endpoint& endpoint : servers->endpoints()) addresses.push_back(endpoint.target);
   // Variables, because etcdctl rejects a flag that the user's environment also sets.
   jepsen::Process check(
       {.command = {context.options.etcdctl, "check", "perf", "--load=xl"},
-       .log = data.path() + "/etcdctl.log",
+       .log = servers->directory() + "/etcdctl.log",
        .environment = {fmt::format("ETCDCTL_ENDPOINTS={}", JoinText(addresses, ",")), "ETCDCTL_API=3"}});
   CAIRN_RETURN_IF_ERROR(check.Start());
   const jepsen::ExitStatus end = check.Wait(std::chrono::minutes(5));  // It fails below its own threshold.

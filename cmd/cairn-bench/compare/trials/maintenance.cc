@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <thread>
@@ -72,7 +73,7 @@ absl::Status RunMaintenanceTrial(const TrialContext& context) {
                          driver.Run("peak throughput", OptionsOf(ComparedLoad::kPut, options)));
 
   LoadOptions paced = OptionsOf(ComparedLoad::kPutWithoutMaintenance, options);
-  paced.rate = ShareOfRate(highest, 0.25);
+  paced.rate = std::max(highest.PerSecond() / 4, 10.0);  // A paced load needs a rate above 0.
   paced.duration *= 4;
   LoadOptions baseline = paced;
   baseline.warm_up = 2 * options.duration;  // Drains the prefill's backlog, which would slow the baseline.

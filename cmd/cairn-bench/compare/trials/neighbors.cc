@@ -1,12 +1,10 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <array>
 #include <optional>
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "jepsen/cluster/process.h"
 #include "raft/base/join_text.h"
@@ -44,10 +42,9 @@ std::vector<std::string> FloodCommand(const LoadOptions& load, const Servers& se
 }
 
 absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
-  sync();
   const CompareOptions& options = context.options;
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, options, data.path()));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
+                         StartServers(target, options, context.directory));
   LoadDriver driver("neighbors", target, servers->endpoints(), context.comparison);
   CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(ComparedLoad::kPut, options)).status());
   BenchComparison unrecorded;  // The flood would count as noise from another process.
@@ -60,7 +57,7 @@ absl::Status MeasureNeighbors(BenchTarget target, const TrialContext& context) {
     quiet.timeout = std::chrono::minutes(1);  // A failed request has no latency.
     // In one process, gRPC would queue the quiet client's responses behind the flood's.
     jepsen::Process flood({.command = FloodCommand(OptionsOf(loads.flood, options), *servers),
-                           .log = data.path() + "/flood.log"});
+                           .log = servers->directory() + "/flood.log"});
     CAIRN_RETURN_IF_ERROR(flood.Start());
     CAIRN_ASSIGN_OR_RETURN(Measurement measurement, beside_flood.Run(NameOf(loads.quiet), quiet));
     if (const std::optional<jepsen::ExitStatus> end = flood.PollExit())

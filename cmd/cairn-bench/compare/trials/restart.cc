@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "raft/base/status.h"
@@ -29,10 +28,10 @@ absl::StatusOr<Clock::duration> TimeFirstPage(const Servers& servers, const Load
 }
 
 absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/node"));
   CompareOptions defaults = context.options;
   defaults.tuned = false;  // Memory is measured.
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, defaults, data.path()));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
+                         StartServers(target, defaults, context.directory));
   LoadDriver driver("restart", target, servers->endpoints(), context.comparison);
   CAIRN_ASSIGN_OR_RETURN(Measurement filled,
                          driver.Fill(OptionsOf(ComparedLoad::kFillMany, context.options)));

@@ -1,11 +1,8 @@
-#include <unistd.h>
-
 #include <array>
 #include <utility>
 
 #include "cmd/cairn-bench/compare/bench_target.h"
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
 
@@ -15,10 +12,8 @@ namespace {
 absl::StatusOr<Measurement> MeasureNewCluster(ComparedLoad load, const TrialContext& context) {
   CompareOptions options = context.options;
   options.secure = load == ComparedLoad::kPutSecure;
-  sync();
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                         StartServers(BenchTarget::kCairn, options, data.path()));
+                         StartServers(BenchTarget::kCairn, options, context.directory));
   LoadOptions puts = OptionsOf(load, options);
   if (options.secure) {
     puts.user = kLoadUser;
@@ -48,9 +43,8 @@ absl::StatusOr<Measurement> MeasureOverTls(BenchTarget target, ComparedLoad kind
   CompareOptions options = context.options;
   options.tls = true;
   options.secure = false;  // Kubernetes has a client certificate, but no user.
-  sync();
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers, StartServers(target, options, data.path()));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
+                         StartServers(target, options, context.directory));
   return LoadDriver("mutual TLS", target, servers->endpoints(), context.comparison)
       .Run(NameOf(kind), std::move(load));
 }

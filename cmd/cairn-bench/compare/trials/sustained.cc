@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -7,7 +6,6 @@
 #include <utility>
 
 #include "cmd/cairn-bench/compare/load_driver.h"
-#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials/trials.h"
 #include "raft/base/status.h"
 
@@ -50,9 +48,7 @@ double BytesBelow(const std::string& directory) {
 
 absl::Status MeasureSustainedPuts(BenchTarget target, const TrialContext& context) {
   const CompareOptions& options = context.options;
-  sync();
-  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/nodes"));
-  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, options, data.path()));
+  CAIRN_ASSIGN_OR_RETURN(const auto servers, StartServers(target, options, context.directory));
   LoadDriver driver("sustained puts", target, servers->endpoints(), context.comparison);
   LoadOptions load = OptionsOf(ComparedLoad::kPutPeak, options);
   load.duration = std::chrono::milliseconds(1000 * options.sustained_put_seconds / kSustainedParts);
@@ -62,8 +58,6 @@ absl::Status MeasureSustainedPuts(BenchTarget target, const TrialContext& contex
     fmt::print(stderr, "Sustained puts, {}, part {}: {:.0f}/s, {:.2f} of the first\n", NameOf(target), part,
                measured.PerSecond(), measured.PerSecond() / first_rate);
     driver.Record(ComparedLoad::kPutEachPart, measured);
-    if (part == 1) driver.Record(ComparedLoad::kPutFirstPart, measured);
-    if (part == kSustainedParts) driver.Record(ComparedLoad::kPutLastPart, measured);
   });
 }
 

@@ -27,7 +27,7 @@ absl::Status CompareOverTls(ComparedLoad kind, const LoadOptions& load, int roun
 absl::Status RunLowRateTrial(const TrialContext& context);
 // Renews node Leases at their real rate through two compactions, for cairn and etcd.
 absl::Status RunSustainedLeaseTrial(const TrialContext& context);
-// Compares the start and the end of a long run of puts with compactions, for cairn and etcd.
+// Measures each tenth of a long run of puts with compactions, for cairn and etcd.
 absl::Status RunSustainedPutTrial(const TrialContext& context);
 // Measures the memory and disk of one large member under updates and compactions.
 absl::Status RunLargeStoreTrial(const TrialContext& context);

@@ -11,24 +11,33 @@ ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --session-turns
 cat "$folder/text"
 
 failed=0
-for words in "puts, one node ÷ echo" "Kubernetes mix, TLS ÷ etcd" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
-  "puts by pipelined sessions ÷ etcd’s" "memory with many keys ÷ etcd" "restart with them to a read ÷ etcd" \
-  "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms" \
-  "puts, 1,024 in flight ÷ etcd" "sustained node Leases, p99 ms" "sustained puts, last tenth ÷ first" "large store, disk ÷ live data" \
-  "sustained puts, last tenth ÷ etcd" \
-  "puts with TLS and auth ÷ plain" "first page after a restart ÷ etcd" "expiry of many leases, ms" "quiet put p99 beside large puts, ms"; do
-  grep -q "^$words .* \(reached\|missed\)$" "$folder/text" || { echo "missing: $words"; failed=1; }
+# want LOAD ROW: the block of that load has such a row.
+want() { sed -n "/^$1/,/^\$/p" "$folder/text" | grep -q "^  $2" || { echo "missing: $1: $2"; failed=1; }; }
+figure=' *[0-9]'
+ratio=' .* [0-9.]* ([0-9.]* to [0-9.]*)$'
+for load in "Puts, 256 clients" "Puts, 1,024 in flight" "Kubernetes mix" "Transactions of one put" "Ranges of 1,000 keys" \
+  "Puts by 8 sessions" "Sustained puts"; do
+  want "$load" "throughput,$ratio"
 done
-# Not its goal: that is left out where a busy machine does not keep the pace.
-grep -q "^Those puts beside a compaction" "$folder/text" || { echo "missing: puts beside chores"; failed=1; }
+want "Puts, 256 clients" "throughput, one node$ratio"
+want "Puts of many new keys" "memory,$ratio"
+want "First read after a restart" "p50,$ratio"
+want "First page of a list" "p50,$ratio"
+want "First write after the leader was frozen" "p99,$ratio"
+want "Updates of 4 KB" "disk ÷ live data, one node$figure"
+# These have no ratio: only cairn runs them, or a busy machine may not keep their pace.
+for load in "Puts into a grown store" "Node Leases over TLS, through" "Puts with TLS and auth" "Expiry of many leases" \
+  "50 puts a second beside 512" "Those puts beside a compaction" "200 puts a second over TLS" "Puts in sessions"; do
+  want "$load" "p50, three nodes$figure"
+done
 grep -q "^Node Leases over TLS\|no rate down to" "$folder/text" || { echo "missing: node Leases"; failed=1; }
-grep -q "^200 puts a second over TLS" "$folder/text" || { echo "missing: puts at a low rate"; failed=1; }
-grep -q "^Puts in sessions" "$folder/text" || { echo "missing: puts in sessions"; failed=1; }
 grep -qxF "etcd version: $("$2" --version | sed -n '1{s/^etcd Version: //;p}')" "$folder/text" || { echo "missing: the version"; failed=1; }
 [ -s "$folder/page.html" ] || { echo "there is no page"; failed=1; }
 "$1" compare --quick --rounds 0 --duration 0.4 --kubernetes-rounds 1 --json --cairn "$2" --etcd "$2" --data "$folder" \
   --html "$folder/page.html" |
-  /usr/bin/python3 -c 'import json, sys; rate, cpu = json.load(sys.stdin)["goals"]; assert rate["ratio"] > 0 < cpu["ratio"]' ||
-  { echo "--json has not printed the two goals, or not those alone"; failed=1; }
+  /usr/bin/python3 -c 'import json, sys; data = json.load(sys.stdin); [load] = data["loads"]
+assert " to " in load["figures"][0]["ratio"] and len(data["rounds"][load["name"]]) == 2
+assert data["failed_trials"] == [] and "warnings" in data' ||
+  { echo "--json has not printed the Kubernetes mix, or not that alone"; failed=1; }
 [ -z "$(find "$folder" -name 'cairn-bench-*')" ] || { echo "data are left in $folder"; failed=1; }
 exit $failed

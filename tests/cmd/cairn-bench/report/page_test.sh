@@ -1,14 +1,19 @@
 #!/bin/bash
-# The page in a real browser: its scripts run to their end. Argument: cairn-bench. Where this machine has no chromium it is skipped.
+# The page in a real browser: its scripts run to their end. Arguments: cairn-bench, cairnd. It is skipped without chromium.
 set -u
 browser=$(command -v chromium || command -v google-chrome) || { echo "skipped: there is no chromium here"; exit 77; }
 folder=$(mktemp -d)
-exec 3< <(exec "$1" echo --port 0 2>&1)
+# Socket files need no free port.
+(cd "$folder" && exec "$2" --name=n --data-dir=data --listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 \
+  --listen-peer-urls=unix://peer:0 --initial-advertise-peer-urls=unix://peer:0 --initial-cluster=n=unix://peer:0 >log 2>&1) &
 server=$!
-trap 'kill "$server"; rm -rf "$folder"' EXIT
+trap 'kill "$server"; wait "$server"; rm -rf "$folder"' EXIT
 
-read -r -t 30 line <&3 || { echo "the server says nothing"; exit 1; }
-"$1" put --endpoints "${line##* }" --total 2000 --warm-up 0 --html "$folder/page.html" >/dev/null || exit 1
+# The load fails until the member listens and leads.
+until "$1" put --endpoints "unix://$folder/client:0" --total 2000 --warm-up 0 --html "$folder/page.html" >"$folder/text" 2>&1; do
+  [ "$SECONDS" -lt 30 ] || { cat "$folder/text" "$folder/log"; exit 1; }
+  sleep 0.2
+done
 
 # Chromium has no sandbox for root, and says so instead of starting.
 [ "$(id -u)" -eq 0 ] && unsafe=--no-sandbox || unsafe=
